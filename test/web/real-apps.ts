@@ -66,6 +66,7 @@ async function runApp(secured: SecuredCluster): Promise<void> {
 }
 
 async function signIn(page: Page, user: string): Promise<void> {
+  await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
   await page.getByLabel('Name').fill(user);
   await page.getByLabel('Password').fill(PASSWORD);
   await page.keyboard.press('Enter');

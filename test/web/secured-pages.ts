@@ -85,6 +85,8 @@ export async function checkSecuredPages(browser: Browser, shots: string | undefi
 }
 
 async function signIn(page: Page, user: string): Promise<void> {
+  // Until the sign-out is answered there is the page before, whose search has "names" in its label.
+  await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
   await page.getByLabel('Name').fill(user);
   await page.getByLabel('Password').fill(PASSWORD);
   await page.keyboard.press('Enter');
