@@ -66,9 +66,11 @@ describe.skipIf(!isRoot)('containers of clients', () => {
     for (let round = 0; round < 6; round++) {
       const mark = `7${process.pid}.${round}`;
       const ids = Array.from({ length: 12 }, (_, i) => `c${round}-${i}`);
+      // With an end, or that of c0-1 would be found in that of c0-10.
+      const commandOf = (value: string) => `sleep ${mark}; : ${value};`;
       const answered: string[] = [];
       const launches = ids.map(async (value) => {
-        const answer = await launch({ value }, { value: `sleep ${mark}; : ${value}` }).catch(() => undefined);
+        const answer = await launch({ value }, { value: commandOf(value) }).catch(() => undefined);
         if (answer?.status === 200) answered.push(value);
       });
       await until('some have been launched', () => answered.length >= 2 * round);
@@ -77,7 +79,7 @@ describe.skipIf(!isRoot)('containers of clients', () => {
       await agentOf(cluster).restart();
       const { text } = await post({ type: 'GET_CONTAINERS', get_containers: { show_standalone: true } });
       const known = idsOf(text);
-      const alive = ids.filter((value) => findMarked(`sleep ${mark}; : ${value}`).length > 0);
+      const alive = ids.filter((value) => findMarked(commandOf(value)).length > 0);
       expect(alive.sort()).toEqual(known.sort());
       expect(known).toEqual(expect.arrayContaining(answered));
       for (const value of known) await post({ type: 'KILL_CONTAINER', kill_container: { container_id: { value } } });
