@@ -61,14 +61,14 @@ export function keyHeaders(): Readonly<Record<string, string>> {
 export async function askForPass(): Promise<string | undefined> {
   const asking = session;
   const answer = await fetch(`${API}/pass`, { method: 'POST', headers: keyHeaders() });
-  if (answer.ok) {
-    const { pass } = (await answer.json()) as { readonly pass: string };
+  const given = answer.ok ? ((await answer.json()) as { readonly pass: string }) : undefined;
+  // The answer is about whoever asked, and somebody has signed out or in meanwhile.
+  if (session !== asking) return session === undefined ? undefined : askForPass();
+  if (given !== undefined) {
     setDoor({ kind: 'open' });
-    return pass;
+    return given.pass;
   }
   if (answer.status === 401) {
-    // It is about whoever asked: somebody has signed in meanwhile.
-    if (session !== undefined && session !== asking) return askForPass();
     const code = takeCode();
     if (code !== undefined && (await signIn({ code })) === '') return askForPass();
     const isOver = session !== undefined;

@@ -1,6 +1,7 @@
 /** Who is signed in, where answers come late. */
 import { afterEach, expect, it, vi } from 'vitest';
-import { askForPass, currentDoor, currentSession, signIn } from '../../../../src/views/web/live/session.js';
+import { deferred } from '../../../../src/runtime/deferred.js';
+import { askForPass, currentDoor, currentSession, signIn, signOut } from '../../../../src/views/web/live/session.js';
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -19,4 +20,16 @@ it('a refusal of the session before does not end the new one', async () => {
   refuse(new Response('', { status: 401 }));
   expect(await pass).toBe('p1');
   expect([currentSession()?.user, currentDoor().kind]).toEqual(['vic', 'open']);
+});
+
+it('a pass for who has signed out meanwhile does not take the form away', async () => {
+  const late = deferred<Response>();
+  vi.stubGlobal('fetch', (path: string) =>
+    path.endsWith('/pass') ? late.promise : Promise.resolve(Response.json({ key: 'k', user: 'vic' })),
+  );
+  await signIn({ user: 'vic', password: 'secret' });
+  const pass = askForPass();
+  await signOut();
+  late.resolve(Response.json({ pass: 'p1' }));
+  expect([await pass, currentDoor().kind]).toEqual([undefined, 'closed']);
 });
