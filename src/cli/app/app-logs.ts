@@ -10,8 +10,9 @@ import { LabelledLines } from '../launch/labelled-lines.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { openOutput } from '../task/output.js';
 import { type LogName, type LogTarget, logNamesOf, readLogs } from '../task/task-logs.js';
-import { findApp, nameOfApp, uuidOf } from './app-name.js';
+import { findApp, nameOfApp } from './app-name.js';
 import { AppWatch } from './app-watch.js';
+import { failedSince, LABEL_CHARS, type LogTask, logTasksOf } from './log-tasks.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
   readonly follow: boolean;
@@ -20,13 +21,6 @@ export interface AppLogFlags extends ServicesSessionFlags {
   readonly tail?: number | undefined;
 }
 
-interface LogTask {
-  readonly taskId: string;
-  /** Part of the instance's id that tells it from the others. */
-  readonly label: string;
-}
-
-const LABEL_CHARS = 8;
 /** At a time: others are followed when one of them has ended. */
 const MAX_FOLLOWED = 100;
 
@@ -81,7 +75,7 @@ class AppLogs {
 
   /** What there is now. */
   async print(report: AppReport): Promise<void> {
-    const tasks = this.#tasksOf(report);
+    const tasks = logTasksOf(report, this.#instance);
     const { lastFailure } = report;
     if (tasks.length === 0 && lastFailure !== undefined && this.#instance === undefined) {
       this.#out.say(`${nameOfApp(report.id)} does not run: this is what its last task wrote`);
@@ -103,7 +97,7 @@ class AppLogs {
     try {
       await watch.until(report.id, ({ report: now }) => {
         if (now === undefined) return true;
-        for (const task of this.#tasksOf(now)) {
+        for (const task of [...failedSince(report, now, this.#instance), ...logTasksOf(now, this.#instance)]) {
           if (known.has(task.taskId) || readers.size >= MAX_FOLLOWED) continue;
           known.add(task.taskId);
           const reader = this.#read(task, !isAlone)
@@ -119,14 +113,6 @@ class AppLogs {
       watch.close();
       await Promise.all(readers);
     }
-  }
-
-  #tasksOf({ instances = [] }: AppReport): LogTask[] {
-    return instances.flatMap(({ id, place, taskId }) => {
-      const uuid = uuidOf(id);
-      const isMeant = this.#instance === undefined || uuid.startsWith(this.#instance) || id === this.#instance;
-      return place !== undefined && isMeant ? [{ taskId, label: uuid.slice(0, LABEL_CHARS) }] : [];
-    });
   }
 
   #missing({ id }: AppReport): string {
