@@ -5,6 +5,7 @@
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { systemRandom } from '../../base/system/random.js';
 import { BackOff, pause } from '../../client/back-off.js';
@@ -57,13 +58,16 @@ export class Leadership {
     const backOff = new BackOff(BACK_OFF, systemRandom);
     await pause(delayMs, signal);
     while (!signal.aborted) {
+      let beganMs = Number.POSITIVE_INFINITY;
       try {
         const lease = await this.#take();
-        backOff.reset();
+        beganMs = systemClock.now().monotonicMs;
         await this.#lead(lease);
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
+        // Having the lease proves nothing: the masters may refuse the framework each time.
+        if (systemClock.now().monotonicMs - beganMs > BACK_OFF.maxMs) backOff.reset();
         const retryInMs = backOff.nextMs();
         logger.warn({ reason: messageOf(error), retryInMs }, 'this process schedules no services');
         await pause(retryInMs, signal);

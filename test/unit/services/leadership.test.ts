@@ -1,0 +1,26 @@
+/** Who has the lease and cannot schedule tries again, ever more rarely. */
+import { expect, it } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
+import type { Lease } from '../../../src/client/store.js';
+import { Leadership } from '../../../src/services/shell/leadership.js';
+import { silentLogger } from '../http/fixture.js';
+
+it('terms that fail at once do not begin the back-off anew', async () => {
+  const over = new AbortController();
+  const lease = { lost: new AbortController().signal, release: () => Promise.resolve() } as unknown as Lease;
+  const pauses: number[] = [];
+  const warn = (fields: object) => {
+    if (pauses.push((fields as { readonly retryInMs: number }).retryInMs) === 4) over.abort();
+  };
+  await new Leadership({
+    store: { lease: () => Promise.resolve(lease), holderOf: () => Promise.resolve(undefined) },
+    holder: 'm1',
+    address: { host: '127.0.0.1', port: 1 },
+    delayMs: 0,
+    logger: { ...silentLogger, warn },
+    signal: over.signal,
+    lead: () => Promise.reject(new MesoError('NOT_AUTHENTICATED', 'the master wants to know who you are')),
+  }).run();
+  expect(pauses[0]).toBeLessThanOrEqual(250);
+  expect(pauses[3]).toBeGreaterThanOrEqual(1_000);
+});
