@@ -42,7 +42,17 @@ async function addressOf(master, readyFile) {
 export async function keepCode() {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-build-'));
   const readyFile = join(dir, 'ready');
-  const master = run(['master', 'start', '--port', '0', '--work-dir', join(dir, 'master'), '--ready-file', readyFile]);
+  const master = run([
+    'master',
+    'start',
+    '--port',
+    '0',
+    '--no-services',
+    '--work-dir',
+    join(dir, 'master'),
+    '--ready-file',
+    readyFile,
+  ]);
   const ended = once(master, 'exit');
   try {
     for (const line of WITHOUT_MASTER) await once(run(line.split(' ')), 'exit');

@@ -46,7 +46,7 @@ export default class Dev extends BaseCommand {
       helpValue: 'FAULT@TIME,...',
     }),
     services: Flags.boolean({
-      summary: 'run apps and jobs, with the API of Marathon on port 8080',
+      summary: 'run apps and jobs, with the API of Marathon on port 8080 (without a command)',
       allowNo: true,
     }),
     'docker-socket': Flags.string({

@@ -19,6 +19,7 @@ export function masterConfig(workDir: string): MasterConfig {
     ip: '127.0.0.1',
     port: 0,
     insecure: false,
+    services: false,
     name: 'm1',
     raftIp: '127.0.0.1',
     raftPort: 0,

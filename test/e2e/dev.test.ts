@@ -102,7 +102,7 @@ describe('mesoctl dev', () => {
   });
 
   it('ends apps and their scheduler with it, and starts none elsewhere meanwhile', async () => {
-    const dev = new CliRun(['dev', '--services', '--agents', '2', '--port', '0']);
+    const dev = new CliRun(['dev', '--agents', '2', '--port', '0']);
     await dev.shows('stderr', 'apps and jobs ');
     const api = /apps and jobs (\S+)\/v2\/apps/.exec(dev.stderr)?.[1] ?? '';
     await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4, env: { MARK } });

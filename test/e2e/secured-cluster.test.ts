@@ -7,6 +7,7 @@ import { copyFileSync, existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { WITHOUT_SERVICES } from '../harness/cluster.mjs';
 import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from '../harness/process.mjs';
 
 const canIsolate =
@@ -64,7 +65,7 @@ async function start(name: string, args: readonly string[]): Promise<Readonly<Re
       ...[...inNetwork, process.execPath, mesoctlPath, ...args],
       ...['--work-dir', join(folder, name), '--ready-file', ready],
     ],
-    env: { ...process.env, HOME: folder },
+    env: { ...process.env, ...WITHOUT_SERVICES, HOME: folder },
   });
   daemons.set(name, daemon);
   return readReadyFile(daemon, ready, START_MS);

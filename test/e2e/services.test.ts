@@ -77,6 +77,18 @@ describe('apps', () => {
   });
 });
 
+test('a master that nobody has asked has services, also after a restart', async () => {
+  const master = await startMaster({ env: { MESOS_SERVICES: undefined } });
+  try {
+    expect(await (await ask(await apiBeside(master), '/ping')).text()).toBe('pong');
+    await master.restart();
+    await pidBeside(master);
+  } finally {
+    await master.stop();
+    await sweep(master.scratchDir);
+  }
+});
+
 describe('health checks', () => {
   test('see an app that answers, and end one that does not, again and again', async () => {
     cluster = await startServicesCluster();

@@ -3,6 +3,7 @@
  * Asks no master. Cannot be taken for a way back to the old cluster: that one's members are left out for ever, so it says
  * what is dropped and the name must be typed (level 2).
  */
+
 import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -12,6 +13,7 @@ import {
   type RegistrySnapshot,
   readSnapshot,
 } from '../../daemon/master/registry/registry-snapshot.js';
+import { markForServices } from '../../daemon/master/services-choice.js';
 import { formatAddress, parseAddress } from '../../net/address.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
 import { confirmByName, type NameOptions } from '../confirm.js';
@@ -64,6 +66,7 @@ export async function restoreRegistry(
     if (!(await confirmByName({ text, items: dropTexts(plan), name }, options, console))) return 1;
   }
   const restored = options.dryRun ? undefined : plan.snapshot.restore(plan);
+  if (restored !== undefined) await markForServices(plan.workDir);
   const result = resultOf(plan, restored);
   await console.print(options.json ? `${JSON.stringify(result, null, 2)}\n` : textOf(plan, result));
   return 0;

@@ -4,7 +4,7 @@ import { Flags } from '../../cli/oclif.js';
 
 /** The scheduler of apps and jobs, without a master beside it. */
 export default class ServicesStart extends BaseCommand {
-  static override summary = 'Run the scheduler of apps and jobs by hand. Masters do it themselves with --services.';
+  static override summary = 'Run the scheduler of apps and jobs by hand. Masters usually do it themselves.';
   static override description = [
     'Of all that run in a cluster one schedules, and the others pass requests on to it. When it ends, another one takes over; tasks do',
     'not notice.',

@@ -4,19 +4,14 @@ import * as kinds from './flag-kinds.js';
 
 const group = 'services';
 
-/** Whether masters that nobody asked run them. */
-const BY_DEFAULT = 'false';
-
 export const SERVICES_FLAGS = {
-  services: flag<boolean>(
-    {
-      name: 'services',
-      summary: 'run apps and jobs: a scheduler with the API of Marathon, in a process beside this master',
-      kind: kinds.boolean,
-      group,
-    },
-    BY_DEFAULT,
-  ),
+  services: optionalFlag<boolean>({
+    name: 'services',
+    summary:
+      'run apps and jobs: a scheduler with the API of Marathon, beside this master (default: unless it was upgraded from a version without them)',
+    kind: kinds.boolean,
+    group,
+  }),
   servicesPort: optionalFlag<number>({
     name: 'services-port',
     summary: 'port of their API (default: 8080, or any free one where that is taken or --port is 0)',
@@ -41,7 +36,8 @@ export const SERVICES_FLAGS = {
 };
 
 export interface ServicesConfig {
-  readonly services: boolean;
+  /** undefined: as master/services-choice.ts decides. */
+  readonly services?: boolean | undefined;
   /** undefined: the usual one, or another. */
   readonly servicesPort?: number | undefined;
   readonly servicesMemoryBytes: number;

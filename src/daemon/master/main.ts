@@ -68,6 +68,7 @@ import { openRaft } from './registry/open-raft.js';
 import { RaftRegistry } from './registry/raft-registry.js';
 import type { Registry, RegistryLeadership } from './registry/registry.js';
 import { type ServicesBeside, type ServicesSurroundings, startServicesBeside } from './services-beside.js';
+import { chooseServices } from './services-choice.js';
 import { storeLimits } from './store/limits.js';
 import { StoreDesk } from './store/store-desk.js';
 import { addWebUi } from './views/web-ui.js';
@@ -132,10 +133,14 @@ export async function startMaster(
   const allocatorOptions = readAllocatorOptions(config);
   const doorman = new Doorman({ config, security, clock: systemClock, logger });
   createWorkDir(config.workDir);
+  const hasServices = await chooseServices(config, security !== 'off');
   warnAboutOpenFiles(WANTED_OPEN_FILES, logger);
   const lifecycle = new Lifecycle(logger);
   try {
-    const starting = new MasterStart({ config, logger, lifecycle, options, security, tls, doorman }, whitelist);
+    const starting = new MasterStart(
+      { config, logger, lifecycle, options, security, tls, doorman, hasServices },
+      whitelist,
+    );
     const handle = await starting.run(allocatorOptions);
     options.signal?.addEventListener('abort', () => void handle.stop(), { once: true });
     if (options.signal?.aborted) void handle.stop();
@@ -154,6 +159,7 @@ interface StartContext {
   readonly doorman: Doorman;
   readonly security: SecurityMode;
   readonly tls: OwnTls;
+  readonly hasServices: boolean;
 }
 
 /** What all terms of a master have in common. */
@@ -409,8 +415,8 @@ class MasterStart {
     at: Pick<ServicesSurroundings, 'bound' | 'hostname' | 'memberId'>,
     secured: SecuredMaster | undefined,
   ): ServicesBeside | undefined {
-    const { config, lifecycle, logger, tls } = this.#context;
-    if (!config.services) return undefined;
+    const { config, hasServices, lifecycle, logger, tls } = this.#context;
+    if (!hasServices) return undefined;
     const services = startServicesBeside({
       ...at,
       config,

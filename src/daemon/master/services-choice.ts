@@ -1,0 +1,51 @@
+/**
+ * Whether a master has the process of services beside it. It has, unless somebody says otherwise or it would do harm: an upgrade must not take the
+ * port of a Marathon that runs on the same machine, and no port may be open where the master asks for credentials.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { writeDurably } from '../../base/system/durable-file.js';
+import type { MasterConfig } from '../config/master-config.js';
+import { registryFile } from './registry/registry-location.js';
+
+type Settings = Pick<
+  MasterConfig,
+  | 'authenticatesFrameworks'
+  | 'authenticatesHttpFrameworks'
+  | 'authenticatesOperators'
+  | 'authenticatesReaders'
+  | 'services'
+  | 'workDir'
+>;
+
+const MARK = 'services';
+const MARK_TEXT = 'A master on this directory runs apps and jobs, unless it is started with --no-services.\n';
+
+/** Before the registry is opened. Throws BAD_INPUT where they are asked for and cannot be had. */
+export async function chooseServices(settings: Settings, isSecured: boolean): Promise<boolean> {
+  const { services, workDir } = settings;
+  // Only in a secured cluster their process has something to show.
+  const isLockedOut = !isSecured && demandsCredentials(settings);
+  if (isLockedOut && services === true)
+    throw new MesoError('BAD_INPUT', '--services: this master demands credentials, and its services would have none', {
+      suggestions: ['--security optional', 'mesoctl services start, by somebody who is logged in'],
+    });
+  const wasMarked = existsSync(join(workDir, MARK));
+  const isMarked = wasMarked || services === true || !existsSync(registryFile(workDir));
+  if (isMarked && !wasMarked) await markForServices(workDir);
+  return services ?? (isMarked && !isLockedOut);
+}
+
+/** Of a work directory that is made now. */
+export function markForServices(workDir: string): Promise<void> {
+  return writeDurably(join(workDir, MARK), MARK_TEXT);
+}
+
+function demandsCredentials(settings: Settings): boolean {
+  const { authenticatesFrameworks, authenticatesHttpFrameworks, authenticatesOperators, authenticatesReaders } =
+    settings;
+  return [authenticatesFrameworks, authenticatesHttpFrameworks, authenticatesOperators, authenticatesReaders].includes(
+    true,
+  );
+}
