@@ -86,6 +86,37 @@ test('a schedule prints when it comes next, and keeps what is not said', async (
   expect(await job('schedule', 'report', '--cron', '0 0 31 2 *')).toMatchObject({ status: 2 });
 });
 
+test('runs are stopped, and retried with what they were given', async () => {
+  const command = 'echo $WORD; sleep 1000';
+  expect(await job('run', 'long', '--', 'true')).toMatchObject({ status: 0 });
+  expect(await job('retry', 'long')).toMatchObject({ status: 6, stderr: expect.stringContaining('has not failed') });
+  const first = JSON.parse((await job('run', 'long', '-d', '--json', '--env', 'WORD=a', '--', command)).stdout);
+  expect(schemaErrors('job-run', first)).toEqual([]);
+  expect(await job('stop', `long/${first.id}`)).toMatchObject({ status: 0, stderr: `${first.id} was stopped.\n` });
+
+  const retry = new CliRun(['job', 'retry', 'long'], env);
+  await retry.shows('stdout', 'a\n');
+  expect(await job('retry', `long/${first.id}`, '--detach')).toMatchObject({ status: 0 });
+  expect(await job('stop', 'long')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('Stop 2 runs of long?'),
+  });
+  const stopped = JSON.parse((await job('stop', 'long', '--yes', '--json')).stdout);
+  expect(stopped).toMatchObject([{ state: 'stopped' }, { state: 'stopped' }]);
+  expect(schemaErrors('job-stop', stopped)).toEqual([]);
+  expect((await retry.done).status).not.toBe(0);
+  expect(await job('stop', 'long')).toMatchObject({ status: 0, stderr: 'long has no run that lives.\n' });
+});
+
+test('a job is suspended and resumed', async () => {
+  await job('schedule', 'yearly', '--cron', '0 0 29 2 *', '--', 'true');
+  const suspended = JSON.parse((await job('suspend', 'yearly', '--json')).stdout);
+  expect(suspended).toMatchObject({ next_at: null, schedules: [{ enabled: false }] });
+  expect(schemaErrors('job-switch', suspended)).toEqual([]);
+  expect((await job('schedule', 'yearly', '--cron', '0 1 29 2 *')).stderr).toMatch(/^yearly stays suspended\./);
+  expect((await job('resume', 'yearly')).stderr).toMatch(/^yearly runs by itself, next at \d{4}-02-29 01:00:00 /);
+});
+
 test('files hold jobs beside apps', async () => {
   const path = join(directory, 'report.yaml');
   writeFileSync(

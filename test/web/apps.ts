@@ -22,9 +22,7 @@ export async function checkApps(browser: Browser): Promise<void> {
     await changeApp(page, services);
     await page.goBack();
     await page.getByRole('link', { name: 'report' }).click();
-    await answer(page, 'Run now…', 'Run it now');
-    await page.getByRole('status').getByText('report runs').waitFor();
-    assert.deepEqual(services.changes.splice(0), ['POST /mesoctl/v1/jobs/report/runs {}']);
+    await changeJob(page, services);
     assert.deepEqual(complaints, []);
   } finally {
     await close();
@@ -54,6 +52,37 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
     'PUT /v2/apps/shop/web?force=false {"instances":15}',
     'PUT /v2/apps/shop/web?force=true {"instances":15}',
     `PUT /v2/apps/shop/web?force=false {"version":"${older}"}`,
+  ]);
+}
+
+/** The only run of `report` has failed. What the page offers follows what services say. */
+async function changeJob(page: Page, services: FakeServices): Promise<void> {
+  const done = (text: string) => page.getByRole('status').getByText(text).waitFor();
+  await answer(page, 'Run now…', 'Run it now');
+  await done('report runs');
+  await answer(page, 'Retry…', 'Retry it');
+  await done('report runs again');
+  await answer(page, 'Suspend…', 'Suspend it');
+  await done('report is suspended');
+  const report = services.jobs.get('report');
+  assert.ok(report !== undefined);
+  services.jobs.set('report', {
+    ...report,
+    nextDueAt: undefined,
+    spec: { ...report.spec, schedules: report.spec.schedules.map((schedule) => ({ ...schedule, enabled: false })) },
+    runs: report.runs.map((run) => ({ ...run, state: 'running', endedAt: undefined, exitStatus: undefined })),
+  });
+  await page.getByText('It is suspended').waitFor();
+  await answer(page, 'Stop…', 'Stop it');
+  await done('stopping a run of report');
+  await answer(page, 'Resume…', 'Resume it');
+  await done('report runs by itself again');
+  assert.deepEqual(services.changes.splice(0), [
+    'POST /mesoctl/v1/jobs/report/runs {}',
+    'POST /mesoctl/v1/jobs/report/runs/report.20260102T030000Z/retry {}',
+    'POST /mesoctl/v1/jobs/report/suspend {}',
+    'POST /v1/jobs/report/runs/report.20260102T030000Z/actions/stop {}',
+    'POST /mesoctl/v1/jobs/report/resume {}',
   ]);
 }
 

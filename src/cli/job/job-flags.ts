@@ -31,3 +31,14 @@ export const jobFlags = {
     max: 1_000_000,
   }),
 };
+
+/** Of commands that start a run and follow it. */
+export const newRunFlags = {
+  detach: Flags.boolean({ char: 'd', summary: 'leave once it is accepted; prints the id of the run' }),
+  timeout: Flags.string({
+    summary: 'after how long a wait for an agent to say so; it goes on waiting',
+    helpValue: 'DURATION',
+    default: '5mins',
+    helpGroup: 'GLOBAL',
+  }),
+};

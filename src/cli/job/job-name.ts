@@ -1,6 +1,8 @@
-/** Jobs by their ids, which are short and typed whole. Pure. */
+/** Jobs by their ids, which are short and typed whole; runs by a beginning or an end of theirs. Pure. */
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
+import type { JobReport } from '../../services/http/reports.js';
+import type { Run } from '../../services/jobs/protocol.js';
 
 /** Throws NOT_FOUND. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(
@@ -15,4 +17,26 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
   );
   const guess = meant === undefined ? '' : `. Did you mean "${meant}"?`;
   throw new MesoError('NOT_FOUND', `there is no job "${name}"${guess}`, { suggestions: ['mesoctl job list'] });
+}
+
+/** JOB or JOB/RUN. Throws BAD_INPUT. */
+export function splitTarget(target: string): { readonly job: string; readonly run: string | undefined } {
+  const [job = '', run, ...more] = target.split('/');
+  if (job === '' || run === '' || more.length > 0)
+    throw new MesoError('BAD_INPUT', `"${target}" is neither JOB nor JOB/RUN`, { suggestions: ['mesoctl job list'] });
+  return { job, run };
+}
+
+/** Throws NOT_FOUND, AMBIGUOUS. */
+export function findRun({ runs, spec }: JobReport, name: string): Run {
+  // The id of a due time is the beginning of those that were made by hand in the same second.
+  const exact = runs.find(({ id }) => id === name || id === `${spec.id}.${name}`);
+  if (exact !== undefined) return exact;
+  const [first, ...others] = runs.filter(
+    ({ id }) => id.startsWith(name) || id.startsWith(`${spec.id}.${name}`) || id.endsWith(name),
+  );
+  const suggestions = [`mesoctl job show ${spec.id}`];
+  if (first === undefined) throw new MesoError('NOT_FOUND', `${spec.id} has no run ${name}`, { suggestions });
+  if (others.length === 0) return first;
+  throw new MesoError('AMBIGUOUS', `${others.length + 1} runs of ${spec.id} fit "${name}"`, { suggestions });
 }

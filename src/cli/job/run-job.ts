@@ -1,11 +1,13 @@
 /**
- * `job run`: once, now. Output and exit status are the command's, as if it ran here; but it goes on when nobody watches, and the job stays, with its runs.
+ * `job run` and `job retry`: once, now. Output and exit status are the command's, as if it ran here; but it goes on when nobody watches, and the job stays, with its runs.
  */
 import { MesoError } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
 import { timerDelay } from '../../base/timer-delay.js';
+import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { isOver } from '../../services/jobs/run.js';
+import { isLive, runToRetry } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
@@ -15,11 +17,14 @@ import { type ServicesSession, type ServicesSessionFlags, withServices } from '.
 import { ServicesWatch } from '../services/services-watch.js';
 import { openOutput } from '../task/output.js';
 import { type LogTarget, readLogs } from '../task/task-logs.js';
+import { findRun, splitTarget } from './job-name.js';
 import { argsOf, type JobInput, runOf } from './job-request.js';
-import { END_WORDS } from './job-rows.js';
+import { END_WORDS, runRecord } from './job-rows.js';
+import { jobOf } from './show-job.js';
 
 export interface JobRunFlags extends ServicesSessionFlags {
   readonly detach: boolean;
+  readonly json: boolean;
 }
 
 const ENV_ONLY = 'the job is there, and keeps what it has: change it with job schedule or app deploy';
@@ -36,26 +41,57 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
       throw new MesoError('NOT_FOUND', `there is no job "${id}"`, {
         suggestions: [`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
       });
-    const interrupts = new Interrupts(1);
-    const watch = flags.detach ? undefined : await watchJobs(session, interrupts.stage(0));
-    try {
+    return followNewRun(session, flags, async () => {
       if (known === undefined)
         await ask((signal) => services.putJob(id, { id, run: runOf(input, process.env) }, signal));
       const how =
         known === undefined
           ? {}
           : { args: input.words.length === 0 ? undefined : argsOf(input.words), env: envOf(input) };
-      const run = await ask((signal) => services.runJob(id, how, signal));
-      if (watch === undefined) {
-        await session.console.print(`${run.id}\n`);
-        return 0;
-      }
-      return await new RunWatch(run, session, watch, interrupts).follow();
-    } finally {
-      watch?.close();
-      interrupts.close();
-    }
+      return ask((signal) => services.runJob(id, how, signal));
+    });
   });
+}
+
+/** `target`: JOB, whose last run is meant, or JOB/RUN. Returns the exit status. */
+export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
+  const { job, run } = splitTarget(target);
+  return withServices(flags, async (session) => {
+    const { cluster, services } = session;
+    const report = await jobOf(job, session);
+    const { id, jobId } = run === undefined ? lastFailed(report) : findRun(report, run);
+    return followNewRun(session, flags, () =>
+      withinTimeout(cluster.timeoutMs, 'the answer', (signal) => services.retryRun(jobId, id, signal)),
+    );
+  });
+}
+
+function lastFailed(report: JobReport): Run {
+  const run = runToRetry(report);
+  if (run !== undefined) return run;
+  const { id } = report.spec;
+  if (report.runs.some(isLive))
+    throw new MesoError('REFUSED', `${id} has a run that is not over`, {
+      suggestions: [`mesoctl job logs -f ${id}`, `mesoctl job stop ${id}`],
+    });
+  const why = report.runs.length === 0 ? `${id} has not run yet` : `the last run of ${id} has not failed`;
+  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [`mesoctl job run ${id}`] });
+}
+
+/** Returns the exit status. */
+async function followNewRun(session: ServicesSession, flags: JobRunFlags, start: () => Promise<Run>): Promise<number> {
+  const interrupts = new Interrupts(1);
+  let watch: ServicesWatch | undefined;
+  try {
+    watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
+    const run = await start();
+    if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts).follow();
+    await session.console.print(`${flags.json ? JSON.stringify(runRecord(run)) : run.id}\n`);
+    return 0;
+  } finally {
+    watch?.close();
+    interrupts.close();
+  }
 }
 
 function envOf({ env }: JobInput): Readonly<Record<string, string>> {
@@ -63,7 +99,8 @@ function envOf({ env }: JobInput): Readonly<Record<string, string>> {
   return Object.fromEntries((given?.variables ?? []).map(({ name, value = '' }) => [name, value]));
 }
 
-function watchJobs({ services }: ServicesSession, signal: AbortSignal): Promise<ServicesWatch> {
+/** Its subjects are the ids of runs. */
+export function watchRuns({ services }: ServicesSession, signal: AbortSignal): Promise<ServicesWatch> {
   return ServicesWatch.open({
     services,
     signal,

@@ -5,6 +5,7 @@ import { formatTime } from '../../base/text/format.js';
 import type { Schedule } from '../../services/jobs/job-spec.js';
 import { faultOf, nextDue } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/write-job.js';
+import { isSuspended } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
@@ -35,7 +36,8 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
     const run = hasCommand || known === undefined ? runOf(input, process.env) : kept.run;
     const job = { ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
     const report = await withinTimeout(timeoutMs, 'the answer', (signal) => services.putJob(id, job, signal));
-    console.say(`${id} runs by itself${known === undefined ? '' : ' from now on'}, next at:`);
+    if (isSuspended(report)) console.say(`${id} stays suspended. After mesoctl job resume ${id} it runs at:`);
+    else console.say(`${id} runs by itself${known === undefined ? '' : ' from now on'}, next at:`);
     const times = timesOf(report.spec.schedules[0]);
     await console.print(
       flags.json

@@ -12,7 +12,7 @@ import { type ServicesSession, withServices } from '../services/services-session
 import { formatFacts, type Section } from '../show/facts.js';
 import { formatTable } from '../table.js';
 import { logNamesOf, showLogs } from '../task/task-logs.js';
-import { findJob } from './job-name.js';
+import { findJob, findRun, splitTarget } from './job-name.js';
 import { jobRecord, runRecord, spanOf } from './job-rows.js';
 
 const RUNS_SHOWN = 10;
@@ -29,7 +29,8 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
   });
 }
 
-async function jobOf(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
+/** With all its runs. Throws NOT_FOUND. */
+export async function jobOf(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
   return withinTimeout(cluster.timeoutMs, 'the job', async (signal) => {
     const { spec } = findJob(await services.jobs(signal), name);
     const report = await services.job(spec.id, signal);
@@ -85,10 +86,10 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
 
 /** `target`: JOB, whose newest run is meant, or JOB/RUN. Returns the exit status. */
 export function showJobLogs(target: string, flags: AppLogFlags): Promise<number> {
-  const [name = '', wanted] = target.split('/', 2);
+  const { job, run: wanted } = splitTarget(target);
   return withServices(flags, async (session) => {
-    const report = await jobOf(name, session);
-    const run = runFrom(report, wanted);
+    const report = await jobOf(job, session);
+    const run = wanted === undefined ? lastPlaced(report) : findRun(report, wanted);
     const { follow, tail } = flags;
     return showLogs(
       { reference: run.taskId, framework: undefined, names: logNamesOf(flags), follow, tail },
@@ -97,11 +98,8 @@ export function showJobLogs(target: string, flags: AppLogFlags): Promise<number>
   });
 }
 
-function runFrom({ runs, spec }: JobReport, wanted: string | undefined): Run {
-  const run = runs.find(({ id, place }) =>
-    wanted === undefined ? place !== undefined : id.startsWith(wanted) || id.endsWith(wanted),
-  );
+function lastPlaced({ runs, spec }: JobReport): Run {
+  const run = runs.find(({ place }) => place !== undefined);
   if (run !== undefined) return run;
-  const what = wanted === undefined ? 'has not run yet' : `has no run ${wanted}`;
-  throw new MesoError('NOT_FOUND', `${spec.id} ${what}`, { suggestions: [`mesoctl job show ${spec.id}`] });
+  throw new MesoError('NOT_FOUND', `${spec.id} has not run yet`, { suggestions: [`mesoctl job show ${spec.id}`] });
 }

@@ -1,6 +1,7 @@
 /** `why job`: how its last run ended, or what it waits for. */
 import { formatAgeOf, formatTime } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
+import { isSuspended } from '../../views/facts/job.js';
 import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
@@ -43,8 +44,14 @@ async function askForJob(
 }
 
 /** Pure. */
-export function explainJob({ nextDueAt, runs: [run], spec: { id } }: JobReport, nowMs: number): WhyAnswer {
-  const next = nextDueAt === undefined ? 'It has no next time.' : `Next at ${formatTime(nextDueAt / 1000)}.`;
+export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
+  const {
+    nextDueAt,
+    runs: [run],
+    spec: { id },
+  } = report;
+  const never = isSuspended(report) ? `It is suspended until mesoctl job resume ${id}.` : 'It has no next time.';
+  const next = nextDueAt === undefined ? never : `Next at ${formatTime(nextDueAt / 1000)}.`;
   const run0 = [`mesoctl job run ${id}`];
   if (run === undefined)
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };

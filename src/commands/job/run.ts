@@ -1,8 +1,8 @@
 import { splitAtDoubleDash } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { jobFlags } from '../../cli/job/job-flags.js';
+import { jobFlags, newRunFlags } from '../../cli/job/job-flags.js';
 import { taskInputOf } from '../../cli/launch/task-flags.js';
-import { Args, Flags } from '../../cli/oclif.js';
+import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Runs a job once. */
@@ -26,16 +26,7 @@ export default class JobRun extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'its name: a to z, 0 to 9, "-" and "."', required: true }) };
-  static override flags = {
-    ...jobFlags,
-    detach: Flags.boolean({ char: 'd', summary: 'leave once it is accepted; prints the id of the run' }),
-    timeout: Flags.string({
-      summary: 'after how long a wait for an agent to say so; it goes on waiting',
-      helpValue: 'DURATION',
-      default: '5mins',
-      helpGroup: 'GLOBAL',
-    }),
-  };
+  static override flags = { ...jobFlags, ...newRunFlags };
 
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);

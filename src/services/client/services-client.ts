@@ -31,6 +31,9 @@ export interface ServicesEvent {
 /** What one may do to a change that is under way. */
 export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
 
+/** What one may do to the schedules of a job. */
+export type ScheduleStep = 'suspend' | 'resume';
+
 export interface ServicesClientOptions {
   readonly address: Address;
   readonly access?: Access | undefined;
@@ -138,18 +141,34 @@ export class ServicesClient {
 
   /** undefined: there is none. */
   async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
-    return (await this.#askForOne(`/mesoctl/v1/jobs/${encodeURIComponent(id)}`, signal)) as JobReport | undefined;
+    return (await this.#askForOne(pathOfJob(id), signal)) as JobReport | undefined;
   }
 
   /** Creates it, or changes it to what `job` says. */
   async putJob(id: string, job: object, signal: AbortSignal): Promise<JobReport> {
-    const path = `/mesoctl/v1/jobs/${encodeURIComponent(id)}`;
-    return (await this.#ask({ path, method: 'PUT', json: job }, signal)) as JobReport;
+    return (await this.#ask({ path: pathOfJob(id), method: 'PUT', json: job }, signal)) as JobReport;
   }
 
   /** Once, now. */
   async runJob(id: string, how: object, signal: AbortSignal): Promise<Run> {
-    return (await this.#ask({ path: `/mesoctl/v1/jobs/${encodeURIComponent(id)}/runs`, json: how }, signal)) as Run;
+    return (await this.#ask({ path: `${pathOfJob(id)}/runs`, json: how }, signal)) as Run;
+  }
+
+  /** Resolves when the run is being ended, or is over already. */
+  async stopRun(id: string, runId: string, signal: AbortSignal): Promise<void> {
+    const path = `/v1/jobs/${encodeURIComponent(id)}/runs/${encodeURIComponent(runId)}/actions/stop`;
+    await this.#ask({ path, json: {} }, signal);
+  }
+
+  /** A new run, with the command and variables that this one was given. REFUSED while it is not over. */
+  async retryRun(id: string, runId: string, signal: AbortSignal): Promise<Run> {
+    const path = `${pathOfJob(id)}/runs/${encodeURIComponent(runId)}/retry`;
+    return (await this.#ask({ path, json: {} }, signal)) as Run;
+  }
+
+  /** Turns all its schedules off or on; runs go on. REFUSED where it has none. */
+  async switchJob(id: string, step: ScheduleStep, signal: AbortSignal): Promise<JobReport> {
+    return (await this.#ask({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal)) as JobReport;
   }
 
   /** With its runs. */
@@ -254,7 +273,7 @@ export class ServicesClient {
           `${formatAddress(address)} was lost (${error.reason}): the change may or may not have happened`,
           {
             cause: error,
-            suggestions: ['mesoctl app list'],
+            suggestions: [/^\/(mesoctl\/)?v1\/jobs\//.test(request.path) ? 'mesoctl job list' : 'mesoctl app list'],
           },
         );
       throw new MesoError('NO_LEADER', `services do not answer at ${formatAddress(address)}: ${error.reason}`, {
@@ -276,6 +295,10 @@ function notesIn({ dependencies, enforceRole = false, groups, id }: GroupJson): 
 /** Ids have letters that need no escape; what is none comes back as unknown. */
 function pathOf(id: string): string {
   return id.split('/').map(encodeURIComponent).join('/');
+}
+
+function pathOfJob(id: string): string {
+  return `/mesoctl/v1/jobs/${encodeURIComponent(id)}`;
 }
 
 function addressOf(location: string | undefined): Address | undefined {

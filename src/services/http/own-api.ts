@@ -4,16 +4,15 @@ import { appFilter, compareApps } from '../client/app-order.js';
 import type { App, Instance } from '../core/model.js';
 import { taskIdOf } from '../core/model.js';
 import type { ServicesView } from '../core/view.js';
-import type { Job } from '../jobs/protocol.js';
 import { absoluteId } from '../spec/app-id.js';
-import { type ApiRequest, isFields } from './api-request.js';
+import type { ApiRequest } from './api-request.js';
 import { findWay, type Paths } from './find-way.js';
 import { inSlices, listInSlices } from './in-slices.js';
 import { deploymentsByApp } from './marathon/app-list.js';
 import { change } from './marathon/change.js';
-import { askFor, specOf } from './metronome/metronome-api.js';
+import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './own-jobs.js';
 import { isRefusal, json, Refusal, type Reply, unknownApp } from './reply.js';
-import type { AppReport, AppState, FirstApps, JobReport } from './reports.js';
+import type { AppReport, AppState, FirstApps } from './reports.js';
 
 const MAX_ADDRESSES = 20;
 /** A wait of so long is a failure that repeats itself, not a hiccup. */
@@ -21,7 +20,7 @@ const FAILING_MS = 10_000;
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 const ENDED: ReadonlySet<string> = new Set(['done', 'failed', 'returned', 'cancelled']);
 
-type Way = (request: ApiRequest, id: string) => Reply | Promise<Reply>;
+type Way = (request: ApiRequest, id: string, part: string) => Reply | Promise<Reply>;
 
 const PATHS: Paths<Way> = [
   [/^apps$/, { get: listApps }],
@@ -30,12 +29,15 @@ const PATHS: Paths<Way> = [
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: putJob }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],
+  [/^jobs\/([^/]+)\/runs\/([^/]+)\/retry$/, { post: retryRun }],
+  [/^jobs\/([^/]+)\/suspend$/, { post: (request, id) => switchJob(request, id, false) }],
+  [/^jobs\/([^/]+)\/resume$/, { post: (request, id) => switchJob(request, id, true) }],
 ];
 
 /** `path`: below `/mesoctl/v1`, without slashes at its ends. */
 export function answerOwn(request: ApiRequest, path: string): Reply | Promise<Reply> {
   const found = findWay(PATHS, { base: '/mesoctl/v1', method: request.method, path });
-  return isRefusal(found) ? found : found.way(request, found.first);
+  return isRefusal(found) ? found : found.way(request, found.first, found.second);
 }
 
 async function listApps({ query, rights, services }: ApiRequest): Promise<Reply> {
@@ -139,54 +141,4 @@ async function steerRollout(request: ApiRequest, id: string): Promise<Reply> {
     if (app === undefined || !request.rights.maySee(app.spec)) return unknownApp(id);
     return request.refusalFor(app.spec) ?? { type: 'rollout', appId: id, action };
   });
-}
-
-/* ---------------------------------------------------------------- jobs */
-
-async function listJobs({ rights, services }: ApiRequest): Promise<Reply> {
-  const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
-  const write = (job: Job): JobReport[] => [{ ...job, runs: services.jobs.runsOf(job.spec.id).slice(0, 1) }];
-  return { status: 200, body: await listInSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
-}
-
-function showJob({ rights, services }: ApiRequest, id: string): Reply {
-  const job = services.jobs.jobs.get(id);
-  if (job === undefined || !rights.maySee(job.spec.run)) return unknownJob(id);
-  return json({ ...job, runs: services.jobs.runsOf(id) } satisfies JobReport);
-}
-
-function unknownJob(id: string): Refusal {
-  return new Refusal(404, `Job '${id}' does not exist`);
-}
-
-/** Whether there is one or not; what is not named gets its default. */
-async function putJob(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await request.readFields();
-  const before = request.services.jobs.jobs.get(id);
-  if (before !== undefined && !request.rights.maySee(before.spec.run))
-    return new Refusal(403, `${id} belongs to a role that you may not use`);
-  const spec = specOf(request, fields, { id, before: before?.spec });
-  if (isRefusal(spec)) return spec;
-  return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
-}
-
-/** Now, with `env` beside that of the job and `args` in place of its command. */
-async function startRun(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
-  const job = request.services.jobs.jobs.get(id);
-  if (job === undefined || !request.rights.maySee(job.spec.run)) return unknownJob(id);
-  const refusal = request.refusalFor(job.spec.run);
-  if (refusal !== undefined) return refusal;
-  const { args, env } = fields;
-  if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
-    return new Refusal(422, '"args" is a list of texts');
-  if (env !== undefined && !isTexts(env)) return new Refusal(422, '"env" has texts by their names');
-  return askFor(request, { type: 'run-job', jobId: id, args, env }, 201, (answer) =>
-    json(answer.type === 'run' ? answer.run : {}, { status: 201 }),
-  );
-}
-
-function isTexts(value: unknown): value is Readonly<Record<string, string>> {
-  return isFields(value) && Object.values(value).every((text) => typeof text === 'string');
 }

@@ -4,9 +4,9 @@ import { isRejection } from '../../base/rejection.js';
 import type { JobsHost } from '../core/jobs-part.js';
 import { type NextDue, nextDueOf } from './due-times.js';
 import type { JobBook } from './job-book.js';
-import type { JobSpec, Schedule } from './job-spec.js';
-import type { Job, JobAnswer, JobChange } from './protocol.js';
-import { newRun } from './run.js';
+import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
+import type { Job, JobAnswer, JobChange, Run } from './protocol.js';
+import { isOver, newRun } from './run.js';
 import { runIdByHand } from './run-id.js';
 import type { RunKeeper } from './run-keeper.js';
 import { readSchedules } from './schedule/read-schedules.js';
@@ -18,6 +18,9 @@ export interface JobsDesk {
   readonly nextDue: NextDue;
   readonly random: Random;
 }
+
+/** What one run has in place of its job's command, and beside its variables. */
+type Given = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
 
 /** Live ones of one job. */
 export const MOST_LIVE = 1_000;
@@ -33,6 +36,10 @@ export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
       return runJob(job, change, desk);
     case 'stop-run':
       return stopRun(job, change.runId, desk);
+    case 'retry-run':
+      return retryRun(job, change.runId, desk);
+    case 'switch-job':
+      return switchJob(job, change.isEnabled, desk);
   }
 }
 
@@ -58,6 +65,15 @@ function timesOf(schedules: readonly Schedule[]): string {
   return JSON.stringify(schedules.map(({ cron, enabled, timezone }) => [cron, timezone, enabled]));
 }
 
+/** What was due while it was off is not caught up with. */
+function switchJob(job: Job, isEnabled: boolean, desk: JobsDesk): JobAnswer {
+  const { spec } = job;
+  if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule: it runs only when asked to`);
+  if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
+  const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
+  return putJob({ ...spec, schedules }, false, desk);
+}
+
 function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobsDesk): JobAnswer {
   const live = [...book.liveOf(spec.id).values()];
   if (live.length > 0 && !stopsRuns)
@@ -68,11 +84,7 @@ function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: Jo
   return { type: 'done' };
 }
 
-function runJob(
-  { spec }: Job,
-  { args, env }: Extract<JobChange, { readonly type: 'run-job' }>,
-  { book, host, keeper, random }: JobsDesk,
-): JobAnswer {
+function runJob({ spec }: Job, { args, env }: Given, { book, host, keeper, random }: JobsDesk): JobAnswer {
   if (book.liveOf(spec.id).size >= MOST_LIVE)
     return refuse(409, `job "${spec.id}" has ${MOST_LIVE} runs under way: stop some, or wait`);
   const now = host.now.unixMs;
@@ -85,6 +97,7 @@ function runJob(
   const run = newRun({
     id: runIdByHand(spec.id, now, random),
     spec: isAsIs ? spec : { ...spec, run: own },
+    given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}) },
     dueAt: now,
     startBy: now + spec.run.maxLaunchDelaySeconds * 1000,
   });
@@ -95,9 +108,27 @@ function runJob(
 function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobsDesk): JobAnswer {
   const run = book.liveOf(spec.id).get(runId);
   if (run !== undefined) keeper.stop(run, host);
-  else if (!book.runsOf(spec.id).some(({ id }) => id === runId))
-    return { type: 'unknown', what: `Run '${runId}' of job '${spec.id}'` };
+  else if (!book.runsOf(spec.id).some(({ id }) => id === runId)) return unknownRun(spec, runId);
   return { type: 'done' };
+}
+
+/** Of the job as it is now: whoever retries has often mended it. */
+function retryRun(job: Job, runId: string, desk: JobsDesk): JobAnswer {
+  const run = desk.book.runsOf(job.spec.id).find(({ id }) => id === runId);
+  if (run === undefined) return unknownRun(job.spec, runId);
+  if (!isOver(run)) return refuse(409, `${runId} is not over: wait for it, or stop it`);
+  return runJob(job, givenTo(run), desk);
+}
+
+function givenTo({ given, spec: { run } }: Run): Given {
+  if (given === undefined) return {};
+  const variables = new Set(given.variables);
+  const env = Object.fromEntries(Object.entries(run.env).filter(([name]) => variables.has(name)));
+  return { args: given.hasArgs ? run.args : undefined, env };
+}
+
+function unknownRun({ id }: JobSpec, runId: string): JobAnswer {
+  return { type: 'unknown', what: `Run '${runId}' of job '${id}'` };
 }
 
 function refuse(status: 409 | 422, message: string): JobAnswer {

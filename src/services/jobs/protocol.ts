@@ -27,6 +27,8 @@ export interface Run {
   readonly dueAt: number;
   /** As the job was then. */
   readonly spec: JobSpec;
+  /** What of `spec` it was given by hand: its command, and variables by name. A retry gets the same. */
+  readonly given?: { readonly hasArgs: boolean; readonly variables: readonly string[] } | undefined;
   readonly state: RunState;
   /** From 1. */
   readonly attempt: number;
@@ -71,7 +73,11 @@ export type JobChange =
       /** In place of its command. */
       readonly args?: readonly string[] | undefined;
     }
-  | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string };
+  | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
+  /** A new run in place of one that is over. */
+  | { readonly type: 'retry-run'; readonly jobId: string; readonly runId: string }
+  /** All its schedules. */
+  | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
 
 export type JobAnswer =
   | { readonly type: 'job'; readonly job: Job }

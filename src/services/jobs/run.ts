@@ -23,6 +23,7 @@ export interface NewRun {
   readonly dueAt: number;
   readonly startBy: number;
   readonly isReplacing?: boolean | undefined;
+  readonly given?: Run['given'];
 }
 
 export function newRun({ spec, ...run }: NewRun): Run {

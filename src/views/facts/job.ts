@@ -10,7 +10,22 @@ const LIVE: ReadonlySet<Run['state']> = new Set(['waiting', 'starting', 'running
 export function severityOfRun(run: Run | undefined): Severity {
   if (run === undefined) return 'normal';
   if (BAD.has(run.state)) return 'bad';
-  return LIVE.has(run.state) ? 'waiting' : 'normal';
+  return isLive(run) ? 'waiting' : 'normal';
+}
+
+export function isLive({ state }: Run): boolean {
+  return LIVE.has(state);
+}
+
+/** It has schedules, and all are off. */
+export function isSuspended({ spec: { schedules } }: JobReport): boolean {
+  return schedules.length > 0 && !schedules.some(({ enabled }) => enabled);
+}
+
+/** The last run, if it went wrong and none lives. One that was skipped says nothing of the job. */
+export function runToRetry({ runs }: JobReport): Run | undefined {
+  const last = runs.find(({ state }) => state !== 'skipped');
+  return last === undefined || isLive(last) || last.state === 'succeeded' ? undefined : last;
 }
 
 /** Those whose last run failed first, then by name. */

@@ -4,7 +4,7 @@ import { hostAndPort } from '../../net/address.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { noteOfApp, rolloutText, severityOfApp } from '../facts/app.js';
 import { rankOf } from '../facts/health.js';
-import { scheduleText, severityOfRun } from '../facts/job.js';
+import { isLive, isSuspended, scheduleText, severityOfRun } from '../facts/job.js';
 import type {
   AppFailure,
   AppRollout,
@@ -127,13 +127,19 @@ function standingOf(instance: Instance): Pick<InstanceRow, 'severity' | 'state' 
 
 /* ---------------------------------------------------------------- jobs */
 
-export function jobRow({ nextDueAt, runs: [last], spec }: JobReport, frameworkId: string | undefined): JobRow {
+export function jobRow(report: JobReport, frameworkId: string | undefined): JobRow {
+  const {
+    nextDueAt,
+    runs: [last],
+    spec,
+  } = report;
   return {
     key: spec.id,
     severity: severityOfRun(last),
     last: last === undefined ? null : runRow(last, frameworkId),
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
     schedule: scheduleText(spec.schedules),
+    isSuspended: isSuspended(report),
   };
 }
 
@@ -151,5 +157,11 @@ export function runRow(run: Run, frameworkId: string | undefined): RunRow {
     endedAt: endedAt === undefined ? null : endedAt / 1000,
     task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
     host: place?.host ?? '',
+    step: stepOf(run),
   };
+}
+
+function stepOf(run: Run): RunRow['step'] {
+  if (isLive(run)) return run.ending === undefined ? 'stop' : null;
+  return run.state === 'succeeded' ? null : 'retry';
 }

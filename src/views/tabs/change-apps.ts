@@ -1,7 +1,7 @@
 /** Changes of apps and jobs that a tab asks for. What services have against them is told as they say it. */
 import { MesoError } from '../../base/error.js';
 import { nameLocked } from '../../services/client/services-error.js';
-import type { AppChange, JobAction } from '../web/apps-protocol.js';
+import type { AppChange, JobChange } from '../web/apps-protocol.js';
 import { servicesOf } from './ask-services.js';
 import type { TabWorld } from './live-part.js';
 
@@ -48,13 +48,27 @@ function withoutFlags(error: unknown, app: string): unknown {
 
 export async function changeJob(
   world: TabWorld,
-  { action, job }: { readonly job: string; readonly action: JobAction },
+  { change, job }: { readonly job: string; readonly change: JobChange },
   signal: AbortSignal,
 ): Promise<object> {
   const services = await servicesFor(world, signal);
-  if (action === 'run') await services.runJob(job, {}, signal);
-  else await services.deleteJob(job, signal);
-  return DONE;
+  switch (change.action) {
+    case 'run':
+      await services.runJob(job, {}, signal);
+      return DONE;
+    case 'stop':
+      await services.stopRun(job, change.run, signal);
+      return DONE;
+    case 'retry':
+      await services.retryRun(job, change.run, signal);
+      return DONE;
+    case 'delete':
+      await services.deleteJob(job, signal);
+      return DONE;
+    default:
+      await services.switchJob(job, change.action, signal);
+      return DONE;
+  }
 }
 
 async function servicesFor(world: TabWorld, signal: AbortSignal) {

@@ -61,6 +61,11 @@ const appChange = z.discriminatedUnion('action', [
   z.object({ action: z.literal('delete') }),
 ]);
 
+const jobChange = z.discriminatedUnion('action', [
+  z.object({ action: z.enum(['run', 'suspend', 'resume', 'delete']) }),
+  z.object({ action: z.enum(['stop', 'retry']), run: text }),
+]);
+
 const question = z.discriminatedUnion('ask', [
   z.object({ ask: z.literal('mesos'), call }),
   z.object({ ask: z.literal('mesoctl'), call }),
@@ -73,7 +78,7 @@ const question = z.discriminatedUnion('ask', [
   z.object({ ask: z.literal('files'), task: text, path: text }),
   z.object({ ask: z.literal('read'), task: text, path: text, offset: z.int().min(-1) }),
   z.object({ ask: z.literal('changeApp'), app: text, change: appChange }),
-  z.object({ ask: z.literal('changeJob'), job: text, action: z.enum(['run', 'delete']) }),
+  z.object({ ask: z.literal('changeJob'), job: text, change: jobChange }),
 ]);
 
 const id = z.int().min(0);

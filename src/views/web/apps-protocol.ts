@@ -137,6 +137,8 @@ export interface JobRow {
   readonly nextAt: number | null;
   /** `0 3 * * * Europe/Berlin`; '': none. */
   readonly schedule: string;
+  /** Its schedules are off. */
+  readonly isSuspended: boolean;
 }
 
 export interface RunRow {
@@ -153,6 +155,8 @@ export interface RunRow {
   /** Key of its last task's row; '': it had none. */
   readonly task: string;
   readonly host: string;
+  /** What may be done to it now. */
+  readonly step: 'stop' | 'retry' | null;
 }
 
 export interface JobRequest {
@@ -180,4 +184,6 @@ export type AppChange =
   | { readonly action: RolloutStep }
   | { readonly action: 'delete' };
 
-export type JobAction = 'run' | 'delete';
+export type JobChange =
+  | { readonly action: 'run' | 'suspend' | 'resume' | 'delete' }
+  | { readonly action: 'stop' | 'retry'; readonly run: string };

@@ -19,7 +19,7 @@ import type {
   AppRequest,
   AppsPart,
   AppsRequest,
-  JobAction,
+  JobChange,
   JobPart,
   JobRequest,
   JobsPart,
@@ -459,7 +459,7 @@ export type Question =
   | { readonly ask: 'read'; readonly task: string; readonly path: string; readonly offset: number }
   /** Answered when it is accepted; what becomes of it is in the parts. */
   | { readonly ask: 'changeApp'; readonly app: string; readonly change: AppChange }
-  | { readonly ask: 'changeJob'; readonly job: string; readonly action: JobAction };
+  | { readonly ask: 'changeJob'; readonly job: string; readonly change: JobChange };
 
 export interface AnswerOf {
   /** 64-bit integers are numbers, bytes are base64. */

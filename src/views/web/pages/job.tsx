@@ -1,10 +1,9 @@
-/** One job: its runs with what they wrote, when it is due; to be run now, or deleted. */
+/** One job: its runs with what they wrote, when it is due; and what may be done to it. */
 import { formatSpan } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { JobPart, JobRow, RunRow } from '../apps-protocol.js';
 import { Age, Left } from '../live/age.js';
-import { ask, usePart } from '../live/hooks.js';
-import { AskingButton } from '../parts/asking-button.js';
+import { usePart } from '../live/hooks.js';
 import { Facts, Panel } from '../parts/panel.js';
 import { Say } from '../parts/say.js';
 import { Mark, stateWord } from '../parts/state.js';
@@ -15,6 +14,7 @@ import { Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { TaskDoors } from './apps/app-links.js';
+import { JobActions, RunAction } from './apps/job-actions.js';
 import { NoServices, NotAsked } from './apps/no-services.js';
 
 export default function Job({ params: { job: id = '' } }: PageProps) {
@@ -44,14 +44,23 @@ interface KnownJobProps {
 
 function KnownJob({ part, row, cluster, command }: KnownJobProps) {
   const { error, program, role, rows } = part;
-  const { key, last, nextAt, schedule, severity } = row;
+  const { isSuspended, key, last, nextAt, schedule, severity } = row;
+  const never = isSuspended
+    ? 'It is suspended: it runs only when somebody asks for it.'
+    : 'It runs when somebody asks for it.';
+  const action: GridColumn<RunRow> = {
+    heading: 'Change',
+    isHeadingHidden: true,
+    place: 'e',
+    cell: (run) => <RunAction id={key} run={run} cluster={cluster} />,
+  };
   return (
     <Page
       title={last === null ? `${key} has not run yet` : `${key}: last run ${stateWord(last.state).toLowerCase()}`}
       severity={severity}
       lead={
         nextAt === null ? (
-          'It runs when somebody asks for it.'
+          never
         ) : (
           <>
             It runs again in <Left at={nextAt} />.
@@ -60,14 +69,16 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
       }
       crumbs={<Link to="/apps">Apps and jobs</Link>}
       command={command}
-      actions={<JobActions id={key} cluster={cluster} />}
+      actions={<JobActions row={row} cluster={cluster} />}
     >
       <NotAsked error={error} />
       <div className="cols">
         <div className="w8">
           <Panel title="Runs">
             {rows.length === 0 && <p className="hint">It has not run yet.</p>}
-            {rows.length > 0 && <Grid caption="Runs" columns={COLUMNS} rows={rows} keyOf={({ key }) => key} />}
+            {rows.length > 0 && (
+              <Grid caption="Runs" columns={[...COLUMNS, action]} rows={rows} keyOf={({ key }) => key} />
+            )}
           </Panel>
         </div>
         <Panel title="Facts" wide={4}>
@@ -118,32 +129,3 @@ const COLUMNS: readonly GridColumn<RunRow>[] = [
   },
   { heading: 'Agent', place: 'x', style: 'name', cell: ({ host }) => host },
 ];
-
-function JobActions({ id, cluster }: { readonly id: string; readonly cluster: string }) {
-  const act = async (action: 'run' | 'delete', outcome: string) => {
-    await ask({ ask: 'changeJob', job: id, action });
-    return outcome;
-  };
-  return (
-    <>
-      <AskingButton
-        name="Run now…"
-        title={`Run ${id} on ${cluster}?`}
-        action="Run it now"
-        isHarmless
-        onYes={() => act('run', `${id} runs`)}
-      >
-        <p>Once, beside its schedule.</p>
-      </AskingButton>
-      <AskingButton
-        name="Delete…"
-        title={`Delete ${id} on ${cluster}?`}
-        typed={id}
-        action="Delete the job"
-        onYes={() => act('delete', `deleted ${id}`)}
-      >
-        <p>All its runs are forgotten; those that live are ended.</p>
-      </AskingButton>
-    </>
-  );
-}

@@ -54,6 +54,23 @@ it('keeps an account within its roles and users', async () => {
   expect(port.services.asked.length).toBe(1);
 });
 
+it.each(['suspend', 'resume', 'runs/report.run0/retry'])('lets only those %s a job who may run it', async (path) => {
+  const port = await securedPort({
+    ann: { level: 'OPERATE' },
+    bob: { level: 'VIEW' },
+    ci: { level: 'FRAMEWORK', roles: ['build'] },
+    web: { level: 'FRAMEWORK', run_as: ['www'] },
+  });
+  const as = (name: string) => ({ authorization: `Bearer ${name}` });
+  await port.ask('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true' } }, as('ann'));
+  const statusFor = async (name: string) =>
+    (await port.ask('POST', `/mesoctl/v1/jobs/report/${path}`, {}, as(name))).status;
+  expect([await statusFor('bob'), await statusFor('ci'), await statusFor('web')]).toEqual([403, 404, 403]);
+  expect(port.services.jobsAsked.length).toBe(1);
+  expect(await statusFor('ann')).toBeLessThan(300);
+  expect(port.services.jobsAsked.length).toBe(2);
+});
+
 it('says that nobody can be asked, and asks again', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' } });
   await port.master.close();

@@ -79,6 +79,6 @@ test('a change that another one is in the way of is refused by the name of the a
     message: '/shop/web is being changed already, by deployment d-1',
     suggestions: [],
   });
-  await answer(world, { ask: 'changeJob', job: 'report', action: 'delete' }, signal);
+  await answer(world, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
   expect(services.changes.at(-1)).toBe('DELETE /v1/jobs/report?stopCurrentJobRuns=true');
 });

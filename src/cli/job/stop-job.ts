@@ -1,0 +1,88 @@
+/** `job stop`: ends runs that live, and waits until they are over. The job and its schedule stay. */
+import { MesoError } from '../../base/error.js';
+import { formatCounted, formatSpan } from '../../base/text/format.js';
+import { timerDelay } from '../../base/timer-delay.js';
+import type { Run } from '../../services/jobs/protocol.js';
+import { isLive } from '../../views/facts/job.js';
+import { type ChangeSession, withChangeSession } from '../app/change-session.js';
+import { withinTimeout } from '../cluster/session.js';
+import { confirm } from '../confirm.js';
+import type { ServicesWatch } from '../services/services-watch.js';
+import type { JobDeleteFlags } from './delete-jobs.js';
+import { findRun, splitTarget } from './job-name.js';
+import { END_WORDS, runRecord } from './job-rows.js';
+import { watchRuns } from './run-job.js';
+import { jobOf } from './show-job.js';
+
+export interface JobStopFlags extends JobDeleteFlags {
+  readonly detach: boolean;
+}
+
+/** `target`: JOB, of which all runs that live are meant, or JOB/RUN. Returns the exit status. */
+export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
+  const { job, run } = splitTarget(target);
+  return withChangeSession(flags, async (change) => {
+    const { interrupts, session, timeoutMs } = change;
+    const { console, services } = session;
+    const report = await jobOf(job, session);
+    const runs = (run === undefined ? report.runs : [findRun(report, run)]).filter(isLive);
+    if (runs.length === 0)
+      console.say(run === undefined ? `${job} has no run that lives.` : `${target} is over already.`);
+    else if (!(await mayStop(job, runs, flags, change))) return 1;
+    for (const { id } of runs) {
+      if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+      await withinTimeout(timeoutMs, 'the answer', (signal) => services.stopRun(job, id, signal));
+    }
+    const after = flags.detach || runs.length === 0 ? runs : await endsOf(job, runs, change);
+    for (const { id, state } of after) console.say(`${id} ${END_WORDS[state] ?? 'is being stopped'}.`);
+    if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+    if (flags.json) await console.print(`${JSON.stringify(after.map(runRecord))}\n`);
+    return 0;
+  });
+}
+
+/** The only one is meant. */
+function mayStop(job: string, runs: readonly Run[], flags: JobStopFlags, { session }: ChangeSession): Promise<boolean> {
+  const { cluster, console } = session;
+  if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
+  const items = runs.map(({ id, state }) => `${id}, ${state}`);
+  return confirm(
+    { text: `Stop ${formatCounted(runs.length, 'run')} of ${job}?`, items, hasDryRun: false },
+    { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm },
+    { console, context: cluster.context },
+  );
+}
+
+/** As each has ended; after Ctrl-C as it was last seen. Throws TIMEOUT. */
+async function endsOf(job: string, runs: readonly Run[], change: ChangeSession): Promise<readonly Run[]> {
+  const { interrupts, session, timeoutMs } = change;
+  const deadline = AbortSignal.timeout(timerDelay(timeoutMs));
+  const seen = new Map(runs.map((run) => [run.id, run]));
+  let watch: ServicesWatch | undefined;
+  try {
+    watch = await watchRuns(session, AbortSignal.any([deadline, interrupts.stage(0)]));
+    for (const run of seen.values()) {
+      if (!isLive(run)) continue;
+      await watch.until(
+        run.id,
+        (signal) => session.services.job(job, signal),
+        (report) => {
+          const known = new Map(report?.runs.map((one) => [one.id, one]));
+          // One that is not told any more has gone with its job, or newer ends have taken its place.
+          for (const [id, before] of seen)
+            seen.set(id, known.get(id) ?? (isLive(before) ? { ...before, state: 'stopped' } : before));
+          return isLive(seen.get(run.id) ?? run) ? undefined : true;
+        },
+      );
+    }
+  } catch (error) {
+    if (deadline.aborted)
+      throw new MesoError('TIMEOUT', `${job} has not ended within ${formatSpan(timeoutMs)}. It is being stopped.`, {
+        suggestions: [`mesoctl job show ${job}`],
+      });
+    if (interrupts.first === undefined) throw error;
+  } finally {
+    watch?.close();
+  }
+  return [...seen.values()];
+}

@@ -1,0 +1,32 @@
+/** `job suspend` and `job resume`: whether a job runs by itself. */
+import { formatCounted, formatTime } from '../../base/text/format.js';
+import type { ScheduleStep } from '../../services/client/services-client.js';
+import type { JobReport } from '../../services/http/reports.js';
+import { isLive, isSuspended } from '../../views/facts/job.js';
+import { withinTimeout } from '../cluster/session.js';
+import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
+import { findJob } from './job-name.js';
+import { jobRecord } from './job-rows.js';
+
+export interface JobSwitchFlags extends ServicesSessionFlags {
+  readonly json: boolean;
+}
+
+export function switchJob(name: string, step: ScheduleStep, flags: JobSwitchFlags): Promise<void> {
+  return withServices(flags, async ({ cluster, console, services }) => {
+    const report = await withinTimeout(cluster.timeoutMs, 'the answer', async (signal) =>
+      services.switchJob(findJob(await services.jobs(signal), name).spec.id, step, signal),
+    );
+    console.say(describeSwitch(report));
+    if (flags.json) await console.print(`${JSON.stringify(jobRecord(report))}\n`);
+  });
+}
+
+function describeSwitch(report: JobReport): string {
+  const { nextDueAt, runs, spec } = report;
+  if (!isSuspended(report))
+    return `${spec.id} runs by itself${nextDueAt === undefined ? '' : `, next at ${formatTime(nextDueAt / 1000)}`}.`;
+  const live = runs.filter(isLive).length;
+  const going = `${formatCounted(live, 'run')} ${live === 1 ? 'goes' : 'go'} on: mesoctl job stop ${spec.id}`;
+  return `${spec.id} is suspended. ${live === 0 ? `Back: mesoctl job resume ${spec.id}` : going}`;
+}

@@ -1,0 +1,69 @@
+/** `/mesoctl/v1/jobs`: a job with its runs in one answer, and the changes that Metronome has no route for. */
+import type { Job, JobAnswer } from '../jobs/protocol.js';
+import { type ApiRequest, isFields } from './api-request.js';
+import { listInSlices } from './in-slices.js';
+import { askFor, specOf } from './metronome/metronome-api.js';
+import { isRefusal, json, Refusal, type Reply } from './reply.js';
+import type { JobReport } from './reports.js';
+
+export async function listJobs({ rights, services }: ApiRequest): Promise<Reply> {
+  const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
+  const write = (job: Job): JobReport[] => [{ ...job, runs: services.jobs.runsOf(job.spec.id).slice(0, 1) }];
+  return { status: 200, body: await listInSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
+}
+
+export function showJob({ rights, services }: ApiRequest, id: string): Reply {
+  const job = services.jobs.jobs.get(id);
+  if (job === undefined || !rights.maySee(job.spec.run)) return unknownJob(id);
+  return json({ ...job, runs: services.jobs.runsOf(id) } satisfies JobReport);
+}
+
+function unknownJob(id: string): Refusal {
+  return new Refusal(404, `Job '${id}' does not exist`);
+}
+
+/** Whether there is one or not; what is not named gets its default. */
+export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  const before = request.services.jobs.jobs.get(id);
+  if (before !== undefined && !request.rights.maySee(before.spec.run))
+    return new Refusal(403, `${id} belongs to a role that you may not use`);
+  const spec = specOf(request, fields, { id, before: before?.spec });
+  if (isRefusal(spec)) return spec;
+  return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
+}
+
+/** Now, with `env` beside that of the job and `args` in place of its command. */
+export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isRefusal(fields)) return fields;
+  const refusal = refusalOfChange(request, id);
+  if (refusal !== undefined) return refusal;
+  const { args, env } = fields;
+  if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
+    return new Refusal(422, '"args" is a list of texts');
+  if (env !== undefined && !isTexts(env)) return new Refusal(422, '"env" has texts by their names');
+  return askFor(request, { type: 'run-job', jobId: id, args, env }, 201, writeNewRun);
+}
+
+export function retryRun(request: ApiRequest, id: string, runId: string): Reply | Promise<Reply> {
+  return refusalOfChange(request, id) ?? askFor(request, { type: 'retry-run', jobId: id, runId }, 201, writeNewRun);
+}
+
+export function switchJob(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {
+  const change = { type: 'switch-job', jobId: id, isEnabled } as const;
+  return refusalOfChange(request, id) ?? askFor(request, change, 200, () => showJob(request, id));
+}
+
+function refusalOfChange(request: ApiRequest, id: string): Refusal | undefined {
+  const job = request.services.jobs.jobs.get(id);
+  return job === undefined || !request.rights.maySee(job.spec.run) ? unknownJob(id) : request.refusalFor(job.spec.run);
+}
+
+function writeNewRun(answer: JobAnswer): Reply {
+  return json(answer.type === 'run' ? answer.run : {}, { status: 201 });
+}
+
+function isTexts(value: unknown): value is Readonly<Record<string, string>> {
+  return isFields(value) && Object.values(value).every((text) => typeof text === 'string');
+}

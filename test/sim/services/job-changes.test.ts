@@ -1,0 +1,64 @@
+/** What people do to a job and its runs by hand: suspend, resume, retry. */
+import { expect, it } from 'vitest';
+import { JobWorld, jobSpec, schedule } from './job-world.js';
+
+const HOUR = 3_600_000;
+const jobId = 'report';
+
+it('a suspended job does not run, also after a takeover, and catches up with nothing', () => {
+  const world = new JobWorld();
+  const schedules = [schedule('0 * * * *', { startingDeadlineSeconds: 86_400 }), schedule('0 2 * * *', { id: 'b' })];
+  world.answerTo({ type: 'put-job', spec: jobSpec(schedules) });
+  world.advance(HOUR);
+  world.begin();
+  const suspended = world.answerTo({ type: 'switch-job', jobId, isEnabled: false });
+  expect(suspended).toMatchObject({ type: 'job', job: { nextDueAt: undefined } });
+  expect(world.answerTo({ type: 'switch-job', jobId, isEnabled: false })).toEqual(suspended);
+  world.advance(HOUR);
+  world.restart();
+  world.advance(2.5 * HOUR);
+  expect(world.ends).toEqual(['running']);
+  world.finish('TASK_FINISHED');
+  world.answerTo({ type: 'switch-job', jobId, isEnabled: true });
+  expect(world.ends).toEqual(['succeeded']);
+  world.advance(HOUR);
+  expect(world.runs.map(({ id }) => id)).toEqual(['report.20260101T050000Z', 'report.20260101T010000Z']);
+});
+
+it('a job without a schedule cannot be suspended', () => {
+  const world = new JobWorld();
+  world.answerTo({ type: 'put-job', spec: jobSpec([]) });
+  expect(world.answerTo({ type: 'switch-job', jobId, isEnabled: false })).toMatchObject({ status: 409 });
+});
+
+it('a retry is of the job as it is now, with what the run was given', () => {
+  const world = new JobWorld();
+  const retryLast = () => world.answerTo({ type: 'retry-run', jobId, runId: world.runs[0]?.id ?? '' });
+  world.answerTo({ type: 'put-job', spec: jobSpec([], { env: { DAY: 'today', DB: 'old' } }) });
+  world.answerTo({ type: 'run-job', jobId, args: ['./again'], env: { DAY: 'monday' } });
+  world.begin();
+  expect(retryLast()).toMatchObject({ type: 'refused', status: 409 });
+  world.finish('TASK_FAILED');
+  world.answerTo({ type: 'put-job', spec: jobSpec([], { mem: 512, env: { DAY: 'today', DB: 'new' } }) });
+  world.restart();
+  world.settle();
+  const wanted = { cmd: undefined, args: ['./again'], mem: 512, env: { DAY: 'monday', DB: 'new' } };
+  for (let round = 0; round < 2; round++) {
+    expect(retryLast()).toMatchObject({ type: 'run', run: { spec: { run: wanted } } });
+    world.begin();
+    world.finish('TASK_FAILED');
+  }
+  expect(world.ends).toEqual(['failed', 'failed', 'failed']);
+  expect(world.answerTo({ type: 'retry-run', jobId, runId: 'none' })).toMatchObject({ type: 'unknown' });
+});
+
+it('a retry of a run that was given nothing has the command of today', () => {
+  const world = new JobWorld();
+  world.answerTo({ type: 'put-job', spec: jobSpec([], { cmd: undefined, args: ['./old'] }) });
+  world.answerTo({ type: 'run-job', jobId, env: {} });
+  world.begin();
+  world.finish('TASK_FAILED');
+  world.answerTo({ type: 'put-job', spec: jobSpec([], { cmd: './mended' }) });
+  const answer = world.answerTo({ type: 'retry-run', jobId, runId: world.runs[0]?.id ?? '' });
+  expect(answer).toMatchObject({ run: { spec: { run: { cmd: './mended' } } } });
+});

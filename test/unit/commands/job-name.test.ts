@@ -1,0 +1,26 @@
+/** How people name runs of a job. */
+import { expect, test } from 'vitest';
+import { findRun, splitTarget } from '../../../src/cli/job/job-name.js';
+import type { JobReport } from '../../../src/services/http/reports.js';
+
+const IDS = ['report.20260103T020000Z-k3x9ab', 'report.20260103T020000Z', 'report.20260102T020000Z'];
+const report = { spec: { id: 'report' }, runs: IDS.map((id) => ({ id })) } as unknown as JobReport;
+
+test.each([
+  ['report.20260103T020000Z', 1],
+  ['20260103T020000Z', 1],
+  ['20260102', 2],
+  ['report.20260102', 2],
+  ['k3x9ab', 0],
+])('%s names one run', (name, place) => {
+  expect(findRun(report, name).id).toBe(IDS[place]);
+});
+
+test('what fits several runs, or none, names none', () => {
+  expect(() => findRun(report, '20260103')).toThrow('2 runs of report fit "20260103"');
+  expect(() => findRun(report, '2025')).toThrow('report has no run 2025');
+});
+
+test.each(['report/', '/run', 'report/a/b'])('%s is refused: an empty variable must not mean all runs', (target) => {
+  expect(() => splitTarget(target)).toThrow('is neither JOB nor JOB/RUN');
+});
