@@ -126,7 +126,9 @@ export class MesoctlHelp extends Help {
       // Of `snapshot save` and `snapshot restore` once the common word.
       const verbs = [...new Set(own.map(({ id }) => id.slice(noun.length + 1).split(':')[0] ?? ''))];
       const description = this.config.topics.find(({ name }) => name === noun)?.description ?? '';
-      return verbs.length === 0 ? [] : [[`${noun.padEnd(11)} ${inOneLine(verbs)}`, briefOfTopic(description)]];
+      const [name, brief] = [`${noun.padEnd(11)} `, briefOfTopic(description)];
+      const room = Math.min(VERBS_WIDTH, WIDTH - name.length - brief.length - 4);
+      return verbs.length === 0 ? [] : [[`${name}${inOneLine(verbs, room)}`, brief]];
     });
   }
 
@@ -255,9 +257,9 @@ function columns(rows: readonly Row[]): string[] {
 }
 
 /** With room for what the noun is; its own help has all of them. */
-function inOneLine(verbs: readonly string[]): string {
+function inOneLine(verbs: readonly string[], width: number): string {
   const text = verbs.join(' ');
-  return text.length <= VERBS_WIDTH ? text : `${text.slice(0, text.lastIndexOf(' ', VERBS_WIDTH - 4))} ...`;
+  return text.length <= width ? text : `${text.slice(0, text.lastIndexOf(' ', width - 4))} ...`;
 }
 
 /** `text` at its blanks, or `text` as parts that are not broken themselves. */
