@@ -48,12 +48,6 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
   const never = isSuspended
     ? 'It is suspended: it runs only when somebody asks for it.'
     : 'It runs when somebody asks for it.';
-  const action: GridColumn<RunRow> = {
-    heading: 'Change',
-    isHeadingHidden: true,
-    place: 'e',
-    cell: (run) => <RunAction id={key} run={run} cluster={cluster} />,
-  };
   return (
     <Page
       title={last === null ? `${key} has not run yet` : `${key}: last run ${stateWord(last.state).toLowerCase()}`}
@@ -77,7 +71,7 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
           <Panel title="Runs">
             {rows.length === 0 && <p className="hint">It has not run yet.</p>}
             {rows.length > 0 && (
-              <Grid caption="Runs" columns={[...COLUMNS, action]} rows={rows} keyOf={({ key }) => key} />
+              <Grid caption="Runs" columns={columnsOf(key, cluster)} rows={rows} keyOf={({ key }) => key} />
             )}
           </Panel>
         </div>
@@ -102,7 +96,7 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
 
 const LIVE = ['starting', 'running'];
 
-const COLUMNS: readonly GridColumn<RunRow>[] = [
+const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] => [
   {
     heading: 'Run',
     place: 'a',
@@ -122,10 +116,15 @@ const COLUMNS: readonly GridColumn<RunRow>[] = [
       endedAt !== null && startedAt !== null && formatSpan(1000 * (endedAt - startedAt)),
   },
   {
-    heading: 'Output',
+    heading: 'Output and changes',
     isHeadingHidden: true,
     place: 'c',
-    cell: ({ state, task }) => <TaskDoors task={task} isLive={LIVE.includes(state)} />,
+    cell: (run) => (
+      <>
+        <TaskDoors task={run.task} isLive={LIVE.includes(run.state)} />{' '}
+        <RunAction id={id} run={run} cluster={cluster} />
+      </>
+    ),
   },
   { heading: 'Agent', place: 'x', style: 'name', cell: ({ host }) => host },
 ];
