@@ -9,7 +9,7 @@ import type { Context } from './context.js';
 import { Dependencies } from './dependencies.js';
 import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
 import type { App, ChangeNote, Group } from './model.js';
-import type { Answer, Change } from './protocol.js';
+import type { Answer, AppChange, Change } from './protocol.js';
 import { tell } from './tell.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
@@ -27,6 +27,8 @@ export function changeApps(context: Context, change: AppsChange, by: ChangeNote)
   const { books } = context;
   if (change.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
+  const clash = change.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
+  if (clash !== undefined) return refuse(409, clash);
   const locks = new Set(change.apps.flatMap(({ id }) => books.lockOf(id) ?? []));
   if (locks.size > 0 && !change.force) return { type: 'locked', deployments: [...locks] };
   if (books.deployments.size - locks.size >= MAX_DEPLOYMENTS)
@@ -43,6 +45,15 @@ export function changeApps(context: Context, change: AppsChange, by: ChangeNote)
     if (deployment !== undefined) cancelDeployment(context, deployment);
   }
   return carryOut(context, change, by, { specs, groups, depths });
+}
+
+/** Apps and pods share their ids, and neither becomes the other: clients of the one kind would not know its history. */
+function clashOf({ books }: Context, { id, spec }: AppChange): string | undefined {
+  const before = books.apps.get(id);
+  if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
+    return undefined;
+  const kind = before.spec.pod === undefined ? 'an app' : 'a pod';
+  return `${id} is ${kind}: ${before.isDeleting ? 'wait until it is gone' : 'delete it first'}, or take another id`;
 }
 
 function refuse(status: 403 | 409 | 422, message: string): Answer {

@@ -33,7 +33,7 @@ export function stepsOf(outcomes: readonly AppOutcome[], depths: ReadonlyMap<str
 
 export function beginDeployment(context: Context, deployment: Deployment): void {
   context.books.addDeployment(deployment);
-  tellDeployment(context, 'deployment_info', deployment, { currentStep: { actions: deployment.steps[0] ?? [] } });
+  tellDeployment(context, 'deployment_info', deployment, { step: deployment.steps[0] ?? [] });
   runStep(context, deployment);
 }
 
@@ -64,7 +64,7 @@ export function checkDeployment(context: Context, id: string): void {
   if (deployment === undefined) return;
   const actions = deployment.steps[deployment.step] ?? [];
   if (!actions.every(({ app, action }) => isDone(context, deployment, app, action))) return;
-  if (actions.length > 0) tellDeployment(context, 'deployment_step_success', deployment, { currentStep: { actions } });
+  if (actions.length > 0) tellDeployment(context, 'deployment_step_success', deployment, { step: actions });
   if (deployment.step + 1 < deployment.steps.length) {
     const next = { ...deployment, step: deployment.step + 1 };
     context.books.deployments.set(id, next);

@@ -35,7 +35,7 @@ function handleReadiness(context: Context, book: AppBook, instance: Instance, re
   judge(context, book, next);
 }
 
-interface Finding {
+export interface Finding {
   readonly check: number;
   readonly isGood: boolean;
   readonly cause?: string | undefined;

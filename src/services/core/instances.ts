@@ -10,7 +10,7 @@ import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
 import type { Context } from './context.js';
 import { instanceIdOf } from './instance-id.js';
-import { type Instance, type Place, taskIdOf } from './model.js';
+import { type Instance, type Place, taskIdOf, taskIdsOf } from './model.js';
 import { endProbes } from './probes.js';
 import { tellInstance } from './tell.js';
 
@@ -111,8 +111,16 @@ export function drainMsOf({ app }: AppBook): number {
 
 export function kill(context: Context, book: AppBook, instance: Instance): void {
   context.letSleep(instance.id);
-  const graceSeconds = (book.appOf(instance.version) ?? book.app).spec.taskKillGracePeriodSeconds;
-  context.kills.order({ taskId: taskIdOf(instance), agentId: instance.place?.agentId, graceSeconds });
+  // Of a pod, some may have ended while it drained.
+  orderKills(context, book, book.instances.get(instance.id) ?? instance);
+}
+
+/** Containers of a pod have their own grace periods, which their agent knows. */
+export function orderKills(context: Context, book: AppBook, instance: Instance): void {
+  const { pod, taskKillGracePeriodSeconds } = (book.appOf(instance.version) ?? book.app).spec;
+  const graceSeconds = pod === undefined ? taskKillGracePeriodSeconds : undefined;
+  for (const taskId of taskIdsOf(instance))
+    context.kills.order({ taskId, agentId: instance.place?.agentId, graceSeconds });
 }
 
 /** `condition`: how it ended, in Marathon's words. */
@@ -155,7 +163,7 @@ export function backOff(context: Context, book: AppBook, instance: Instance, spe
 
 function leaveTask(context: Context, instance: Instance): void {
   context.letSleep(instance.id);
-  context.kills.ended(context, taskIdOf(instance));
+  for (const taskId of taskIdsOf(instance)) context.kills.ended(context, taskId);
   if (instance.place !== undefined)
     context.restingPorts.add(instance.place.agentId, instance.place.ports, context.now.monotonicMs);
   endProbes(context, instance);

@@ -4,8 +4,9 @@
  *
  * Times named `...At` are Unix milliseconds; a version is the time of its change as Marathon writes it: 2026-01-02T10:00:00.000Z.
  */
-import type { TaskState } from '../../wire/gen/mesos.js';
+import type { TaskState, TaskStatus_Reason } from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { containerTaskIdOf } from './instance-id.js';
 
 export interface App {
   readonly spec: AppSpec;
@@ -60,7 +61,12 @@ export interface Instance {
   /** It waits in place of a task that was lost through no fault of its own: it goes first. */
   readonly isReplacement?: boolean | undefined;
   readonly place?: Place | undefined;
+  /** Of a pod: all its tasks as one. */
   readonly task?: TaskFacts | undefined;
+  /** Of a pod: those that have been heard of. */
+  readonly containers?: readonly ContainerFacts[] | undefined;
+  /** Of a pod: those that have ended while others have not. Stored, for nobody tells of an end again once it is acknowledged. */
+  readonly ends?: readonly ContainerEnd[] | undefined;
   /** By the checks, in their order. */
   readonly health: readonly HealthResult[];
   readonly isHealthy?: boolean | undefined;
@@ -83,6 +89,8 @@ export interface Place {
   /** On the agent, in the order of the app's ports; null: that mapping has none there. */
   readonly ports: readonly (number | null)[];
   readonly launchedAt: number;
+  /** Of a pod: their names. */
+  readonly containers?: readonly string[] | undefined;
   /** Persistent volumes: containerPath and id. */
   readonly volumes?: readonly { readonly containerPath: string; readonly id: string }[] | undefined;
 }
@@ -95,6 +103,16 @@ export interface TaskFacts {
   readonly message?: string | undefined;
   /** Of the agent's own check. */
   readonly checkResult?: Readonly<Record<string, unknown>> | undefined;
+}
+
+export interface ContainerFacts extends TaskFacts {
+  readonly name: string;
+  readonly reason?: TaskStatus_Reason | undefined;
+  readonly isHealthy?: boolean | undefined;
+}
+
+export interface ContainerEnd extends Pick<ContainerFacts, 'name' | 'state' | 'reason' | 'message'> {
+  readonly at: number;
 }
 
 export interface HealthResult {
@@ -169,7 +187,21 @@ export interface Deployment {
   readonly original: Readonly<Record<string, App | null>>;
 }
 
-/** "shop_web.instance-UUID._app.2", as Marathon names tasks. */
-export function taskIdOf({ id, incarnation }: Pick<Instance, 'id' | 'incarnation'>): string {
-  return `${id}._app.${incarnation}`;
+type Named = Pick<Instance, 'id' | 'incarnation' | 'place' | 'ends'>;
+
+/** "shop_web.instance-UUID._app.2", as Marathon names tasks. Of a pod that is placed: that of its first container. */
+export function taskIdOf({ id, incarnation, place }: Named): string {
+  return containerTaskIdOf({ instanceId: id, incarnation }, place?.containers?.[0]);
+}
+
+/** Of a pod: those that have not ended. */
+export function liveContainersOf({ ends = [], place }: Named): readonly string[] {
+  return (place?.containers ?? []).filter((name) => !ends.some((end) => end.name === name));
+}
+
+/** All that may still run: one of an app, several of a pod. */
+export function taskIdsOf(instance: Named): readonly string[] {
+  if (instance.place?.containers === undefined) return [taskIdOf(instance)];
+  const name = { instanceId: instance.id, incarnation: instance.incarnation };
+  return liveContainersOf(instance).map((container) => containerTaskIdOf(name, container));
 }

@@ -199,9 +199,8 @@ export class Placing {
       else placeIn(context, book, instance, placed.place);
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
-    const operation: mesos.Offer_Operation = { type: 'LAUNCH', launch: { task_infos: tasks.map(({ task }) => task) } };
-    const taskIds = tasks.map(({ taskId }) => taskId);
-    outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: [operation], taskIds });
+    const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
+    outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(tasks), taskIds });
   }
 
   #declineOld(context: Context): void {
@@ -223,6 +222,16 @@ export class Placing {
     if (left.length > 0)
       context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds: REFUSE_SECONDS });
   }
+}
+
+/** One for all tasks of apps and jobs, and one for each instance of a pod. */
+function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
+  const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
+  const groups = tasks.flatMap(({ group }) => group ?? []);
+  return [
+    ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),
+    ...groups.map((launch_group) => ({ type: 'LAUNCH_GROUP', launch_group }) as const),
+  ];
 }
 
 function underWayOf({ books, options }: Context): number {

@@ -6,11 +6,12 @@
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppBook } from './app-book.js';
+import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
 import type { Context } from './context.js';
 import { handleHealth, judge } from './health.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
-import { backOff, forget, put, waitAgain, watchStart } from './instances.js';
-import { type Instance, taskIdOf } from './model.js';
+import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
+import { type Instance, taskIdsOf } from './model.js';
 import { beginProbes, endProbes, isOurs } from './probes.js';
 import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
 import { tell, tellStatus } from './tell.js';
@@ -25,10 +26,10 @@ export function handleStatus(context: Context, status: mesos.TaskStatus): void {
   if (status.uuid !== undefined) context.outbox.push({ type: 'afterPersist', kind: 'acknowledge', status });
 }
 
-function handleTask(context: Context, { instanceId, incarnation }: TaskName, status: mesos.TaskStatus): void {
+function handleTask(context: Context, { container, instanceId }: TaskName, status: mesos.TaskStatus): void {
   const book = context.books.book(appIdOf(instanceId));
   const instance = book?.instances.get(instanceId);
-  if (book === undefined || instance === undefined || instance.incarnation !== incarnation) {
+  if (book === undefined || instance === undefined || !taskIdsOf(instance).includes(status.task_id.value)) {
     endUnknown(context, status);
     return;
   }
@@ -37,8 +38,14 @@ function handleTask(context: Context, { instanceId, incarnation }: TaskName, sta
     endUnknown(context, status);
     return;
   }
+  if (container !== undefined) {
+    handleContainer(context, book, instance, container, status);
+    return;
+  }
   context.unanswered.delete(instanceId);
   const meaning = meaningOf(status);
+  if (instance.task?.state !== status.state)
+    tellStatus(context, { ...instance, task: factsOf(status, instance, context.now.unixMs) }, status);
   if (meaning === 'ended') handleEnd(context, book, instance, status);
   else handleLife(context, book, instance, status, meaning);
 }
@@ -68,7 +75,6 @@ function handleLife(
   meaning: Meaning,
 ): void {
   const task = factsOf(status, before, context.now.unixMs);
-  const isKnown = before.task?.state === status.state;
   const after = { ...before, task };
   if (before.phase === 'stopping') {
     if (meaning === 'unreachable') forget(context, book, after, 'Unreachable');
@@ -76,7 +82,6 @@ function handleLife(
   } else if (meaning === 'unreachable') becomeUnreachable(context, book, after, status);
   else if (meaning === 'coming') handleComing(context, book, after);
   else handleRunning(context, book, before, after, status);
-  if (!isKnown) tellStatus(context, after, status);
 }
 
 function handleComing(context: Context, book: AppBook, instance: Instance): void {
@@ -119,6 +124,55 @@ function becomeRunning(context: Context, book: AppBook, before: Instance, after:
   });
   beginProbes(context, book, running);
   return running;
+}
+
+/* ---------------------------------------------------------------- pods */
+
+/** The instance is told what all its tasks say together, as if it had one. */
+function handleContainer(
+  context: Context,
+  book: AppBook,
+  before: Instance,
+  name: string,
+  status: mesos.TaskStatus,
+): void {
+  const instance = withStatus(before, name, status, context.now.unixMs);
+  const hasEnded = meaningOf(status) === 'ended';
+  if (haveAllSpoken(instance)) context.unanswered.delete(instance.id);
+  if (hasEnded) context.kills.ended(context, status.task_id.value);
+  if (containerFactsOf(before, name)?.state !== status.state)
+    tellStatus(context, { ...instance, task: containerFactsOf(instance, name) }, status);
+  const whole = statusOfAll(instance, status);
+  const meaning = whole && meaningOf(whole);
+  if (whole !== undefined && meaning === 'ended') {
+    handleEnd(context, book, instance, whole);
+    return;
+  }
+  if (isEnding(instance) && meaning !== 'unreachable') endOthers(context, book, instance, status);
+  else if (whole === undefined) put(context, book, instance);
+  else handleLife(context, book, instance, whole, meaningOf(whole));
+  judgeContainers(context, book, instance.id, name);
+  const after = book.instances.get(instance.id);
+  if (hasEnded && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });
+}
+
+/** It starts again when the last of them has ended: until then they have its ports, and may write to what it shares. */
+function endOthers(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+  const isBack = (instance.phase === 'unreachable' || instance.phase === 'replaced') && meaningOf(status) !== 'ended';
+  const phase = isBack ? 'running' : instance.phase;
+  // It is neither given up, nor about to count as ready.
+  if (phase === 'running') context.letSleep(instance.id);
+  const task = factsOf({ ...status, state: 'TASK_KILLING' }, instance, context.now.unixMs);
+  orderKills(context, book, put(context, book, { ...instance, phase, task, isReady: false }));
+}
+
+function judgeContainers(context: Context, book: AppBook, id: string, speaker: string): void {
+  const instance = book.instances.get(id);
+  if (instance?.phase !== 'running' || instance.task === undefined || isEnding(instance)) return;
+  const spec = book.appOf(instance.version)?.spec;
+  if (spec === undefined) return;
+  for (const finding of findingsOf(instance, spec, speaker))
+    handleHealth(context, book, book.instances.get(id) ?? instance, spec, finding);
 }
 
 /* ---------------------------------------------------------------- unreachable */
@@ -169,7 +223,6 @@ function giveUp(context: Context, book: AppBook, instance: Instance, isLoss: boo
 
 function handleEnd(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   const ended = { ...instance, task: factsOf(status, instance, context.now.unixMs) };
-  tellStatus(context, ended, status);
   if (isFailure(status.state) && instance.phase !== 'stopping') rememberFailure(context, book, ended, status);
   const spec = book.appOf(instance.version)?.spec;
   if (instance.phase === 'stopping' || instance.phase === 'replaced' || spec === undefined) {
@@ -183,7 +236,7 @@ function handleEnd(context: Context, book: AppBook, instance: Instance, status: 
 function rememberFailure(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   book.lastFailure = {
     appId: instance.appId,
-    taskId: taskIdOf(instance),
+    taskId: status.task_id.value,
     agentId: instance.place?.agentId,
     host: instance.place?.host ?? '',
     state: status.state,

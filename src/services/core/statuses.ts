@@ -1,7 +1,7 @@
 /** What a status update says of a task, whatever master it comes from. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import type { Instance, TaskFacts } from './model.js';
+import type { ContainerFacts, Instance, TaskFacts } from './model.js';
 
 export type Meaning = 'coming' | 'running' | 'unreachable' | 'ended';
 
@@ -12,7 +12,7 @@ const MAY_COME_BACK: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<
   'REASON_AGENT_REMOVED',
 ]);
 
-export function meaningOf({ state, reason }: mesos.TaskStatus): Meaning {
+export function meaningOf({ state, reason }: Pick<ContainerFacts, 'state' | 'reason'>): Meaning {
   if (state === 'TASK_UNREACHABLE') return 'unreachable';
   if (state === 'TASK_LOST' && MAY_COME_BACK.has(reason)) return 'unreachable';
   if (isTerminal(state) || state === 'TASK_UNKNOWN') return 'ended';

@@ -8,7 +8,7 @@
 import { askAgainMs } from './ask-again.js';
 import type { Context } from './context.js';
 import { drainMsOf, killLater } from './instances.js';
-import { type HealthResult, type Instance, taskIdOf } from './model.js';
+import { type HealthResult, type Instance, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
 import { beginRollout } from './rollouts.js';
 import { tell } from './tell.js';
@@ -79,7 +79,7 @@ function loadVersions(
 
 /** One with a task counts as running until somebody has said how it is; what was ready is, until a check fails. */
 function loadInstance(context: Context, stored: Instance): void {
-  const { id, appId, incarnation, version, phase, phaseSince, place, notBefore, isReady, isReplacement } = stored;
+  const { id, appId, incarnation, version, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } = stored;
   const book = context.books.book(appId);
   if (book === undefined) {
     // Its app went in the same write; only the place of a task can be left.
@@ -95,6 +95,7 @@ function loadInstance(context: Context, stored: Instance): void {
     phase: isResting ? phase : 'running',
     phaseSince,
     place,
+    ends,
     notBefore,
     isReplacement,
     health: isReady ? (book.appOf(version)?.spec.healthChecks ?? []).map(() => GOOD) : [],
@@ -154,7 +155,7 @@ function* askUnanswered(context: Context): Generator<void, void> {
   for (const id of context.unanswered) {
     const instance = context.books.instance(id);
     if (instance?.place === undefined) context.unanswered.delete(id);
-    else tasks.push({ taskId: taskIdOf(instance), agentId: instance.place.agentId });
+    else for (const taskId of taskIdsOf(instance)) tasks.push({ taskId, agentId: instance.place.agentId });
     if (tasks.length < TASKS_OF_A_CALL) continue;
     yield* ask(context, tasks);
     tasks = [];

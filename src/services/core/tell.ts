@@ -2,7 +2,8 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import { conditionOf } from './condition.js';
 import type { Context } from './context.js';
-import { type Deployment, type Instance, type Rollout, taskIdOf } from './model.js';
+import type { Deployment, Instance, Rollout } from './model.js';
+import { isPodIn, writeStep } from './pod-actions.js';
 
 type Body = Readonly<Record<string, unknown>>;
 
@@ -28,7 +29,7 @@ export function tellStatus(context: Context, instance: Instance, status: mesos.T
   const { appId, version, place } = instance;
   tell(context, 'status_update_event', {
     slaveId: status.agent_id?.value ?? place?.agentId ?? '',
-    taskId: taskIdOf(instance),
+    taskId: status.task_id.value,
     taskStatus: status.state,
     message: status.message ?? '',
     appId,
@@ -39,10 +40,21 @@ export function tellStatus(context: Context, instance: Instance, status: mesos.T
   });
 }
 
-export function tellDeployment(context: Context, type: string, deployment: Deployment, more: Body = {}): void {
+interface AboutDeployment {
+  readonly step?: Deployment['steps'][number];
+  readonly reason?: string;
+}
+
+export function tellDeployment(
+  context: Context,
+  type: string,
+  deployment: Deployment,
+  { step, ...more }: AboutDeployment = {},
+): void {
   const { id, version, steps } = deployment;
-  const actions = steps.map((step) => ({ actions: step.map(({ action, app }) => ({ action, app })) }));
-  tell(context, type, { id, plan: { id, steps: actions, version, original: {}, target: {} }, ...more });
+  const isPod = isPodIn(context.books, deployment);
+  const plan = { id, steps: steps.map((one) => writeStep(one, isPod)), version, original: {}, target: {} };
+  tell(context, type, { id, plan, ...(step === undefined ? {} : { currentStep: writeStep(step, isPod) }), ...more });
 }
 
 export function tellRollout(context: Context, rollout: Rollout): void {

@@ -7,6 +7,7 @@ import { portNeedsOf } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PassInput, PlacedTask } from './placement.js';
 import { shapeOf } from './shape.js';
+import { taskGroup } from './task-group.js';
 import { taskInfo } from './task-info.js';
 
 /** It is known to fit. */
@@ -29,8 +30,11 @@ export function launch({ demand, next }: Contender, offer: OpenOffer, values: Va
     values,
     ports: needs.map((need) => (need === null ? null : (taken.ports[count++] ?? null))),
     launchedAt: at,
+    containers: demand.spec.pod?.containers.map(({ name }) => name),
   };
   const { instanceId, taskId } = waiting;
-  const task = taskInfo({ demand, waiting, place, hasEngine, resources: [...scalars, ...taken.resources], random });
-  return { demandId: demand.id, instanceId, taskId, offerId, place, task };
+  const order = { demand, waiting, place, hasEngine, resources: [...scalars, ...taken.resources], random };
+  const group = demand.spec.pod && taskGroup(order, demand.spec.pod);
+  const task = group?.task_group.tasks?.[0] ?? taskInfo(order);
+  return { demandId: demand.id, instanceId, taskId, offerId, place, task, group };
 }

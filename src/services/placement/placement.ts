@@ -58,6 +58,8 @@ export interface PlacedTask {
   readonly offerId: string;
   readonly place: Place;
   readonly task: mesos.TaskInfo;
+  /** Of a pod: all its tasks, of which `task` is the first. */
+  readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }
 
 export interface PassResult {

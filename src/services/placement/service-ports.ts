@@ -25,6 +25,8 @@ export function giveServicePorts(
   taken: TakenPorts,
   random: Random,
 ): AppSpec | Rejection {
+  // Its JSON has no place for them.
+  if (spec.pod !== undefined) return spec;
   const declared = declaredPortsOf(spec);
   const missing = declared.filter((port) => servicePortOf(port) === 0).length;
   // With `requirePorts` a number would be asked of the agent as well, and hardly any offers these.

@@ -39,11 +39,11 @@ export function agentCheckOf({ check }: AppSpec, ports: readonly TaskPort[]): me
 function lookOf({ exec, http, tcp }: AppCheck, ports: readonly TaskPort[]): Partial<mesos.CheckInfo> {
   if (http !== undefined) return { type: 'HTTP', http: { port: portOf(http, ports), path: http.path ?? '/' } };
   if (tcp !== undefined) return { type: 'TCP', tcp: { port: portOf(tcp, ports) } };
-  return { type: 'COMMAND', command: { command: commandOf(exec?.command ?? {}) } };
+  return { type: 'COMMAND', command: { command: checkCommandOf(exec?.command ?? {}) } };
 }
 
 /** Written as `{shell}`, `{argv}` or, as in health checks, `{value}`. */
-function commandOf({ argv, shell, value }: Readonly<Record<string, unknown>>): mesos.CommandInfo {
+export function checkCommandOf({ argv, shell, value }: Readonly<Record<string, unknown>>): mesos.CommandInfo {
   if (Array.isArray(argv)) return { shell: false, value: String(argv[0]), arguments: argv.map(String) };
   return { shell: true, value: String(shell ?? value ?? '') };
 }

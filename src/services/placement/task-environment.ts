@@ -53,7 +53,7 @@ function commonOf({ enforcesRole = false, spec, version }: NamedTask): readonly 
   return variables;
 }
 
-function valuesOf(env: AppSpec['env']): mesos.Environment_Variable[] {
+export function valuesOf(env: AppSpec['env']): mesos.Environment_Variable[] {
   return Object.entries(env).flatMap(([name, value]) => (typeof value === 'string' ? [variable(name, value)] : []));
 }
 
@@ -64,9 +64,6 @@ function variable(name: string, value: string): mesos.Environment_Variable {
 function aboutApp(spec: AppSpec, version: string, enforcesRole: boolean): Record<string, string> {
   const { container, cpus, disk, gpus, id, mem } = spec;
   const image = container?.type === 'DOCKER' ? container.docker?.image : undefined;
-  const labels = Object.entries(spec.labels).filter(
-    ([key, value]) => key.length < MAX_LABEL_CHARS - LABEL_PREFIX.length && value.length < MAX_LABEL_CHARS,
-  );
   return {
     MARATHON_APP_ID: id,
     MARATHON_APP_VERSION: version,
@@ -76,13 +73,22 @@ function aboutApp(spec: AppSpec, version: string, enforcesRole: boolean): Record
     MARATHON_APP_RESOURCE_DISK: asDouble(disk),
     MARATHON_APP_RESOURCE_GPUS: String(gpus),
     MARATHON_APP_ENFORCE_GROUP_ROLE: enforcesRole ? 'TRUE' : 'FALSE',
+    ...labelVariables(spec.labels),
+  };
+}
+
+export function labelVariables(all: AppSpec['labels']): Record<string, string> {
+  const labels = Object.entries(all).filter(
+    ([key, value]) => key.length < MAX_LABEL_CHARS - LABEL_PREFIX.length && value.length < MAX_LABEL_CHARS,
+  );
+  return {
     MARATHON_APP_LABELS: labels.map(([key]) => labelName(key)).join(' '),
     ...Object.fromEntries(labels.map(([key, value]) => [LABEL_PREFIX + labelName(key), value])),
   };
 }
 
 /** As scripts of Marathon's users know them: 128.0. */
-function asDouble(value: number): string {
+export function asDouble(value: number): string {
   return Number.isInteger(value) ? value.toFixed(1) : String(value);
 }
 

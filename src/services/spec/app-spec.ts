@@ -4,6 +4,7 @@
  *
  * Seconds are numbers, sizes are MB.
  */
+import type { PodSpec } from './pod-spec.js';
 
 export interface AppSpec {
   /** Absolute: "/shop/web". */
@@ -46,6 +47,8 @@ export interface AppSpec {
   readonly tty?: boolean | undefined;
   /** Ours: no JSON of Marathon has it. */
   readonly rollout?: RolloutSpec | undefined;
+  /** It is a pod: each instance has a task for each of these containers, and the keys above say what they need together (`pod-as-app.ts`). */
+  readonly pod?: PodSpec | undefined;
 }
 
 export interface ResourceLimits {

@@ -52,9 +52,9 @@ function isFaults(read: AppJson | readonly Fault[]): read is readonly Fault[] {
 }
 
 /** Clients read an app, change it and send it back, and know nothing of rollouts: only who names it changes it. */
-function rolloutOf(
+export function rolloutOf(
   json: unknown,
-  { rollout }: AppJson,
+  { rollout }: Pick<AppJson, 'rollout'>,
   { existing, isChecked }: { readonly existing: AppSpec | undefined; readonly isChecked: boolean },
 ): AppSpec['rollout'] {
   if ((json as { rollout?: unknown }).rollout === null) return undefined;
@@ -77,7 +77,11 @@ function keptFor(given: AppJson, existing: AppSpec): AppJson {
 }
 
 /** The role of an app that names none, and those that it may name. */
-function rolesFor(id: string, existing: AppSpec | undefined, enforceRole: boolean): { role: string; roles: string[] } {
+export function rolesFor(
+  id: string,
+  existing: AppSpec | undefined,
+  enforceRole: boolean,
+): { role: string; roles: string[] } {
   const [top, ...below] = segmentsOf(id);
   const ofGroup = top === undefined || below.length === 0 ? undefined : top;
   const role = enforceRole && ofGroup !== undefined ? ofGroup : DEFAULT_ROLE;

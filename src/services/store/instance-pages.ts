@@ -9,7 +9,7 @@ import type { Instance } from '../core/model.js';
 const PER_PAGE = 200;
 
 /** What a takeover needs; all else tasks and checks tell again. */
-export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task'> & {
+export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
   /** Left out: no. */
   readonly isReady?: true | undefined;
 };
@@ -80,6 +80,7 @@ export class InstancePages {
 }
 
 function keptOf(instance: Instance): KeptInstance {
-  const { health: _health, isHealthy: _isHealthy, isReady, readiness: _readiness, task: _task, ...kept } = instance;
+  const { health: _health, isHealthy: _isHealthy, isReady, readiness: _readiness, ...others } = instance;
+  const { task: _task, containers: _containers, ...kept } = others;
   return isReady ? { ...kept, isReady } : kept;
 }

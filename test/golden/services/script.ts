@@ -9,6 +9,8 @@
  *   run all | run i1 i2                     their tasks get to RUNNING
  *   status i1 FAILED                        its agent tells so
  *   good i1 | bad all [times]               what their HTTP checks find
+ *   app /p pod=web!,log                     a pod of these containers; "!": with a health check. Their tasks are i1.web and i1.log
+ *   healthy i1.web | unhealthy i1.web       what their agent finds
  *   wait 30s
  *   silent a1   back a1   gone a1   drain a1   leaves a1 10m
  *   crash                                   of this process; another one takes over. "crash without a1": a1 is not back yet
@@ -20,10 +22,11 @@ import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
 import { conditionOf } from '../../../src/services/core/condition.js';
-import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
+import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
 import type { Answer, AppChange, Change, ServicesEffect, Told } from '../../../src/services/core/protocol.js';
 import type { AppSpec, Constraint, RolloutSpec } from '../../../src/services/spec/app-spec.js';
-import { appSpec, httpCheck } from '../../sim/services/specs.js';
+import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import { World } from '../../sim/services/world.js';
 import type { GoldenScript } from '../replay.js';
 
@@ -87,11 +90,14 @@ export class ServicesScript implements GoldenScript {
         return this.#ask({ type: 'kill', instances, scale: words.includes('scale'), wipe: false, force: false });
       }
       case 'run':
-        for (const instance of this.#named(words)) world.cluster.update(taskIdOf(instance), 'TASK_RUNNING');
+        for (const taskId of this.#tasks(words)) world.cluster.update(taskId, 'TASK_RUNNING');
         return undefined;
       case 'status':
-        for (const instance of this.#named([first]))
-          world.cluster.update(taskIdOf(instance), `TASK_${words[1]}` as 'TASK_FAILED');
+        for (const taskId of this.#tasks([first])) world.cluster.update(taskId, `TASK_${words[1]}` as 'TASK_FAILED');
+        return undefined;
+      case 'healthy':
+      case 'unhealthy':
+        for (const id of this.#tasks(words)) world.cluster.update(id, 'TASK_RUNNING', { healthy: verb === 'healthy' });
         return undefined;
       case 'good':
       case 'bad':
@@ -211,6 +217,15 @@ export class ServicesScript implements GoldenScript {
     return ids.flatMap((id) => [...view.instancesOf(id).values()]).filter(({ phase }) => phase !== 'stopping');
   }
 
+  #tasks(words: readonly string[]): readonly string[] {
+    if (words[0] === 'all') return this.#named(words).flatMap(taskIdsOf);
+    return words.flatMap((word) => {
+      const [name = '', container] = word.split('.');
+      const ids = taskIdsOf(this.#instance(name));
+      return ids.filter((id) => container === undefined || parseTaskId(id)?.container === container);
+    });
+  }
+
   #instance(name: string): Instance {
     const id = this.#instances[Number(name.slice(1)) - 1];
     const { view } = this.#world.core;
@@ -253,11 +268,12 @@ export class ServicesScript implements GoldenScript {
   }
 
   #taskLine(verb: string, taskId: string): string {
-    const [, id = '', incarnation = ''] = /^(.*)\._app\.(\d+)$/.exec(taskId) ?? [];
+    const { container, incarnation, instanceId: id = '' } = parseTaskId(taskId) ?? {};
+    const name = container === undefined ? this.#nameOf(id) : `${this.#nameOf(id)}.${container}`;
     const appId = `/${id.slice(0, id.indexOf('.instance')).replaceAll('_', '/')}`;
     const instance = this.#world.core.view.instancesOf(appId).get(id);
     const version = instance === undefined ? appId : this.#versionOf(appId, instance.version);
-    return `${verb} ${version}: ${this.#nameOf(id)}${incarnation === '1' ? '' : ` (task ${incarnation})`}`;
+    return `${verb} ${version}: ${name}${incarnation === 1 ? '' : ` (task ${incarnation})`}`;
   }
 
   #tell({ type, body }: Told): void {
@@ -302,6 +318,7 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (key === 'needs') spec.dependencies = value.split(',');
     else if (key === 'spread') spec.constraints = [[value, 'GROUP_BY']] satisfies Constraint[];
     else if (key === 'http') spec.healthChecks = [httpCheck(value === '' ? {} : { gracePeriodSeconds: Number(value) })];
+    else if (key === 'pod') Object.assign(spec, podOf(value.split(',')));
     else if (key === 'canary') spec.rollout = { ...rollout, canary: Number(value) };
     else if (key === 'deadline') spec.rollout = { ...rollout, deadlineSeconds: Number(value) };
     else if (key === 'on-failure') spec.rollout = { ...rollout, onFailure: value };
@@ -311,6 +328,11 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (value !== '') spec[key] = /^[\d.]+$/.test(value) ? Number(value) : value;
   }
   return spec as unknown as AppSpec;
+}
+
+function podOf(words: readonly string[]): Partial<AppSpec> {
+  const nameOf = (word: string) => word.replace('!', '');
+  return podKeys(words.map(nameOf), words.filter((word) => word.endsWith('!')).map(nameOf));
 }
 
 /** "disabled", or when it is replaced and when it is forgotten: "0,60". */

@@ -7,3 +7,8 @@ it('runs what is wanted when the faults are over, and keeps its rules on the way
   const isSound = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => new Chaos({ seed }).run());
   expect(() => fc.assert(isSound, { numRuns: 60 })).not.toThrow();
 });
+
+it('does the same with pods, whose containers start, finish and fail each by itself', () => {
+  const isSound = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => new Chaos({ seed, hasPods: true }).run());
+  expect(() => fc.assert(isSound, { numRuns: 30, examples: [[395], [811_850_817]] })).not.toThrow();
+});

@@ -3,7 +3,9 @@
  * effects, and people change their minds. What has to hold is checked at each effect, and when the faults are over.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
+import { isEnding } from '../../../src/services/core/containers.js';
+import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
 import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { leastReady } from '../../../src/services/core/reconcile-app.js';
 import type { PassInput, PassResult } from '../../../src/services/placement/placement.js';
@@ -11,7 +13,7 @@ import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';
 import { simpleMatch } from './simple-match.js';
-import { appSpec, httpCheck } from './specs.js';
+import { appSpec, httpCheck, podKeys } from './specs.js';
 import { World, type WorldOptions } from './world.js';
 
 const AGENTS = 4;
@@ -21,17 +23,21 @@ const PEACE_ROUNDS = 40;
 
 export interface ChaosOptions {
   readonly seed: number;
+  /** Its apps are pods of three containers. */
+  readonly hasPods?: boolean | undefined;
   readonly world?: Partial<WorldOptions> | undefined;
 }
 
 export class Chaos {
   readonly #random: Random;
   readonly #world: World;
+  readonly #hasPods: boolean;
   #hasFaults = true;
   /** Somebody has named who is to go. */
   #isAsked = false;
 
-  constructor({ seed, world }: ChaosOptions) {
+  constructor({ hasPods = false, seed, world }: ChaosOptions) {
+    this.#hasPods = hasPods;
     this.#random = seededRandom(seed);
     this.#world = new World({
       seed,
@@ -105,9 +111,11 @@ export class Chaos {
   }
 
   #probe(task: FakeTask, isGood: boolean): void {
-    const [, instanceId = '', incarnation = ''] = /^(.*)\._app\.(\d+)$/.exec(task.id) ?? [];
-    const result = { instanceId, incarnation: Number(incarnation), check: 0, isGood };
-    this.#world.post({ kind: 'probed', results: [result] });
+    const { container, incarnation = 0, instanceId = '' } = parseTaskId(task.id) ?? {};
+    if (container === undefined)
+      this.#world.post({ kind: 'probed', results: [{ instanceId, incarnation, check: 0, isGood }] });
+    else if (task.state === 'TASK_RUNNING' && task.healthy !== isGood)
+      this.#world.cluster.update(task.id, 'TASK_RUNNING', { healthy: isGood });
   }
 
   #tasks(): readonly FakeTask[] {
@@ -144,6 +152,7 @@ export class Chaos {
       instances: Math.floor(this.#random.next() * 6),
       env: isSteady ? before.env : { VERSION: String(this.#random.next()) },
       healthChecks: id === '/b' ? [httpCheck()] : [],
+      ...(this.#hasPods ? podKeys(['x', 'y', 'z'], id === '/b' ? ['x', 'z'] : []) : {}),
       upgradeStrategy: this.#pick([
         { minimumHealthCapacity: 1, maximumOverCapacity: 1 },
         { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
@@ -191,8 +200,8 @@ export class Chaos {
   }
 
   #storedTask(taskId: string): Instance | undefined {
-    const record = this.#world.stored.get(`instance ${taskId.slice(0, taskId.indexOf('._app.'))}`);
-    if (record?.kind !== 'instance' || taskIdOf(record.instance) !== taskId) return undefined;
+    const record = this.#world.stored.get(`instance ${parseTaskId(taskId)?.instanceId}`);
+    if (record?.kind !== 'instance' || !taskIdsOf(record.instance).includes(taskId)) return undefined;
     return record.instance;
   }
 
@@ -207,7 +216,7 @@ export class Chaos {
       const app = this.#world.core.view.apps.get(id);
       if (app === undefined || app.isDeleting) continue;
       const instances = this.#world.core.view.instancesOf(id);
-      const ended = [...before].filter((instance) => instances.get(instance)?.phase === 'stopping');
+      const ended = [...before].filter((instance) => isEndedWhileWell(instances.get(instance)));
       if (ended.length > 0 && this.#readyOf(id).size < leastReady(app.spec))
         throw new Violation(`${id}: ${ended.length} are ended and only ${this.#readyOf(id).size} are left ready`);
     }
@@ -216,7 +225,9 @@ export class Chaos {
   #readyOf(appId: string): ReadonlySet<string> {
     const { dying } = this.#world.cluster;
     const instances = [...this.#world.core.view.instancesOf(appId).values()];
-    const serving = instances.filter((instance) => instance.isReady && dying?.has(taskIdOf(instance)) !== true);
+    const serving = instances.filter(
+      (instance) => instance.isReady && !taskIdsOf(instance).some((id) => dying?.has(id)),
+    );
     return new Set(serving.map(({ id }) => id));
   }
 
@@ -242,8 +253,8 @@ export class Chaos {
       if (app.isDeleting) throw new Violation(`${id} is never gone: ${state}`);
       if (ready.length !== wanted || instances.length !== wanted)
         throw new Violation(`${id} wants ${wanted}, and ${ready.length} of ${instances.length} are ready: ${state}`);
-      for (const instance of instances)
-        if (!running.delete(taskIdOf(instance))) throw new Violation(`${taskIdOf(instance)} does not run`);
+      for (const taskId of instances.flatMap(taskIdsOf))
+        if (!running.delete(taskId)) throw new Violation(`${taskId} does not run`);
     }
     if (running.size > 0) throw new Violation(`nobody wants ${[...running].join(', ')}`);
     if (view.deployments.size > 0) throw new Violation('a deployment never ends');
@@ -252,6 +263,12 @@ export class Chaos {
     const known = [...view.apps.keys()].reduce((sum, id) => sum + view.instancesOf(id).size, 0);
     if (kept !== known) throw new Violation(`${kept} instances are stored, ${known} are known`);
   }
+}
+
+/** A pod may have been told in the same step that a container is ill, or has failed. */
+function isEndedWhileWell(instance: Instance | undefined): boolean {
+  if (instance?.phase !== 'stopping' || isEnding(instance)) return false;
+  return (instance.containers ?? []).every(({ isHealthy }) => isHealthy !== false);
 }
 
 export class Violation extends Error {

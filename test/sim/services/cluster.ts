@@ -10,6 +10,8 @@ export interface FakeTask {
   readonly agentId: string;
   readonly cpus: number;
   state: mesos.TaskState;
+  /** By the check of its agent. */
+  healthy?: boolean | undefined;
   /** Not acknowledged yet, oldest first. */
   readonly updates: mesos.TaskStatus[];
 }
@@ -105,8 +107,8 @@ export class FakeCluster {
 
   accept(offerIds: readonly string[], operations: readonly mesos.Offer_Operation[]): void {
     const isValid = offerIds.every((id) => this.#offered.delete(id));
-    for (const { launch } of operations)
-      for (const { task_id, agent_id, resources } of launch?.task_infos ?? []) {
+    for (const { launch, launch_group } of operations)
+      for (const { task_id, agent_id, resources } of launch?.task_infos ?? launch_group?.task_group.tasks ?? []) {
         const id = task_id.value;
         this.launches.set(id, (this.launches.get(id) ?? 0) + 1);
         if (!isValid || this.agents.get(agent_id.value)?.standing !== 'registered') {
@@ -124,6 +126,7 @@ export class FakeCluster {
     const task = this.tasks.get(taskId);
     if (task === undefined || isTerminal(task.state)) return;
     task.state = state;
+    task.healthy = more.healthy ?? task.healthy;
     const status: mesos.TaskStatus = {
       task_id: { value: taskId },
       agent_id: { value: task.agentId },
@@ -171,6 +174,7 @@ export class FakeCluster {
         source: 'SOURCE_MASTER',
         timestamp: this.unixMs / 1000,
         unreachable_time,
+        healthy: task?.healthy,
       });
     }
   }
@@ -202,7 +206,13 @@ export class FakeCluster {
       if (task.agentId !== id) continue;
       const [first] = task.updates;
       const reason = 'REASON_AGENT_REREGISTERED';
-      const status = first ?? { task_id: { value: task.id }, agent_id: { value: id }, state: task.state, reason };
+      const status = first ?? {
+        task_id: { value: task.id },
+        agent_id: { value: id },
+        state: task.state,
+        reason,
+        healthy: task.healthy,
+      };
       this.scheduler?.status(status);
     }
   }

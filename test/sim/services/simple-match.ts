@@ -1,5 +1,6 @@
 /** A pass that looks at cpus only, and puts each task where most is left: the core's own rules show best without those of placement. */
 import type { PassInput, PassResult, PlacedTask } from '../../../src/services/placement/placement.js';
+import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
 export function* simpleMatch({ offers, demands, agents, at }: PassInput): Generator<undefined, PassResult, undefined> {
   const left = new Map(offers.map((offer) => [offer.id.value, cpusOf(offer)]));
@@ -19,7 +20,7 @@ export function* simpleMatch({ offers, demands, agents, at }: PassInput): Genera
       left.set(offer.id.value, (left.get(offer.id.value) ?? 0) - spec.cpus);
       const agentId = offer.agent_id.value;
       const values = Object.fromEntries((offer.attributes ?? []).map(({ name, text }) => [name, text?.value ?? '']));
-      placed.push({
+      const one: PlacedTask = {
         demandId: id,
         instanceId: task.instanceId,
         taskId: task.taskId,
@@ -31,11 +32,24 @@ export function* simpleMatch({ offers, demands, agents, at }: PassInput): Genera
           agent_id: { value: agentId },
           resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value: spec.cpus } }],
         },
-      });
+      };
+      placed.push(spec.pod === undefined ? one : asGroup(one, spec.pod));
     }
   const used = new Set(placed.map(({ offerId }) => offerId));
   const unused = offers.map(({ id }) => id.value).filter((id) => !used.has(id));
   return { placed, unused, rejects };
+}
+
+/** The first task has the cpus of all. */
+function asGroup(placed: PlacedTask, pod: PodSpec): PlacedTask {
+  const containers = pod.containers.map(({ name }) => name);
+  const tasks = containers.map((name, i) => ({
+    ...placed.task,
+    task_id: { value: placed.taskId.replace('._app.', `.${name}.`) },
+    resources: i === 0 ? placed.task.resources : [],
+  }));
+  const group = { executor: { executor_id: { value: placed.taskId } }, task_group: { tasks } };
+  return { ...placed, place: { ...placed.place, containers }, group };
 }
 
 function cpusOf({ resources }: PassInput['offers'][number]): number {

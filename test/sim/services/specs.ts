@@ -1,5 +1,7 @@
 /** Apps for tests: every default filled in, as `src/services/spec` would. */
 import type { AppSpec, HealthCheck } from '../../../src/services/spec/app-spec.js';
+import { readPod } from '../../../src/services/spec/read-pod.js';
+import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 export function appSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
   return {
@@ -31,6 +33,20 @@ export function appSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
     unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
     ...given,
   };
+}
+
+/** What makes an app a pod of these containers. `checked`: those whose agent makes a health check. */
+export function podKeys(names: readonly string[], checked: readonly string[] = []): Partial<AppSpec> {
+  const exec = { command: { shell: 'sleep 1000' } };
+  const containers = names.map((name) => ({
+    name,
+    exec,
+    resources: {},
+    healthCheck: checked.includes(name) ? { exec, gracePeriodSeconds: 0 } : undefined,
+  }));
+  const spec = readPod({ id: '/pod', containers });
+  if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
+  return { pod: spec.pod, healthChecks: spec.healthChecks };
 }
 
 export function httpCheck(given: Partial<HealthCheck> = {}): HealthCheck {

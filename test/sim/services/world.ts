@@ -262,7 +262,7 @@ function keyOf(record: StoredRecord): string {
 /** What the store keeps of it. */
 function asStored(record: StoredRecord): StoredRecord {
   if (record.kind !== 'instance') return record;
-  const { health: _, isHealthy: __, readiness: ___, task: ____, ...kept } = record.instance;
+  const { health: _, isHealthy: __, readiness: ___, task: ____, containers: _____, ...kept } = record.instance;
   const instance: Instance = { ...kept, health: [] };
   return { kind: 'instance', instance };
 }

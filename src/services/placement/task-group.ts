@@ -1,0 +1,138 @@
+/**
+ * The tasks that an instance of a pod becomes, one for each container, and the agent's own executor around them. That has the network, the ports
+ * and the sandbox that they share; each task is made as that of an app, then told what it is part of.
+ */
+import { present } from '../../base/assert.js';
+import { OfferRoom } from '../../client/offer-room.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { containerTaskIdOf, executorIdOf, parseTaskId, type TaskName } from '../core/instance-id.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { isOnHostNetwork } from '../spec/app-traits.js';
+import { containerAsApp, hostPortsOf } from '../spec/pod-as-app.js';
+import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../spec/pod-spec.js';
+import { checkCommandOf } from './task-checks.js';
+import { containerOf, labelsOf } from './task-container.js';
+import { asDouble, labelVariables, valuesOf } from './task-environment.js';
+import { type TaskOrder, taskInfo } from './task-info.js';
+import { type TaskPort, taskPortsOf } from './task-ports.js';
+
+const MILLI = 1000;
+
+interface Group {
+  readonly order: TaskOrder;
+  readonly pod: PodSpec;
+  readonly name: TaskName;
+  /** Of all containers. */
+  readonly ports: readonly TaskPort[];
+  /** What is left of the resources of the order. */
+  readonly room: OfferRoom;
+}
+
+/** The order has the resources of the whole. */
+export function taskGroup(order: TaskOrder, pod: PodSpec): mesos.Offer_Operation_LaunchGroup {
+  const { demand, place, random, resources, waiting } = order;
+  const group: Group = {
+    order,
+    pod,
+    name: present(parseTaskId(waiting.taskId), 'a pod waits as an app does'),
+    ports: taskPortsOf(demand.spec, place.ports, random),
+    room: new OfferRoom(resources),
+  };
+  return { executor: executorOf(group), task_group: { tasks: pod.containers.map((own) => memberOf(group, own)) } };
+}
+
+function executorOf({ name, order, pod, ports, room }: Group): mesos.ExecutorInfo {
+  const { spec } = order.demand;
+  const container = containerOf(spec, { taskId: order.waiting.taskId, ports, hasEngine: false });
+  return {
+    type: 'DEFAULT',
+    executor_id: { value: executorIdOf(name) },
+    resources: [
+      ...take(room, { ...pod.executorResources, gpus: 0 }),
+      ...order.resources.filter((resource) => resource.name === 'ports'),
+    ],
+    ...(container === undefined ? {} : { container }),
+    ...(Object.keys(spec.labels).length === 0 ? {} : { labels: labelsOf(spec.labels) }),
+  };
+}
+
+function memberOf(group: Group, own: PodContainer): mesos.TaskInfo {
+  const { name, order, pod, room } = group;
+  const taskId = containerTaskIdOf(name, own.name);
+  const task = taskInfo({
+    ...order,
+    demand: { ...order.demand, spec: containerAsApp(order.demand.spec, own) },
+    waiting: { taskId },
+    place: { ...order.place, ports: hostPortsOf(pod, own, order.place.ports) },
+    resources: take(room, own.resources),
+  });
+  const program = own.exec?.overrideEntrypoint === true ? own.exec.command.argv?.[0] : undefined;
+  const environment = { variables: valuesOf(variablesOf(group, own, taskId)) };
+  const command = { ...task.command, ...(program === undefined ? {} : { value: program }), environment };
+  const exec = own.healthCheck?.exec;
+  return {
+    ...task,
+    name: own.name,
+    command,
+    container: inPod(present(task.container, 'each is given one'), pod, own),
+    ...(exec === undefined ? {} : { health_check: { ...task.health_check, command: checkCommandOf(exec.command) } }),
+  };
+}
+
+function take(room: OfferRoom, { cpus, disk, gpus, mem }: PodResources): mesos.Resource[] {
+  const milli = (amount: number) => Math.round(amount * MILLI);
+  const amounts = { cpus: milli(cpus), mem: milli(mem), disk: milli(disk), gpus: milli(gpus) };
+  return present(room.takeScalars(amounts), 'the whole is the sum of its parts');
+}
+
+/** A task that names a network would have one of its own. */
+function inPod({ network_infos: _, ...container }: mesos.ContainerInfo, pod: PodSpec, own: PodContainer) {
+  const volumes = own.volumeMounts.map((mount) => volumeOf(mount, pod));
+  return {
+    ...container,
+    ...(volumes.length === 0 ? {} : { volumes }),
+    linux_info: { ...container.linux_info, share_cgroups: pod.legacySharedCgroups ?? false },
+  };
+}
+
+function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSpec): mesos.Volume {
+  const mount = { container_path: mountPath, mode: readOnly === true ? 'RO' : 'RW' } as const;
+  const host = volumes.find((volume) => volume.name === name)?.host;
+  if (host !== undefined) return { ...mount, host_path: host };
+  return { ...mount, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: `volumes/${name}` } } };
+}
+
+/** In Marathon's order: later ones win, so unlike an app a pod cannot set those that tell what it is. */
+function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: string): AppSpec['env'] {
+  const { enforcesRole, spec, version } = order.demand;
+  const { cpus, disk, gpus, mem } = own.resources;
+  return {
+    ...spec.env,
+    ...own.environment,
+    HOST: order.place.host,
+    MESOS_TASK_ID: taskId,
+    MESOS_EXECUTOR_ID: executorIdOf(name),
+    MARATHON_APP_ID: spec.id,
+    MARATHON_APP_VERSION: version,
+    MARATHON_APP_ENFORCE_GROUP_ROLE: enforcesRole === true ? 'TRUE' : 'FALSE',
+    MARATHON_CONTAINER_ID: own.name,
+    MARATHON_CONTAINER_RESOURCE_CPUS: asDouble(cpus),
+    MARATHON_CONTAINER_RESOURCE_MEM: asDouble(mem),
+    MARATHON_CONTAINER_RESOURCE_DISK: asDouble(disk),
+    MARATHON_CONTAINER_RESOURCE_GPUS: String(gpus),
+    ...labelVariables({ ...spec.labels, ...own.labels }),
+    ...endpointVariables(ports, isOnHostNetwork(spec)),
+  };
+}
+
+/** Each container is told of the endpoints of all. */
+function endpointVariables(ports: readonly TaskPort[], isHost: boolean): Record<string, string> {
+  const variables: Record<string, string> = {};
+  for (const { declared, hostPort, ownPort } of ports) {
+    const name = (declared.name ?? '').toUpperCase().replaceAll(/-+/g, '_');
+    variables[`ENDPOINT_${name}`] = String(ownPort);
+    if (hostPort !== undefined) variables[`EP_HOST_${name}`] = String(hostPort);
+    if (!isHost) variables[`EP_CONTAINER_${name}`] = String(ownPort);
+  }
+  return variables;
+}

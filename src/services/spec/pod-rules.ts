@@ -1,0 +1,141 @@
+/** The rules that a pod is held against: those of apps, told at the places of a pod, and its own. Pure. */
+import { MAX_LENGTH } from './app-id.js';
+import { faultsOfApp } from './app-rules.js';
+import type { AppSpec } from './app-spec.js';
+import { isOnHostNetwork } from './app-traits.js';
+import { containerAsApp } from './pod-as-app.js';
+import type { PodJson } from './pod-shape.js';
+import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js';
+import type { Fault, Place } from './spec-errors.js';
+
+/** By the key of an app: where a pod says the same. */
+const IN_POD: Readonly<Record<string, Place>> = {
+  id: ['id'],
+  role: ['role'],
+  env: ['environment'],
+  secrets: ['secrets'],
+  networks: ['networks'],
+  dependencies: ['dependencies'],
+  instances: ['scaling', 'instances'],
+  constraints: ['scheduling', 'placement', 'constraints'],
+  acceptedResourceRoles: ['scheduling', 'placement', 'acceptedResourceRoles'],
+  upgradeStrategy: ['scheduling', 'upgrade'],
+  unreachableStrategy: ['scheduling', 'unreachableStrategy'],
+};
+
+const IN_CONTAINER: Readonly<Record<string, Place>> = {
+  cmd: ['exec', 'command', 'shell'],
+  env: ['environment'],
+  fetch: ['artifacts'],
+  resourceLimits: ['resourceLimits'],
+};
+
+/** `app`: what `pod` has become. `roles`: those that it may take. */
+export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly Fault[] {
+  const ofContainers = pod.containers.flatMap((container, i) =>
+    [
+      ...moved(faultsOfApp({ ...containerAsApp(app, container), constraints: [] }, roles), IN_CONTAINER),
+      ...containerFaults(container, pod, app),
+    ].map(({ at, why }) => ({ at: ['containers', i, ...at], why })),
+  );
+  return [...moved(faultsOfApp(app, roles), IN_POD), ...ofContainers, ...wholeFaults(pod), ...volumeFaults(pod)];
+}
+
+/** What has no place is judged by the rules below, or is nothing that a pod could say. */
+function moved(faults: readonly Fault[], places: Readonly<Record<string, Place>>): Fault[] {
+  return faults.flatMap(({ at: [key = '', ...below], why }) => {
+    const place = places[key];
+    return place === undefined ? [] : [{ at: [...place, ...below], why }];
+  });
+}
+
+function* wholeFaults({ containers, instances, linuxInfo, scaling }: PodJson): Iterable<Fault> {
+  const endpoints = containers.flatMap((container) => container.endpoints);
+  if (hasTwice(containers.map(({ name }) => name))) yield { at: ['containers'], why: 'container names must be unique' };
+  if (hasTwice(endpoints.map(({ name }) => name)))
+    yield { at: [], why: 'endpoint names must be unique across all containers' };
+  if (hasTwice(endpoints.flatMap(({ containerPort }) => containerPort ?? [])))
+    yield { at: [], why: 'container ports must be unique across all containers' };
+  if (hasTwice(endpoints.flatMap(({ hostPort }) => hostPort || [])))
+    yield { at: [], why: 'host ports must be unique across all containers' };
+  if (instances !== undefined && scaling?.instances !== undefined)
+    yield { at: ['instances'], why: 'it cannot stand beside "scaling", which says the same at length' };
+  if (Object.keys(linuxInfo ?? {}).length > 0)
+    yield { at: ['linuxInfo'], why: 'containers share neither IPC nor a seccomp profile: give it to each of them' };
+}
+
+function* volumeFaults({ containers, volumes }: PodJson): Iterable<Fault> {
+  if (hasTwice(volumes.map(({ name }) => name))) yield { at: ['volumes'], why: 'volume names must be unique' };
+  const mounted = new Set(containers.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
+  for (const [i, { name, persistent, secret }] of volumes.entries()) {
+    const at = ['volumes', i];
+    if (!mounted.has(name)) yield { at, why: 'volume must be referenced by at least one container' };
+    if (secret !== undefined) yield { at, why: 'this version has no secrets' };
+    if (persistent !== undefined)
+      yield { at, why: 'pods have no persistent volumes in this version: use "host" with a path of the agent' };
+  }
+}
+
+function* containerFaults(container: PodJson['containers'][number], pod: PodJson, app: AppSpec): Iterable<Fault> {
+  const { endpoints, exec, image, linuxInfo, name, resourceLimits, volumeMounts } = container;
+  // Both are in the id of its task, which is the name of a directory.
+  if (app.id.length + name.length > MAX_LENGTH)
+    yield { at: ['name'], why: `together with the id of the pod it may have ${MAX_LENGTH} letters` };
+  if (exec === undefined && image === undefined) yield { at: [], why: 'it needs "exec", or an "image" with a command' };
+  yield* commandFaults(exec?.command, ['exec', 'command']);
+  if (image?.pullConfig !== undefined)
+    yield {
+      at: ['image', 'pullConfig'],
+      why: 'this version has no secrets: credentials for images are those of the agent',
+    };
+  if (resourceLimits !== undefined && pod.legacySharedCgroups === true)
+    yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
+  if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')
+    yield { at: ['linuxInfo', 'ipcInfo', 'mode'], why: 'containers of a pod share no IPC: it must be PRIVATE' };
+  for (const [i, endpoint] of endpoints.entries()) yield* endpointFaults(endpoint, app, ['endpoints', i]);
+  for (const [i, mount] of volumeMounts.entries())
+    if (!pod.volumes.some((volume) => volume.name === mount.name))
+      yield { at: ['volumeMounts', i, 'name'], why: 'Referenced Volume in VolumeMount should exist' };
+  for (const key of ['healthCheck', 'check'] as const) yield* checkFaults(container[key], container, [key]);
+}
+
+function* commandFaults(command: PodCommand | undefined, at: Place): Iterable<Fault> {
+  if (command !== undefined && (command.shell === undefined) === (command.argv === undefined))
+    yield { at, why: 'it needs one of "shell" and "argv"' };
+}
+
+function* endpointFaults(endpoint: Endpoint, app: AppSpec, at: Place): Iterable<Fault> {
+  const { containerPort, hostPort, networkNames = [], protocol } = endpoint;
+  const names = app.networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []));
+  if (containerPort !== undefined && isOnHostNetwork(app))
+    yield { at: [...at, 'containerPort'], why: 'is not allowed when using host-mode networking' };
+  if (containerPort === undefined && names.length > 0)
+    yield { at: [...at, 'containerPort'], why: 'is required when using container-mode networking' };
+  if (hasTwice(protocol))
+    yield { at: [...at, 'protocol'], why: 'Duplicate protocols within the same endpoint are not allowed' };
+  const unknown = networkNames.find((name) => !names.includes(name));
+  if (unknown !== undefined) yield { at: [...at, 'networkNames'], why: `the pod has no network "${unknown}"` };
+  if (names.length > 1 && hostPort !== undefined && networkNames.length !== 1)
+    yield { at, why: 'with several networks a port of the agent needs "networkNames" with the one it leads to' };
+}
+
+function* checkFaults(check: PodCheck | undefined, { endpoints }: PodContainer, at: Place): Iterable<Fault> {
+  if (check === undefined) return;
+  if ([check.http, check.tcp, check.exec].filter((kind) => kind !== undefined).length !== 1)
+    yield { at, why: 'it needs one of "http", "tcp" and "exec"' };
+  for (const kind of ['http', 'tcp'] as const) {
+    const wanted = check[kind]?.endpoint;
+    if (wanted !== undefined && !endpoints.some(({ name }) => name === wanted))
+      yield { at: [...at, kind, 'endpoint'], why: `no endpoint of this container is called "${wanted}"` };
+  }
+  yield* commandFaults(check.exec?.command, [...at, 'exec', 'command']);
+  if (check.timeoutSeconds >= check.intervalSeconds)
+    yield {
+      at: [...at, 'timeoutSeconds'],
+      why: `it is ${check.timeoutSeconds}, and must be less than "intervalSeconds"`,
+    };
+}
+
+function hasTwice(items: readonly unknown[]): boolean {
+  return new Set(items).size < items.length;
+}

@@ -1,0 +1,89 @@
+/** A pod as JSON to the one form that everything else works with: an app with `pod`. Pure. */
+import { absoluteId } from './app-id.js';
+import type { AppJson } from './app-shape.js';
+import type { AppNetwork, AppSpec } from './app-spec.js';
+import { completeApp } from './complete-app.js';
+import { podAsApp } from './pod-as-app.js';
+import { faultsOfPod } from './pod-rules.js';
+import { type PodJson, sentPod } from './pod-shape.js';
+import type { PodContainer } from './pod-spec.js';
+import { type ReadAppOptions, readApp, rolesFor, rolloutOf } from './read-app.js';
+import { readShape } from './shape.js';
+import { type Fault, SpecErrors } from './spec-errors.js';
+import { writePod } from './write-pod.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** What a part may change of a pod. */
+const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
+
+export function readPod(
+  json: unknown,
+  { existing, enforceRole = false }: Pick<ReadAppOptions, 'existing' | 'enforceRole'> = {},
+): AppSpec | SpecErrors {
+  const read = readShape<PodJson>(sentPod, json);
+  if (Array.isArray(read)) return new SpecErrors('type', read);
+  const pod = read as PodJson;
+  const id = absoluteId(pod.id);
+  const { role, roles } = rolesFor(id, existing, enforceRole);
+  const app = completeApp(appKeysOf(pod, existing), { id, base: '/', role });
+  const { executorResources, legacySharedCgroups, volumes } = pod;
+  const containers = pod.containers.map((container) => withHostPorts(container, app.networks));
+  const whole = podAsApp(app, { containers, volumes, executorResources, legacySharedCgroups });
+  const spec = { ...whole, rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }) };
+  const faults = faultsOfPod(pod, spec, roles);
+  return faults.length === 0 ? spec : new SpecErrors('rule', faults);
+}
+
+/** For commands and files, to which both are apps: what has `containers` is a pod. */
+export function readAppOrPod(json: Json, options: ReadAppOptions): AppSpec | SpecErrors {
+  const { existing, id = json.id, isPartial } = options;
+  const isPod = existing?.pod !== undefined;
+  if (isPod && isPartial) return changePod(json, existing, options);
+  if (existing !== undefined && isPod !== 'containers' in json) {
+    const why = `${existing.id} is ${isPod ? 'a pod' : 'an app'}: delete it first, or take another id`;
+    return new SpecErrors('rule', [{ at: ['id'], why }]);
+  }
+  return 'containers' in json ? readPod({ ...json, id }, options) : readApp(json, options);
+}
+
+function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppSpec | SpecErrors {
+  const faults = Object.keys(json)
+    .filter((key) => !IN_PARTS.has(key))
+    .map((key): Fault => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }));
+  if (faults.length > 0) return new SpecErrors('rule', faults);
+  const instances = json.instances ?? existing.instances;
+  return readPod({ ...writePod(existing), ...json, id: existing.id, scaling: undefined, instances }, options);
+}
+
+/** Marathon's pods have no dependencies: who sends one back has not seen them. */
+function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
+  const { backoff, killSelection, placement, unreachableStrategy, upgrade } = pod.scheduling ?? {};
+  const { acceptedResourceRoles = [], constraints = [] } = placement ?? {};
+  return {
+    labels: pod.labels,
+    user: pod.user,
+    env: pod.environment,
+    secrets: pod.secrets,
+    networks: pod.networks,
+    role: pod.role,
+    instances: pod.scaling?.instances ?? pod.instances,
+    dependencies: pod.dependencies ?? [...(existing?.dependencies ?? [])],
+    backoffSeconds: backoff?.backoff,
+    backoffFactor: backoff?.backoffFactor,
+    maxLaunchDelaySeconds: backoff?.maxLaunchDelay,
+    upgradeStrategy: upgrade,
+    constraints: constraints.map(({ fieldName, operator, value }) =>
+      value === undefined ? [fieldName, operator] : [fieldName, operator, value],
+    ),
+    acceptedResourceRoles: acceptedResourceRoles.length === 0 ? undefined : acceptedResourceRoles,
+    killSelection,
+    unreachableStrategy,
+  };
+}
+
+/** Only in a named network an endpoint may do without a port of the agent. */
+function withHostPorts(container: PodContainer, networks: readonly AppNetwork[]): PodContainer {
+  if (networks.some(({ mode }) => mode === 'container')) return container;
+  return { ...container, endpoints: container.endpoints.map((one) => ({ ...one, hostPort: one.hostPort ?? 0 })) };
+}

@@ -1,0 +1,35 @@
+/** A pod as Marathon writes it: nothing of ours is in it, and what is unset or empty is left out. Pure. */
+import { present } from '../../base/assert.js';
+import type { AppSpec } from './app-spec.js';
+
+export function writePod(app: AppSpec): Record<string, unknown> {
+  const { containers, ...shared } = present(app.pod, 'only a pod is written as one');
+  const constraints = app.constraints.map(([fieldName, operator, value]) => filled({ fieldName, operator, value }));
+  return filled({
+    id: app.id,
+    labels: app.labels,
+    user: app.user,
+    environment: app.env,
+    containers: containers.map(filled),
+    ...shared,
+    networks: app.networks.map(filled),
+    scaling: { kind: 'fixed', instances: app.instances },
+    scheduling: filled({
+      backoff: {
+        backoff: app.backoffSeconds,
+        backoffFactor: app.backoffFactor,
+        maxLaunchDelay: app.maxLaunchDelaySeconds,
+      },
+      upgrade: app.upgradeStrategy,
+      placement: filled({ constraints, acceptedResourceRoles: app.acceptedResourceRoles }),
+      killSelection: app.killSelection,
+      unreachableStrategy: app.unreachableStrategy,
+    }),
+    role: app.role,
+  });
+}
+
+function filled(fields: object): Record<string, unknown> {
+  const isEmpty = (value: unknown) => typeof value === 'object' && Object.keys(value ?? {}).length === 0;
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && !isEmpty(value)));
+}
