@@ -36,6 +36,11 @@ export class ApiRequest {
     return value === null || value === '' ? otherwise : value.toLowerCase() === 'true';
   }
 
+  /** Our commands and pages change pods as they change apps, and say so. To clients of Marathon no pod is an app. */
+  get takesPodsAsApps(): boolean {
+    return this.exchange.header('mesoctl-pods') === 'as-apps';
+  }
+
   /** Who changes something, and why. */
   get note(): ChangeNote {
     const message = this.exchange.header('mesoctl-message')?.slice(0, MAX_MESSAGE_CHARS);

@@ -1,6 +1,6 @@
 /** Numbers for monitoring, by Marathon's names: as JSON in the manner of Dropwizard, and as text for Prometheus. */
 import type { ServicesView } from '../core/view.js';
-import { appsOf } from './marathon/app-list.js';
+import { appsAndPodsOf } from './marathon/app-list.js';
 import { countTasks } from './marathon/task-json.js';
 import type { Reply } from './reply.js';
 
@@ -35,7 +35,8 @@ function gaugesOf(view: ServicesView | undefined): Gauge[] {
     gauge('marathon.leadership.gauge', '1: this process schedules.', view === undefined ? 0 : 1),
   ];
   if (view === undefined) return ofProcess;
-  const apps = appsOf(view);
+  const apps = appsAndPodsOf(view);
+  const pods = apps.filter(({ spec }) => spec.pod !== undefined).length;
   let [running, staged, waiting] = [0, 0, 0];
   for (const { spec } of apps) {
     const counts = countTasks(view.instancesOf(spec.id).values());
@@ -45,7 +46,8 @@ function gaugesOf(view: ServicesView | undefined): Gauge[] {
   }
   return [
     ...ofProcess,
-    gauge('marathon.apps.active.gauge', 'Apps that are wanted.', apps.length),
+    gauge('marathon.apps.active.gauge', 'Apps that are wanted.', apps.length - pods),
+    gauge('marathon.pods.active.gauge', 'Pods that are wanted.', pods),
     gauge('marathon.deployments.active.gauge', 'Changes that are under way.', view.deployments.size),
     gauge('marathon.instances.running.gauge', 'Tasks that run.', running),
     gauge('marathon.instances.staged.gauge', 'Tasks that have not begun to run.', staged),

@@ -6,12 +6,14 @@
 import type { Caller } from '../../security/caller.js';
 import { isRoleOf } from '../../security/rules/matching.js';
 import type { AppContainer } from '../spec/app-spec.js';
+import type { PodSpec } from '../spec/pod-spec.js';
 
 /** What of an app or a job matters here. */
 export interface Guarded {
   readonly role: string;
   readonly user?: string | undefined;
   readonly container?: AppContainer | undefined;
+  readonly pod?: PodSpec | undefined;
 }
 
 export class Rights {
@@ -41,11 +43,13 @@ export class Rights {
     if (!this.mayChange) return `this takes level operate, and ${this.#name} has level view`;
     if (!this.maySee(wanted)) return `${this.#name} may not use role ${wanted.role}`;
     if (runAs === undefined) return undefined;
-    const user = wanted.user ?? this.defaultUser;
-    if (!runAs.includes(user)) return `${this.#name} may not run tasks as ${user}`;
+    const { container, pod, user: common = this.defaultUser } = wanted;
+    const users = pod?.containers.map(({ user = common }) => user) ?? [common];
+    const other = users.find((user) => !runAs.includes(user));
+    if (other !== undefined) return `${this.#name} may not run tasks as ${other}`;
     // With these a program can be as good as root.
-    const { container } = wanted;
-    const isAsRoot = container?.type === 'DOCKER' || container?.linuxInfo !== undefined;
+    const isAsRoot =
+      container?.type === 'DOCKER' || (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
     if (isAsRoot && !runAs.includes('root'))
       return `${this.#name} may not run tasks as root, which containers of a Docker engine and linuxInfo take`;
     return undefined;

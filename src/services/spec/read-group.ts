@@ -90,7 +90,7 @@ class TreeReader {
 
   scale(id: string, factor: number): void {
     for (const app of this.#now.apps.values())
-      if (app.id !== id && isWithin(app.id, id))
+      if (app.id !== id && isWithin(app.id, id) && app.pod === undefined)
         this.#apps.set(app.id, { ...app, instances: Math.ceil(app.instances * factor) });
   }
 
@@ -166,7 +166,10 @@ class TreeReader {
   }
 
   #dropUnnamed(): void {
-    for (const id of this.#now.apps.keys()) if (this.#isDropped(id, this.#appsOf)) this.#apps.set(id, null);
+    // No list names a pod: it goes with its group only.
+    for (const [id, { pod }] of this.#now.apps)
+      if (pod === undefined ? this.#isDropped(id, this.#appsOf) : this.#isDropped(parentOf(id), this.#groupsOf))
+        this.#apps.set(id, null);
     for (const id of this.#now.groups.keys()) if (this.#isDropped(id, this.#groupsOf)) this.#groups.set(id, null);
   }
 

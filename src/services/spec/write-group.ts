@@ -7,14 +7,14 @@ export interface GroupObject<App> {
   readonly apps: readonly App[];
   readonly dependencies: readonly string[];
   readonly groups: readonly GroupObject<App>[];
-  readonly pods: readonly never[];
+  readonly pods: readonly object[];
   readonly version: string;
   /** Only where it is so: strict clients do not know the key. */
   readonly enforceRole?: true;
 }
 
 /**
- * The group `id` with all below it; undefined: there is none. `apps`: by id, as they are to be shown. Groups are those that something is in, and
+ * The group `id` with all below it; undefined: there is none. `apps`, `pods`: by id, as they are to be shown. Groups are those that something is in, and
  * those with a note.
  */
 export function writeGroup<App>(
@@ -22,9 +22,9 @@ export function writeGroup<App>(
   apps: ReadonlyMap<string, App>,
   notes: ReadonlyMap<string, GroupNote>,
   version: string,
+  pods: ReadonlyMap<string, object> = new Map(),
 ): GroupObject<App> | undefined {
   const childrenOf = new Map<string, Set<string>>();
-  const appsOf = new Map<string, App[]>();
   const know = (group: string): void => {
     if (childrenOf.has(group)) return;
     childrenOf.set(group, new Set());
@@ -33,14 +33,9 @@ export function writeGroup<App>(
     childrenOf.get(parentOf(group))?.add(group);
   };
   if (id === '/') know('/');
-  for (const [app, shown] of apps) {
-    if (app === id || !isWithin(app, id)) continue;
-    const group = parentOf(app);
-    know(group);
-    const siblings = appsOf.get(group);
-    if (siblings === undefined) appsOf.set(group, [shown]);
-    else siblings.push(shown);
-  }
+  const appsOf = byGroup(apps, id);
+  const podsOf = byGroup(pods, id);
+  for (const group of [...appsOf.keys(), ...podsOf.keys()]) know(group);
   for (const group of notes.keys()) if (isWithin(group, id)) know(group);
   if (!childrenOf.has(id)) return undefined;
   const write = (group: string): GroupObject<App> => ({
@@ -48,9 +43,21 @@ export function writeGroup<App>(
     apps: appsOf.get(group) ?? [],
     dependencies: notes.get(group)?.dependencies ?? [],
     groups: [...(childrenOf.get(group) ?? [])].map(write),
-    pods: [],
+    pods: podsOf.get(group) ?? [],
     version,
     ...(notes.get(group)?.enforceRole === true && segmentsOf(group).length === 1 ? { enforceRole: true as const } : {}),
   });
   return write(id);
+}
+
+/** Those below `top`, by the group that each is in. */
+function byGroup<Item>(items: ReadonlyMap<string, Item>, top: string): ReadonlyMap<string, readonly Item[]> {
+  const found = new Map<string, Item[]>();
+  for (const [id, item] of items) {
+    if (id === top || !isWithin(id, top)) continue;
+    const siblings = found.get(parentOf(id));
+    if (siblings === undefined) found.set(parentOf(id), [item]);
+    else siblings.push(item);
+  }
+  return found;
 }

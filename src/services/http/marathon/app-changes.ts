@@ -8,6 +8,7 @@ import type { ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { readApp } from '../../spec/read-app.js';
+import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { writeApp } from '../../spec/write-app.js';
 import { type ApiRequest, type Fields, isFields } from '../api-request.js';
@@ -122,6 +123,8 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
   if (app === undefined && wish.mustExist === true) return unknownApp(id);
   if (app !== undefined && !request.rights.maySee(app.spec))
     return new Refusal(403, `${id} belongs to a role that you may not use`);
+  if (app?.spec.pod !== undefined && !request.takesPodsAsApps)
+    return new Refusal(409, `${id} is a pod: it is changed at /v2/pods${id}`);
   const basedOn = view.apps.get(id)?.version ?? null;
   const { version, ...others } = fields;
   if (app === undefined || version === undefined || version === null || version === app.version) {
@@ -144,7 +147,8 @@ function specOf(
 ): AppSpec | Refusal {
   const [top] = segmentsOf(absoluteId(id ?? String(fields.id ?? '')));
   const enforceRole = view.groups.get(`/${top}`)?.enforceRole;
-  const spec = readApp(fields, { existing, isPartial, id, enforceRole });
+  const read = request.takesPodsAsApps ? readAppOrPod : readApp;
+  const spec = read(fields, { existing, isPartial, id, enforceRole });
   if (isSpecErrors(spec)) return new Refusal(422, spec.message, { details: spec.details });
   return (existing && request.refusalFor(existing)) ?? request.refusalFor(spec) ?? spec;
 }
@@ -153,7 +157,9 @@ function specOf(
 
 /** Who asked for a change: only HTTP knows. */
 function tellOfPost({ exchange, tell }: ApiRequest, spec: AppSpec): void {
-  tell('api_post_event', { clientIp: exchange.remoteIp, uri: exchange.path, appDefinition: writeApp(spec) });
+  const asked = { clientIp: exchange.remoteIp, uri: exchange.path };
+  if (spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeApp(spec) });
+  else tell('pod_updated_event', asked);
 }
 
 function present({ apps }: ServicesView, id: string): App | undefined {

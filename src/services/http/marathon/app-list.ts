@@ -12,8 +12,16 @@ interface Wanted {
   readonly embed: Embed;
 }
 
-export function appsOf({ apps }: ServicesView): App[] {
+export function appsAndPodsOf({ apps }: ServicesView): App[] {
   return [...apps.values()].filter(({ isDeleting }) => !isDeleting);
+}
+
+export function appsOf(view: ServicesView): App[] {
+  return appsAndPodsOf(view).filter(isApp);
+}
+
+export function isApp({ spec }: App): boolean {
+  return spec.pod === undefined;
 }
 
 /** `before` and `after`: what stands around the list. */

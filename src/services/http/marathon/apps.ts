@@ -4,7 +4,7 @@ import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply, unknownApp } from '../reply.js';
-import { appsOf, writeAppList } from './app-list.js';
+import { appsOf, isApp, writeAppList } from './app-list.js';
 import { type AppTexts, writeVersion } from './app-texts.js';
 import { EVERYTHING_OF_ONE, readEmbed } from './embed.js';
 import { parseSelector, type Selector } from './selector.js';
@@ -56,9 +56,14 @@ export function showVersion(request: ApiRequest, id: string, version: string): R
 }
 
 /** That is there, and that the caller may see: to others it does not exist. */
-export function findApp({ rights, services }: ApiRequest, id: string): App | undefined {
+export function findAppOrPod({ rights, services }: ApiRequest, id: string): App | undefined {
   const app = services.view.apps.get(id);
   return app === undefined || app.isDeleting || !rights.maySee(app.spec) ? undefined : app;
+}
+
+export function findApp(request: ApiRequest, id: string): App | undefined {
+  const app = findAppOrPod(request, id);
+  return app !== undefined && (isApp(app) || request.takesPodsAsApps) ? app : undefined;
 }
 
 function containing(part: string | null): (text: string | undefined) => boolean {

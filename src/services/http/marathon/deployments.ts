@@ -1,5 +1,6 @@
 /** What is being changed now, and taking it back. */
 import type { Deployment } from '../../core/model.js';
+import { isPodIn, writeAction, writeStep } from '../../core/pod-actions.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
@@ -37,15 +38,17 @@ function isSeen({ rights, services }: ApiRequest, { affectedApps, original }: De
   });
 }
 
-function write({ affectedApps, id, step, steps, version }: Deployment, view: ServicesView): object {
+function write(deployment: Deployment, view: ServicesView): object {
+  const { affectedApps, id, step, steps, version } = deployment;
+  const isPod = isPodIn(view, deployment);
   return {
     id,
     version,
-    affectedApps,
-    affectedPods: [],
-    steps: steps.map((actions) => ({ actions })),
+    affectedApps: affectedApps.filter((app) => !isPod(app)),
+    affectedPods: affectedApps.filter(isPod),
+    steps: steps.map((one) => writeStep(one, isPod)),
     currentActions: (steps[step] ?? []).map((action) => ({
-      ...action,
+      ...writeAction(action, isPod),
       readinessCheckResults: readinessOf(view, action.app),
     })),
     currentStep: Math.min(step + 1, steps.length),

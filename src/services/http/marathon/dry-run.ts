@@ -3,6 +3,7 @@ import type { AppOutcome } from '../../core/change-app.js';
 import { isSame, needsNewTasks } from '../../core/configuration.js';
 import { Dependencies } from '../../core/dependencies.js';
 import { stepsOf } from '../../core/deployments.js';
+import { isPodIn, writeStep } from '../../core/pod-actions.js';
 import type { AppChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import { json, Refusal, type Reply } from '../reply.js';
@@ -21,7 +22,8 @@ export function dryRun(changes: readonly AppChange[], view: ServicesView): Reply
     depths.set(id, depth);
   }
   const outcomes = changes.flatMap((change) => outcomeOf(change, view) ?? []);
-  return json({ steps: stepsOf(outcomes, depths).map((actions) => ({ actions })) });
+  const isPod = isPodIn(view, { original: {} });
+  return json({ steps: stepsOf(outcomes, depths).map((step) => writeStep(step, isPod)) });
 }
 
 function outcomeOf({ id, spec }: AppChange, view: ServicesView): AppOutcome | undefined {

@@ -8,7 +8,7 @@ import { type GroupNote, type GroupUpdate, readGroup } from '../../spec/read-gro
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, Fields } from '../api-request.js';
 import { invalid, isRefusal, Refusal, type Reply } from '../reply.js';
-import { appsOf } from './app-list.js';
+import { appsAndPodsOf } from './app-list.js';
 import { change } from './change.js';
 import { dryRun } from './dry-run.js';
 import { appAt, appsWithin, isThere, unknownGroup, versionsOf } from './groups.js';
@@ -72,7 +72,7 @@ export async function patchGroup(request: ApiRequest, id: string): Promise<Reply
 export function deleteGroup(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, (view) => {
     if (!isThere(request, id)) return unknownGroup(id);
-    const apps = appsOf(view).filter(({ spec }) => spec.id !== id && isWithin(spec.id, id));
+    const apps = appsAndPodsOf(view).filter(({ spec }) => spec.id !== id && isWithin(spec.id, id));
     const groups = [...view.groups.keys()].filter((group) => isWithin(group, id));
     return changeOf(request, view, {
       kind: 'tree',
@@ -87,7 +87,7 @@ function idIn({ id }: Fields, base: string): string {
 }
 
 function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: string): Tree | Refusal {
-  const apps = new Map(appsOf(view).map(({ spec }) => [spec.id, spec]));
+  const apps = new Map(appsAndPodsOf(view).map(({ spec }) => [spec.id, spec]));
   const update = readGroup(fields, base, { apps, groups: view.groups });
   if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
   return update.kind === 'tree' ? update : treeAt(request, idIn(fields, base), update.version);

@@ -8,9 +8,10 @@ import { isWithin } from '../../spec/app-id.js';
 import { type GroupObject, writeGroup } from '../../spec/write-group.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
-import { appsOf, writeAppList, writeEachApp } from './app-list.js';
+import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
 import { type AppTexts, textPart, writeVersion } from './app-texts.js';
 import { readEmbed } from './embed.js';
+import { writePodVersion } from './pod-json.js';
 
 type Texts = readonly BodyPart[];
 
@@ -24,15 +25,22 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
   const wanted = query.getAll('embed').flatMap((value) => value.split(','));
   const hasApps = wanted.length === 0 || wanted.some((word) => word.startsWith('group.apps'));
   const hasGroups = wanted.length === 0 || wanted.includes('group.groups');
-  const apps = appsWithin(request, id);
-  const written = await writeEachApp(view, texts, { apps, embed: readEmbed(query) });
-  const group = writeGroup(id, written, view.groups, versionOf(request, apps, id));
-  return group === undefined ? unknownGroup(id) : { status: 200, body: partsOf(group, { hasApps, hasGroups }) };
+  const hasPods = wanted.length === 0 || wanted.includes('group.pods');
+  const all = appsWithin(request, id);
+  const written = await writeEachApp(view, texts, { apps: all.filter(isApp), embed: readEmbed(query) });
+  const group = writeGroup(id, written, view.groups, versionOf(request, all, id), writePods(all));
+  if (group === undefined) return unknownGroup(id);
+  return { status: 200, body: partsOf(group, { hasApps, hasGroups, hasPods }) };
 }
 
 /** All that are below it, as a bare list. */
 export async function showGroupApps(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
-  const list = { apps: appsWithin(request, id), embed: readEmbed(request.query), before: '[', after: ']' };
+  const list = {
+    apps: appsWithin(request, id).filter(isApp),
+    embed: readEmbed(request.query),
+    before: '[',
+    after: ']',
+  };
   return { status: 200, body: await writeAppList(request.services.view, texts, list) };
 }
 
@@ -42,20 +50,19 @@ export function listGroupVersions(request: ApiRequest, id: string): Reply {
 
 export function showGroupVersion(request: ApiRequest, id: string, version: string): Reply {
   if (!isThere(request, id) || !versionsOf(request, id).includes(version)) return unknownGroup(id);
-  const apps = new Map(
-    appsWithin(request, id).flatMap((app) => {
-      const then = appAt(request, app, version);
-      return then === undefined ? [] : [[app.spec.id, writeVersion(then)] as const];
-    }),
-  );
-  const group = writeGroup(id, apps, request.services.view.groups, version);
+  const all = appsWithin(request, id).flatMap((app) => appAt(request, app, version) ?? []);
+  const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, writeVersion(app)]));
+  const group = writeGroup(id, apps, request.services.view.groups, version, writePods(all));
   return group === undefined ? unknownGroup(id) : json(group);
 }
 
 /* ---------------------------------------------------------------- what is in a group */
 
+/** Pods, too. */
 export function appsWithin({ rights, services }: ApiRequest, id: string): App[] {
-  return appsOf(services.view).filter(({ spec }) => spec.id !== id && isWithin(spec.id, id) && rights.maySee(spec));
+  return appsAndPodsOf(services.view).filter(
+    ({ spec }) => spec.id !== id && isWithin(spec.id, id) && rights.maySee(spec),
+  );
 }
 
 /** Something is in it, or something was said of it. */
@@ -91,10 +98,15 @@ function versionOf({ services }: ApiRequest, apps: readonly App[], id: string): 
 interface Shown {
   readonly hasApps: boolean;
   readonly hasGroups: boolean;
+  readonly hasPods: boolean;
 }
 
-function partsOf({ apps, groups, ...about }: GroupObject<Texts>, shown: Shown): BodyPart[] {
-  const parts = [textPart(JSON.stringify(about).slice(0, -1))];
+function writePods(all: readonly App[]): ReadonlyMap<string, object> {
+  return new Map(all.filter((app) => !isApp(app)).map((pod) => [pod.spec.id, writePodVersion(pod)]));
+}
+
+function partsOf({ apps, groups, pods, ...about }: GroupObject<Texts>, shown: Shown): BodyPart[] {
+  const parts = [textPart(JSON.stringify({ ...about, pods: shown.hasPods ? pods : [] }).slice(0, -1))];
   if (shown.hasApps) pushList(parts, 'apps', apps);
   if (shown.hasGroups)
     pushList(

@@ -13,6 +13,19 @@ import { cancelDeployment, listDeployments } from './deployments.js';
 import { createGroup, deleteGroup, patchGroup, rollBackGroup, updateGroup } from './group-changes.js';
 import { listGroupVersions, showGroup, showGroupApps, showGroupVersion } from './groups.js';
 import { type AboutScheduler, refuseAbdication, showInfo, showLeader } from './info.js';
+import {
+  createPod,
+  deletePod,
+  killInstance,
+  killInstances,
+  listPodStatuses,
+  listPods,
+  listPodVersions,
+  showPod,
+  showPodStatus,
+  showPodVersion,
+  updatePod,
+} from './pods.js';
 import { resetDelay, showQueue } from './queue.js';
 import { killAppTasks, killTask, killTasks, listAppTasks, listTasks } from './tasks.js';
 
@@ -72,6 +85,21 @@ const PATHS: Paths<Way> = [
       put: ({ id, request }) => updateGroup(request, id),
       patch: ({ id, request }) => patchGroup(request, id),
       delete: ({ id, request }) => deleteGroup(request, id),
+    },
+  ],
+  [/^pods$/, { get: ({ request }) => listPods(request), post: ({ request }) => createPod(request) }],
+  [/^pods\/+::status$/, { get: ({ request }) => listPodStatuses(request) }],
+  [/^pods\/(.+)::status$/, { get: ({ id, request }) => showPodStatus(request, id) }],
+  [/^pods\/(.+)::versions$/, { get: ({ id, request }) => listPodVersions(request, id) }],
+  [/^pods\/(.+)::versions\/([^/]+)$/, { get: ({ id, request, rest }) => showPodVersion(request, id, rest) }],
+  [/^pods\/(.+)::instances$/, { delete: ({ id, request }) => killInstances(request, id) }],
+  [/^pods\/(.+)::instances\/([^/]+)$/, { delete: ({ id, request, rest }) => killInstance(request, id, rest) }],
+  [
+    /^pods\/(.+)$/,
+    {
+      get: ({ id, request }) => showPod(request, id),
+      put: ({ id, request }) => updatePod(request, id),
+      delete: ({ id, request }) => deletePod(request, id),
     },
   ],
   [/^tasks$/, { get: ({ request }) => listTasks(request) }],

@@ -3,15 +3,15 @@ import type { App } from '../../core/model.js';
 import type { Reject, Wait } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
-import { appsOf } from './app-list.js';
+import { appsAndPodsOf } from './app-list.js';
 import { writeVersion } from './app-texts.js';
-import { findApp } from './apps.js';
+import { findAppOrPod } from './apps.js';
 import { change, replyTo } from './change.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
 export function showQueue({ query, rights, services }: ApiRequest): Reply {
   const hasOffers = query.getAll('embed').includes('lastUnusedOffers');
-  const queue = appsOf(services.view).flatMap((app) => {
+  const queue = appsAndPodsOf(services.view).flatMap((app) => {
     const wait = services.view.waitOf(app.spec.id);
     return wait === undefined || !rights.maySee(app.spec) ? [] : [write(app, wait, hasOffers)];
   });
@@ -22,7 +22,7 @@ export function resetDelay(request: ApiRequest, id: string): Promise<Reply> {
   return change(
     request,
     (view) => {
-      const app = findApp(request, id);
+      const app = findAppOrPod(request, id);
       if (app === undefined || view.waitOf(id) === undefined)
         return new Refusal(404, `Application ${id} not found in tasks queue.`);
       return request.refusalFor(app.spec) ?? { type: 'reset-delay', appId: id };
@@ -48,6 +48,7 @@ function write(app: App, { count, delayLeftMs, offers, since }: Wait, hasOffers:
     ...(hasOffers ? { lastUnusedOffers: [] } : {}),
     // Strict clients know no such key of an entry where it is the usual one.
     ...(app.spec.role === '*' ? {} : { role: app.spec.role }),
+    // Nor `pod`, and they end where `app` is missing: a pod is shown as the app that needs the same.
     app: writeVersion(app),
   };
 }

@@ -146,7 +146,7 @@ describe('go-marathon, and the terraform provider on top of it', () => {
     const details = z.array(z.object({ path: z.string(), errors: z.array(z.string()) })).min(1);
     read(z.object({ message: z.string(), details }), await port.ask('PUT', '/v2/apps/shop/web', { mem: 'x' }), 422);
     // It asks so whether there are pods.
-    expect((await port.ask('HEAD', '/v2/pods')).status).toBe(404);
+    expect((await port.ask('HEAD', '/v2/pods')).status).toBe(200);
   });
 
   it('kills a task by an app id that it makes out of the id of the task', async () => {

@@ -1,0 +1,138 @@
+/** Pods, their status and their instances as Marathon shows them. Pure. */
+import { conditionOf } from '../../core/condition.js';
+import { containerFactsOf, isEnding } from '../../core/containers.js';
+import { containerTaskIdOf, parseTaskId } from '../../core/instance-id.js';
+import type { App, Instance, TaskFailure } from '../../core/model.js';
+import type { ServicesView } from '../../core/view.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { hostPortsOf } from '../../spec/pod-as-app.js';
+import type { PodContainer, PodSpec } from '../../spec/pod-spec.js';
+import { writePod } from '../../spec/write-pod.js';
+import { maybeTimestamp, timestamp } from './times.js';
+
+type InstanceState = 'PENDING' | 'STAGING' | 'STABLE' | 'DEGRADED' | 'TERMINAL';
+
+/** As it is, or was in an older version. */
+export function writePodVersion({ spec, version }: App): object {
+  return { ...writePod(spec), version };
+}
+
+export function writePodStatus(view: ServicesView, app: App): object {
+  const { id } = app.spec;
+  const all = [...view.instancesOf(id).values()];
+  const versions = view.versionsOf(id);
+  const instances = all.map((instance) =>
+    writeInstanceStatus(instance, versions.find((one) => one.lastConfigChangeAt === instance.version) ?? app),
+  );
+  const stable = instances.filter(({ status }) => status === 'STABLE').length;
+  const changedAt = all.reduce((at, { phaseSince }) => Math.max(at, phaseSince), Date.parse(app.version));
+  const failure = view.lastFailureOf(id);
+  return {
+    id,
+    spec: writePodVersion(app),
+    status: app.isDeleting ? 'TERMINAL' : stable >= app.spec.instances ? 'STABLE' : 'DEGRADED',
+    ...timesOf(changedAt),
+    instances,
+    terminationHistory: failure === undefined ? [] : [writeTermination(failure)],
+  };
+}
+
+/** The answer to who kills it. */
+export function writeKilled({ spec }: App, instance: Instance): object {
+  const { id, isHealthy, phaseSince, place, task, version } = instance;
+  return {
+    instanceId: id,
+    agentInfo: place && { host: place.host, agentId: place.agentId, region: place.region, zone: place.zone },
+    state: {
+      condition: conditionOf(instance),
+      since: timestamp(phaseSince),
+      activeSince: maybeTimestamp(task?.startedAt),
+      healthy: isHealthy,
+      goal: 'Running',
+    },
+    runSpecVersion: version,
+    unreachableStrategy: spec.unreachableStrategy,
+    role: spec.role,
+  };
+}
+
+/** `app`: in the version that the instance runs. */
+function writeInstanceStatus(instance: Instance, { spec, version }: App) {
+  const { id, phaseSince, place, task } = instance;
+  const { cpus, disk, gpus, mem, pod, role } = spec;
+  const names = spec.networks.flatMap(({ name }) => name ?? []);
+  const addresses = task?.addresses.map(({ ipAddress }) => ipAddress) ?? [];
+  return {
+    id,
+    ...stateOf(instance, spec),
+    ...timesOf(phaseSince),
+    agentHostname: place?.host,
+    agentId: place?.agentId,
+    agentRegion: place?.region,
+    agentZone: place?.zone,
+    resources: { cpus, mem, disk, gpus },
+    networks: addresses.length === 0 ? [] : [{ name: names.length === 1 ? names[0] : undefined, addresses }],
+    containers: place && pod ? pod.containers.map((own) => writeContainerStatus(instance, pod, own)) : [],
+    specReference: `/v2/pods${spec.id}::versions/${version}`,
+    role,
+  };
+}
+
+function stateOf(instance: Instance, { healthChecks }: AppSpec): { status: InstanceState; message?: string } {
+  const { isHealthy, isReady, phase, task } = instance;
+  if (phase === 'waiting' || phase === 'placed') return { status: 'PENDING' };
+  if (phase === 'stopping' || isEnding(instance)) return { status: 'TERMINAL' };
+  if (phase === 'unreachable' || phase === 'replaced')
+    return { status: 'DEGRADED', message: 'pod instance has become unreachable' };
+  // One that was ready when somebody else scheduled runs until we hear otherwise.
+  if (phase === 'starting' || (task === undefined && !isReady)) return { status: 'STAGING' };
+  if (healthChecks.length > 0 && isHealthy !== true)
+    return { status: 'DEGRADED', message: 'at least one container is not healthy' };
+  return { status: 'STABLE' };
+}
+
+function writeContainerStatus(instance: Instance, pod: PodSpec, own: PodContainer): object {
+  const { ends, id, incarnation, isReady, phaseSince, place } = instance;
+  const { endpoints, healthCheck, name, resources } = own;
+  const facts = containerFactsOf(instance, name);
+  const end = ends?.find((one) => one.name === name);
+  const status = end?.state ?? facts?.state ?? (isReady ? 'TASK_RUNNING' : 'TASK_STAGING');
+  const times = timesOf(end?.at ?? facts?.startedAt ?? facts?.stagedAt ?? phaseSince);
+  const about = { name, status, ...times, containerId: containerTaskIdOf({ instanceId: id, incarnation }, name) };
+  if (end !== undefined) return { ...about, termination: { message: end.message } };
+  const ports = hostPortsOf(pod, own, place?.ports ?? []);
+  const checked = (healthCheck?.http ?? healthCheck?.tcp)?.endpoint;
+  const healthy = facts?.isHealthy;
+  const condition = {
+    name: 'healthy',
+    value: String(healthy === true),
+    reason: healthy === undefined ? 'health-unreported-by-mesos' : 'health-reported-by-mesos',
+    lastChanged: times.lastChanged,
+    lastUpdated: times.lastUpdated,
+  };
+  return {
+    ...about,
+    endpoints: endpoints.map((endpoint, i) => ({
+      name: endpoint.name,
+      allocatedHostPort: ports[i] ?? undefined,
+      healthy: endpoint.name === checked ? healthy : undefined,
+    })),
+    resources,
+    conditions: healthCheck !== undefined && facts?.startedAt !== undefined ? [condition] : [],
+  };
+}
+
+function writeTermination({ at, message, state, taskId }: TaskFailure): object {
+  return {
+    instanceID: parseTaskId(taskId)?.instanceId,
+    startedAt: timestamp(at),
+    terminatedAt: timestamp(at),
+    message,
+    containers: [{ containerId: taskId, lastKnownState: state, termination: { message } }],
+  };
+}
+
+function timesOf(unixMs: number) {
+  const at = timestamp(unixMs);
+  return { statusSince: at, lastUpdated: at, lastChanged: at };
+}

@@ -1,0 +1,193 @@
+/** `/v2/pods`. A pod is sent and answered whole; to the core it is an app. */
+import type { App } from '../../core/model.js';
+import type { Change } from '../../core/protocol.js';
+import type { ServicesView } from '../../core/view.js';
+import { absoluteId, segmentsOf } from '../../spec/app-id.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { readPod } from '../../spec/read-pod.js';
+import { isSpecErrors } from '../../spec/spec-errors.js';
+import type { ApiRequest, Fields } from '../api-request.js';
+import { listInSlices } from '../in-slices.js';
+import { invalid, isRefusal, json, notAnObject, Refusal, type Reply } from '../reply.js';
+import { findAppOrPod } from './apps.js';
+import { change, deploymentHeader, replyTo } from './change.js';
+import { writeKilled, writePodStatus, writePodVersion } from './pod-json.js';
+
+const INSTANCE_ID = /^.+\.(?:instance|marathon)-[^.]+$/;
+
+export async function listPods(request: ApiRequest): Promise<Reply> {
+  const pods = podsOf(request).filter(({ isDeleting }) => !isDeleting);
+  return { status: 200, body: await listInSlices(pods, (pod) => [writePodVersion(pod)]) };
+}
+
+export function showPod(request: ApiRequest, id: string): Reply {
+  const pod = findPod(request, id);
+  return pod === undefined ? unknownPod(id) : json(writePodVersion(pod));
+}
+
+/** Also of those that are being deleted: they are TERMINAL. */
+export async function listPodStatuses(request: ApiRequest): Promise<Reply> {
+  const write = (pod: App) => [writePodStatus(request.services.view, pod)];
+  return { status: 200, body: await listInSlices(podsOf(request), write) };
+}
+
+export function showPodStatus(request: ApiRequest, id: string): Reply {
+  const { view } = request.services;
+  const pod = view.apps.get(id);
+  return pod !== undefined && isSeenPod(request, pod) ? json(writePodStatus(view, pod)) : unknownPod(id);
+}
+
+export function listPodVersions(request: ApiRequest, id: string): Reply {
+  if (findPod(request, id) === undefined) return unknownPod(id);
+  return json(request.services.view.versionsOf(id).map(({ version }) => version));
+}
+
+export function showPodVersion(request: ApiRequest, id: string, version: string): Reply {
+  if (findPod(request, id) === undefined) return unknownPod(id);
+  const found = request.services.view.versionsOf(id).find((pod) => pod.version === version);
+  return found !== undefined && isSeenPod(request, found) ? json(writePodVersion(found)) : unknownPod(id, version);
+}
+
+/* ---------------------------------------------------------------- changes */
+
+export async function createPod(request: ApiRequest): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isRefusal(fields)) return fields;
+  const id = absoluteId(String(fields.id));
+  const reply = await putPod(request, id, (view) => {
+    const spec = specOf(request, view, fields, undefined);
+    const isTaken = !isRefusal(spec) && view.apps.get(id)?.isDeleting === false;
+    return isTaken ? new Refusal(409, `A pod or an app with id [${id}] already exists.`) : spec;
+  });
+  if (reply.status !== 200) return reply;
+  tellOfPod(request, 'pod_created_event');
+  return { ...reply, status: 201, headers: { ...reply.headers, Location: id } };
+}
+
+/** Creates what is not there. */
+export async function updatePod(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isRefusal(fields)) return fields;
+  if (typeof fields.id === 'string' && absoluteId(fields.id) !== id)
+    return new Refusal(400, `'${id}' does not match definition's id ('${fields.id}')`);
+  const reply = await putPod(request, id, (view) => {
+    const before = view.apps.get(id);
+    const existing = before?.isDeleting === false ? before.spec : undefined;
+    return (existing && request.refusalFor(existing)) ?? specOf(request, view, fields, existing);
+  });
+  if (reply.status === 200) tellOfPod(request, 'pod_updated_event');
+  return reply;
+}
+
+export async function deletePod(request: ApiRequest, id: string): Promise<Reply> {
+  const reply = await change(
+    request,
+    (view) => {
+      const pod = findPod(request, id);
+      return pod === undefined ? unknownPod(id) : (request.refusalFor(pod.spec) ?? changeOf(request, view, id, null));
+    },
+    (answer) =>
+      answer.type === 'deployed'
+        ? { status: 202, headers: { ...deploymentHeader(answer), Location: answer.deploymentId } }
+        : replyTo(answer),
+  );
+  if (reply.status === 202) tellOfPod(request, 'pod_deleted_event');
+  return reply;
+}
+
+export function killInstance(request: ApiRequest, id: string, instanceId: string): Promise<Reply> {
+  return kill(request, id, [instanceId], ([killed]) =>
+    killed === undefined ? new Refusal(404, `Task '${instanceId}' does not exist`) : json(killed),
+  );
+}
+
+/** What is not there any more is passed over: somebody may have been faster. */
+export async function killInstances(request: ApiRequest, id: string): Promise<Reply> {
+  const read = await request.readJson();
+  if (isRefusal(read)) return read;
+  const ids = read.value;
+  if (!Array.isArray(ids) || !ids.every((one) => typeof one === 'string')) return notAnObject('an array of ids');
+  return kill(request, id, ids, (killed) => json(killed));
+}
+
+async function kill(
+  request: ApiRequest,
+  id: string,
+  ids: readonly string[],
+  write: (killed: readonly object[]) => Reply,
+): Promise<Reply> {
+  const bad = ids.find((one) => !INSTANCE_ID.test(one));
+  if (bad !== undefined) return invalid('Object is not valid', '/', `'${bad}' is no id of an instance`);
+  let killed: readonly object[] = [];
+  return change(
+    request,
+    (view) => {
+      const pod = findPod(request, id);
+      if (pod === undefined) return unknownPod(id);
+      const found = [...new Set(ids)]
+        .flatMap((one) => view.instancesOf(id).get(one) ?? [])
+        .filter(({ phase }) => phase !== 'waiting' && phase !== 'stopping');
+      killed = found.map((instance) => writeKilled(pod, instance));
+      const instances = found.map((instance) => instance.id);
+      const wipe = request.flag('wipe');
+      return request.refusalFor(pod.spec) ?? { type: 'kill', instances, scale: false, wipe, force: false };
+    },
+    (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),
+  );
+}
+
+/** Answers with the pod as it is then. */
+function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => AppSpec | Refusal): Promise<Reply> {
+  return change(
+    request,
+    (view) => {
+      const spec = read(view);
+      return isRefusal(spec) ? spec : changeOf(request, view, id, spec);
+    },
+    (answer) => {
+      const pod = request.services.view.apps.get(id);
+      if (answer.type !== 'deployed' || pod?.spec.pod === undefined) return replyTo(answer);
+      return json(writePodVersion(pod), { headers: deploymentHeader(answer) });
+    },
+  );
+}
+
+function specOf(
+  request: ApiRequest,
+  { groups }: ServicesView,
+  fields: Fields,
+  existing: AppSpec | undefined,
+): AppSpec | Refusal {
+  const [top] = segmentsOf(absoluteId(String(fields.id)));
+  const spec = readPod(fields, { existing, enforceRole: groups.get(`/${top}`)?.enforceRole });
+  if (isSpecErrors(spec)) return new Refusal(422, spec.message, { details: spec.details });
+  return request.refusalFor(spec) ?? spec;
+}
+
+function changeOf(request: ApiRequest, { apps }: ServicesView, id: string, spec: AppSpec | null): Change {
+  return { type: 'apps', apps: [{ id, spec, basedOn: apps.get(id)?.version ?? null }], force: request.flag('force') };
+}
+
+/* ---------------------------------------------------------------- shared */
+
+/** Who asked for a change: only HTTP knows. */
+function tellOfPod({ exchange, tell }: ApiRequest, type: string): void {
+  tell(type, { clientIp: exchange.remoteIp, uri: exchange.path });
+}
+
+function isSeenPod({ rights }: ApiRequest, { spec }: App): boolean {
+  return spec.pod !== undefined && rights.maySee(spec);
+}
+
+function podsOf(request: ApiRequest): readonly App[] {
+  return [...request.services.view.apps.values()].filter((app) => isSeenPod(request, app));
+}
+
+function findPod(request: ApiRequest, id: string): App | undefined {
+  const found = findAppOrPod(request, id);
+  return found?.spec.pod === undefined ? undefined : found;
+}
+
+function unknownPod(id: string, version?: string): Refusal {
+  return new Refusal(404, `Pod '${id}' does not exist${version === undefined ? '' : ` in version ${version}`}`);
+}
