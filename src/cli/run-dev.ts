@@ -30,6 +30,8 @@ export interface DevOptions {
   readonly faults?: string | undefined;
   /** A scheduler of apps and jobs. undefined: in a cluster that stays, as masters have it. */
   readonly services?: boolean | undefined;
+  /** undefined: they answer no DNS. */
+  readonly dnsPort?: number | undefined;
   /** undefined: its agents make no containers of an engine. */
   readonly dockerSocket?: string | undefined;
 }
@@ -53,7 +55,8 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
       port: options.port ?? (request === undefined ? STANDING_PORT : 0),
       logger: createDaemonLogger('mesoctl-dev', level),
       dockerSocket: options.dockerSocket,
-      services: options.services ?? (request === undefined ? undefined : false),
+      services: options.services ?? (request === undefined || options.dnsPort !== undefined ? undefined : false),
+      dnsPort: options.dnsPort,
       isImpatient: plan.some(({ kind }) => kind === 'agent'),
       signal: interrupts.stage(0),
     }).catch((error: unknown) => {

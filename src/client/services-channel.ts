@@ -18,6 +18,8 @@ export interface ServicesSettings {
   readonly port: number;
   /** Somebody asked for the port: no other will do. */
   readonly isPortWanted: boolean;
+  /** undefined: it answers no DNS. */
+  readonly dnsPort?: number | undefined;
   /** By which name others reach this machine. */
   readonly hostname: string;
   /** Other names that requests may be sent to. */

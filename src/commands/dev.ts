@@ -49,6 +49,12 @@ export default class Dev extends BaseCommand {
       summary: 'run apps and jobs, with the API of Marathon on port 8080 (without a command)',
       allowNo: true,
     }),
+    'dns-port': Flags.integer({
+      summary: 'answer DNS for apps and jobs on this port: web.marathon.mesos',
+      helpValue: 'PORT',
+      min: 1,
+      max: 65535,
+    }),
     'docker-socket': Flags.string({
       summary: 'of a Docker engine that makes containers for tasks which ask for one: /var/run/docker.sock',
       helpValue: 'PATH',
@@ -70,6 +76,7 @@ export default class Dev extends BaseCommand {
       local,
       faults,
       services,
+      dnsPort: flags['dns-port'],
       dockerSocket: flags['docker-socket'],
       fitTimeoutMs: 30_000,
     });

@@ -1,4 +1,5 @@
 /** Every port that this program listens on is opened here. What an error means to the user is the caller's to say. */
+import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { chmodSync, closeSync, openSync, rmSync } from 'node:fs';
 import {
   createServer as createNodeHttpServer,
@@ -6,7 +7,7 @@ import {
   type RequestListener,
   type ServerOptions,
 } from 'node:http';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { messageOf } from '../base/error.js';
 import type { Endpoint } from './address.js';
 import { SecureDoor, type SecurePort } from './secure-port.js';
@@ -96,6 +97,17 @@ export function listen(
       server.on('error', (error) => onTrouble(messageOf(error)));
       const bound = server.address() as AddressInfo;
       resolve({ ip: bound.address, port: bound.port });
+    });
+  });
+}
+
+/** The same for UDP. */
+export function listenForDatagrams({ ip, port }: Endpoint, onTrouble: (detail: string) => void): Promise<UdpSocket> {
+  const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4');
+  return new Promise((resolve, reject) => {
+    const onError = (error: Error) => socket.close(() => reject(error));
+    socket.once('error', onError).bind({ address: ip, port }, () => {
+      resolve(socket.off('error', onError).on('error', (error) => onTrouble(messageOf(error))));
     });
   });
 }

@@ -18,17 +18,20 @@ export interface Door {
   close(): Promise<void>;
 }
 
+interface WhoSchedules {
+  /** Of this process, when it schedules. */
+  readonly services: () => Services | undefined;
+  /** Whoever schedules in its place. */
+  readonly holder: () => Address | undefined;
+}
+
 export interface ServicesParts {
   readonly store: StoreClient;
   readonly createCore: () => ServicesMachine;
   /** Rejects with PORT_IN_USE. */
-  readonly openDoor: (door: {
-    readonly port: number;
-    /** Of this process, when it schedules. */
-    readonly services: () => Services | undefined;
-    /** Whoever schedules in its place. */
-    readonly holder: () => Address | undefined;
-  }) => Promise<Door>;
+  readonly openDoor: (door: WhoSchedules & { readonly port: number }) => Promise<Door>;
+  /** `address`: of the door. undefined: it answers no DNS. */
+  readonly openDns?: ((dns: WhoSchedules & { readonly address: Address }) => Promise<Pick<Door, 'close'>>) | undefined;
 }
 
 export interface ServicesOptions extends ServicesParts {
@@ -66,11 +69,13 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
   const { signal } = stopping;
   let services: Services | undefined;
   let leadership: Leadership | undefined;
-  const door = await openDoor(options, {
-    services: () => services,
-    holder: () => leadership?.holder,
-  });
+  const who: WhoSchedules = { services: () => services, holder: () => leadership?.holder };
+  const door = await openDoor(options, who);
   const address = { host: hostname, port: door.port };
+  const dns = await options.openDns?.({ ...who, address }).catch(async (error: unknown) => {
+    await door.close();
+    throw error;
+  });
   const url = `${isSecure ? 'https' : 'http'}://${formatAddress(address)}`;
   const cluster = { access, masters };
   const term = { store, cluster, createCore, clock: systemClock, logger, user, hostname, url, signal };
@@ -87,7 +92,7 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
       }),
   });
   logger.info({ url }, 'services are ready');
-  const ended = leadership.run().finally(() => door.close());
+  const ended = leadership.run().finally(() => Promise.all([dns?.close(), door.close()]));
   // Who does not wait for the end need not handle it.
   ended.catch(() => undefined);
   return {
@@ -104,7 +109,7 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
 /** On the port that is wanted; where nobody asked for it, on any when it is taken: nothing else has to wait for that. */
 async function openDoor(
   { isPortWanted, logger, openDoor: open, port }: ServicesOptions,
-  of: Pick<Parameters<ServicesParts['openDoor']>[0], 'holder' | 'services'>,
+  of: WhoSchedules,
 ): Promise<Door> {
   try {
     return await open({ ...of, port });

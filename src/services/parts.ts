@@ -6,6 +6,7 @@ import { Store } from '../client/store.js';
 import type { Address } from '../net/address.js';
 import type { SecurePort } from '../net/secure-port.js';
 import { ServicesCore } from './core/services-core.js';
+import { type DnsOptions, startDns } from './dns/start-dns.js';
 import { startHttp } from './http/server.js';
 import { Jobs } from './jobs/jobs.js';
 import { nextDue } from './jobs/schedule/next-due.js';
@@ -29,11 +30,13 @@ export interface PartsOptions {
   readonly secure?: SecurePort | undefined;
   /** Of tasks that name none. */
   readonly user: string;
+  /** undefined: none. */
+  readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
   readonly logger: Logger;
 }
 
 export function createParts(options: PartsOptions): ServicesParts {
-  const { access, hostname, ip, logger, masters, ownNames, secure, user } = options;
+  const { access, dns, hostname, ip, logger, masters, ownNames, secure, user } = options;
   const keys = secure?.keys;
   return {
     store: new Store({ access, masters, namespace: NAMESPACE }),
@@ -61,5 +64,6 @@ export function createParts(options: PartsOptions): ServicesParts {
         defaultUser: user,
         logger,
       }),
+    openDns: dns && ((who) => startDns({ ...who, ...dns, ip, masters, access, logger })),
   };
 }

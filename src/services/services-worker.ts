@@ -55,12 +55,13 @@ function take(message: ToServices): void {
 }
 
 async function start(settings: ServicesSettings): Promise<ServicesHandle> {
-  const { isSecured, logLevel, master, tls } = settings;
+  const { dnsPort, isSecured, logLevel, master, tls } = settings;
   const logger = createChannelLogger(logLevel);
   ring = tls?.identity && new KeyRing(tls.identity);
   const access = isSecured ? accessByMaster(ring) : undefined;
   const secure: SecurePort | undefined = tls && { ...tls, keys: ring, onShown };
-  const surroundings = { ...settings, masters: [master], access, secure, isSecure: secure !== undefined, logger };
+  const dns = dnsPort === undefined ? undefined : { port: dnsPort, waitsForPort: true };
+  const surroundings = { ...settings, masters: [master], access, dns, secure, isSecure: secure !== undefined, logger };
   const services = await startServices({ ...surroundings, ...createParts(surroundings) });
   tell({ kind: 'serving', url: services.url });
   return services;

@@ -37,6 +37,11 @@ export function lastApiOf(master: Daemon): string | undefined {
   return [...master.log().matchAll(/"url":"([^"]+)","msg":"services are ready"/g)].at(-1)?.[1];
 }
 
+export function dnsPortBeside(master: Daemon): Promise<number> {
+  const find = () => [...master.log().matchAll(/"port":(\d+),"msg":"DNS is ready"/g)].at(-1)?.[1];
+  return until(`DNS beside ${master.name}`, find, { explain: () => master.log() }).then(Number);
+}
+
 /** Of the process of services beside a master; undefined: there is none now. */
 export function servicesPid({ pid }: Pick<Daemon, 'pid'>): number | undefined {
   return readdirSync('/proc')
@@ -61,6 +66,7 @@ function textOf(pid: number, file: string): string {
 export interface SeenTask {
   readonly id: string;
   readonly state: string;
+  readonly ports: readonly number[];
 }
 
 export interface SeenApp {

@@ -12,6 +12,7 @@ import { FakeHost } from '../harness/fake-host.ts';
 import { mesoctlPath, StartedProcess } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.ts';
 import { Tier } from '../harness/tier.mjs';
+import { addDnsCases } from './dns.mjs';
 import { BUILD_DEADLINE_MS, buildGo, missingForGo, removeGoPrograms } from './go-programs.mjs';
 import { addPrometheusCases } from './prometheus.mjs';
 import { addSecuredCases } from './secured.mjs';
@@ -240,11 +241,13 @@ tier.add(
 const closePrometheus = addPrometheusCases(tier);
 const closeSecured = addSecuredCases(tier);
 const closeServices = addServicesCases(tier);
+const closeDns = addDnsCases(tier);
 
 await tier.run(async () => {
   await closePrometheus();
   await closeSecured();
   await closeServices();
+  await closeDns();
   removeGoPrograms();
   await close();
 });

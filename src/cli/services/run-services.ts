@@ -12,6 +12,7 @@ import { createDaemonLogger } from '../terminal-logger.js';
 
 export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly user?: string | undefined;
+  readonly 'dns-port'?: number | undefined;
   readonly debug: boolean;
 }
 
@@ -21,12 +22,14 @@ const NOBODY = 'nobody';
 export async function runServices(flags: ServicesFlags): Promise<void> {
   const { ip, port } = endpointOf(flags, 'whoever reaches it could read passwords and tokens on their way');
   const { access, masters } = await reachCluster(flags, process.env);
+  const dnsPort = flags['dns-port'];
   const options = {
     masters,
     access,
     ip,
     port,
     isPortWanted: true,
+    dns: dnsPort === undefined ? undefined : { port: dnsPort, waitsForPort: false },
     hostname: isWildcard(ip) ? externalIp() : ip,
     ownNames: [],
     isSecure: false,

@@ -21,6 +21,12 @@ export default class ServicesStart extends BaseCommand {
   static override flags = {
     ...clusterFlags,
     listen: Flags.string({ summary: 'where its API is', helpValue: 'IP:PORT', default: '127.0.0.1:8080' }),
+    'dns-port': Flags.integer({
+      summary: 'answer DNS on this port of the same address, to anybody',
+      helpValue: 'PORT',
+      min: 0,
+      max: 65535,
+    }),
     insecure: Flags.boolean({ summary: 'also where others of the network can connect, in clear', default: false }),
     user: Flags.string({
       summary: 'user of tasks that name none (nobody, or you if you are not root)',

@@ -33,6 +33,12 @@ export const SERVICES_FLAGS = {
     kind: kinds.text,
     group,
   }),
+  dnsPort: optionalFlag<number>({
+    name: 'dns-port',
+    summary: 'answer DNS for apps, jobs, masters and agents on this port, UDP and TCP, to anybody (default: no DNS)',
+    kind: kinds.port,
+    group,
+  }),
 };
 
 export interface ServicesConfig {
@@ -43,4 +49,6 @@ export interface ServicesConfig {
   readonly servicesMemoryBytes: number;
   /** undefined: nobody, or ourselves where we are not root. */
   readonly servicesUser?: string | undefined;
+  /** undefined: no DNS. */
+  readonly dnsPort?: number | undefined;
 }

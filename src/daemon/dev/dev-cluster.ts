@@ -35,6 +35,8 @@ export interface DevClusterOptions {
   readonly dockerSocket?: string | undefined;
   /** With a scheduler of apps and jobs. undefined: as masters have it. */
   readonly services?: boolean | undefined;
+  /** undefined: they answer no DNS. */
+  readonly dnsPort?: number | undefined;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -77,7 +79,7 @@ export async function startDevCluster(options: DevClusterOptions): Promise<DevCl
 }
 
 async function startParts(
-  { agents: count, dockerSocket, port, logger, isImpatient, services, signal }: DevClusterOptions,
+  { agents: count, dnsPort, dockerSocket, port, logger, isImpatient, services, signal }: DevClusterOptions,
   isolation: StrongestIsolation,
   lifecycle: Lifecycle,
 ): Promise<DevCluster> {
@@ -96,7 +98,7 @@ async function startParts(
   lifecycle.defer('cgroups', () => removeCgroup(cgroupsRoot));
   const patience = isImpatient === true ? IMPATIENCE : {};
   const { config } = loadMasterConfig(
-    sourcesOf({ port, services, 'work-dir': join(directory, 'master'), ...patience }),
+    sourcesOf({ port, services, 'dns-port': dnsPort, 'work-dir': join(directory, 'master'), ...patience }),
   );
   const master = await DevMaster.start(config, logger);
   lifecycle.defer('master', () => master.stop());

@@ -78,6 +78,7 @@ async function settingsOf(surroundings: ServicesSurroundings): Promise<ServicesS
     ip: config.ip,
     port: servicesPort ?? (port === 0 ? 0 : USUAL_PORT),
     isPortWanted: servicesPort !== undefined,
+    dnsPort: config.dnsPort,
     hostname: surroundings.hostname,
     ownNames: ownNames(config),
     user: servicesUser ?? (process.geteuid?.() === 0 ? NOBODY : accountName()),

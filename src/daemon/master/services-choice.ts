@@ -15,6 +15,7 @@ type Settings = Pick<
   | 'authenticatesHttpFrameworks'
   | 'authenticatesOperators'
   | 'authenticatesReaders'
+  | 'dnsPort'
   | 'services'
   | 'workDir'
 >;
@@ -24,11 +25,17 @@ const MARK_TEXT = 'A master on this directory runs apps and jobs, unless it is s
 
 /** Before the registry is opened. Throws BAD_INPUT where they are asked for and cannot be had. */
 export async function chooseServices(settings: Settings, isSecured: boolean): Promise<boolean> {
-  const { services, workDir } = settings;
+  const { dnsPort, workDir } = settings;
+  if (dnsPort !== undefined && settings.services === false)
+    throw new MesoError('BAD_INPUT', '--dns-port: services answer DNS, and --no-services turns them off', {
+      suggestions: ['leave out one of the two'],
+    });
+  const services = dnsPort === undefined ? settings.services : true;
   // Only in a secured cluster their process has something to show.
   const isLockedOut = !isSecured && demandsCredentials(settings);
+  const flag = settings.services === true ? '--services' : '--dns-port';
   if (isLockedOut && services === true)
-    throw new MesoError('BAD_INPUT', '--services: this master demands credentials, and its services would have none', {
+    throw new MesoError('BAD_INPUT', `${flag}: this master demands credentials, and its services would have none`, {
       suggestions: ['--security optional', 'mesoctl services start, by somebody who is logged in'],
     });
   const wasMarked = existsSync(join(workDir, MARK));

@@ -22,6 +22,7 @@ import { answerMarathon } from './marathon/marathon-api.js';
 import { ping } from './marathon/ping.js';
 import { metricsAsJson, metricsAsText } from './metrics.js';
 import { answerMetronome } from './metronome/metronome-api.js';
+import { NameStreams } from './name-streams.js';
 import { answerOwn } from './own-api.js';
 import { json, type Reply } from './reply.js';
 import { Rights } from './rights.js';
@@ -56,7 +57,7 @@ export interface ServicesHttp {
   close(): Promise<void>;
 }
 
-type Handler = (request: ApiRequest, path: string) => Reply | Promise<Reply> | undefined;
+type Handler = (request: ApiRequest, path: string) => Reply | Promise<Reply | undefined> | undefined;
 
 const CLOSE_GRACE_MS = 1_000;
 const FORM: AnswerForm = {
@@ -82,6 +83,7 @@ export async function startHttp(options: ServicesHttpOptions): Promise<ServicesH
 class ServicesPort {
   readonly #options: ServicesHttpOptions;
   readonly #events = new EventStreams(() => this.#scheduling);
+  readonly #names = new NameStreams(() => this.#scheduling);
   readonly #server: HttpServer;
   readonly #standby: StandbyOptions;
   readonly #whoAsks: WhoAsks;
@@ -166,6 +168,7 @@ class ServicesPort {
       '/mesoctl/v1',
       this.#route('/mesoctl/v1', (request, path) => {
         if (path === 'events' && request.method === 'GET') return this.#openEvents(request, true);
+        if (path === 'names' && request.method === 'GET') return this.#names.serve(request);
         return answerOwn(request, path);
       }),
     );

@@ -68,16 +68,7 @@ export class JobBook implements JobsView {
       if (this.run(id) !== undefined) host.remove({ kind: 'run', jobId, id });
       this.#forget(run);
     }
-    host.push({
-      type: 'afterPersist',
-      kind: 'tell',
-      event: {
-        isOurs: true,
-        type: 'run_changed_event',
-        at: host.now.unixMs,
-        body: { jobId, runId: id, state: run.state },
-      },
-    });
+    tellRun(run, host);
   }
 
   /** An ended run that somebody has told more about. */
@@ -93,6 +84,7 @@ export class JobBook implements JobsView {
     for (const run of [...this.liveOf(jobId).values()]) {
       this.#forget(run);
       host.remove({ kind: 'run', jobId, id: run.id });
+      tellRun({ ...run, state: 'stopped' }, host);
     }
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
     this.jobs.delete(jobId);
@@ -116,4 +108,9 @@ export class JobBook implements JobsView {
     if (runs?.size === 0) this.#live.delete(jobId);
     this.#jobOfRun.delete(id);
   }
+}
+
+function tellRun({ id, jobId, state }: Run, host: JobsHost): void {
+  const event = { isOurs: true, type: 'run_changed_event', at: host.now.unixMs, body: { jobId, runId: id, state } };
+  host.push({ type: 'afterPersist', kind: 'tell', event });
 }

@@ -32,7 +32,7 @@ export function taskPortsOf(spec: AppSpec, hostPorts: readonly (number | null)[]
   });
 }
 
-function protocolsOf({ protocol }: PortDefinition | PortMapping): readonly ('tcp' | 'udp')[] {
+export function protocolsOf({ protocol }: PortDefinition | PortMapping): readonly ('tcp' | 'udp')[] {
   return protocol === 'udp,tcp' ? ['udp', 'tcp'] : [protocol];
 }
 

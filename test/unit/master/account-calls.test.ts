@@ -11,7 +11,7 @@ import {
   whoAmI,
 } from '../../../src/daemon/master/http/account-calls.js';
 import type { MasterSite } from '../../../src/daemon/master/http/site.js';
-import { type Caller, NOBODY } from '../../../src/security/caller.js';
+import { type Caller, NOBODY, SERVICES } from '../../../src/security/caller.js';
 import { createAuthority, createKey, issue, pinOf } from '../../../src/security/certificates/certificate.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { MAX_TICKET_BYTES, readTicket } from '../../../src/security/tickets/tickets.js';
@@ -149,6 +149,8 @@ test('whoever asks hears that rules keep them from some tasks', () => {
   expect([ruled({}, ann), ruled(notBob, ann), ruled(notBob, bob)]).toEqual([false, false, true]);
   expect(ruled({ permissive: false }, ann)).toBe(true);
   expect(ruled({ permissive: false }, { ...ann, isRoot: true })).toBe(false);
+  expect(ruled({ permissive: false }, SERVICES)).toBe(false);
+  expect(ruled({ permissive: false }, { ...SERVICES, proof: 'token' })).toBe(true);
 });
 
 describe('tickets', () => {

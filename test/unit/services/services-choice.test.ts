@@ -40,6 +40,12 @@ it('one that was upgraded does not, until somebody has asked once', async () => 
   expect(await starts(undefined, false, undefined, true, undefined)).toEqual([false, false, false, true, true]);
 });
 
+it('who asks for DNS asks for them', async () => {
+  makeRegistry();
+  expect(await chooseServices({ workDir, dnsPort: 8053 }, false)).toBe(true);
+  await expect(chooseServices({ workDir, dnsPort: 8053, services: false }, false)).rejects.toThrow('--no-services');
+});
+
 it.each([
   'authenticatesFrameworks',
   'authenticatesHttpFrameworks',

@@ -1,0 +1,78 @@
+/** Agents and masters in the zone, as the masters tell them. While they tell nothing, all stays as it was. */
+import { messageOf } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import type { Logger } from '../../base/system/logger.js';
+import { pause } from '../../client/back-off.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { parseAddress } from '../../net/address.js';
+import { isIpAddress, plainIp } from '../../net/ip.js';
+import type * as extension from '../../wire/gen/mesoctl-api.js';
+import type { Hosts } from './hosts.js';
+import type { Host, Zone } from './zone.js';
+
+export interface ClusterSource {
+  readonly operator: Pick<OperatorClient, 'members' | 'watch'>;
+  readonly hosts: Pick<Hosts, 'ipsOf'>;
+  /** By which others reach this machine. */
+  readonly hostname: string;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** No stream tells who the masters are. */
+const MASTERS_INTERVAL_MS = 2_000;
+const REFUSED_PAUSE_MS = 5_000;
+
+/** Until the signal. Never rejects. */
+export async function followAgents(zone: Zone, { logger, operator, signal }: ClusterSource): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      /** Known from before, and not in the new picture so far. */
+      let missing = new Set<string>();
+      for await (const event of operator.watch({ kinds: ['AGENTS'] }, signal, { waitForMaster: true })) {
+        if (event.type === 'DISCONNECTED') continue;
+        if (event.type === 'SUBSCRIBED') missing = new Set(zone.agentIds());
+        takeAgents(zone, event, missing);
+      }
+    } catch (error) {
+      if (!signal.aborted) logger.warn({ reason: messageOf(error) }, 'DNS is not told where agents are');
+    }
+    await pause(REFUSED_PAUSE_MS, signal);
+  }
+}
+
+function takeAgents(zone: Zone, event: extension.Event, missing: Set<string>): void {
+  for (const { agent_id, ip, port, state } of (event.snapshot ?? event.agents_updated)?.agents ?? []) {
+    const isTold = ip !== undefined && isIpAddress(ip) && port !== undefined;
+    missing.delete(agent_id.value);
+    if (state === 'UNREACHABLE') zone.removeAgent(agent_id.value);
+    else zone.putAgent(agent_id.value, isTold ? { ip: plainIp(ip), port } : undefined);
+  }
+  if (event.agent_removed !== undefined) zone.removeAgent(event.agent_removed.agent_id.value);
+  if (event.type !== 'SNAPSHOT_END') return;
+  for (const id of missing) zone.removeAgent(id);
+  zone.hasAgents = true;
+}
+
+/** Until the signal. Never rejects. */
+export async function followMasters(zone: Zone, source: ClusterSource): Promise<void> {
+  const { hostname, hosts, logger, operator, signal } = source;
+  while (!signal.aborted) {
+    zone.ownIps = await hosts.ipsOf(hostname);
+    try {
+      const { members = [] } = (await operator.members({ signal })).members;
+      const all = await Promise.all(members.map((member) => hostOf(member, hosts)));
+      const leader = all[members.findIndex((member) => member.leader)] ?? zone.masters?.leader;
+      if (all.length > 0) zone.masters = { all, leader };
+    } catch (error) {
+      if (!signal.aborted) logger.debug({ reason: messageOf(error) }, 'DNS is not told who the masters are');
+    }
+    await pause(MASTERS_INTERVAL_MS, signal);
+  }
+}
+
+/** Of one that has not been heard yet, only the address that other masters use is known. */
+async function hostOf(member: extension.Response_Member, hosts: ClusterSource['hosts']): Promise<Host> {
+  const address = parseAddress(member.api_address ?? member.raft_address);
+  return isRejection(address) ? { ips: [], port: 0 } : { ips: await hosts.ipsOf(address.host), port: address.port };
+}

@@ -1,0 +1,150 @@
+/**
+ * The port of DNS, for UDP and TCP (RFC 7766).
+ *
+ * Invariants: a connection holds one query and one reply at most, beside what its socket buffers, and has `deadlineMs` for both; nothing that arrives
+ * ends the process.
+ */
+import type { Socket as UdpSocket } from 'node:dgram';
+import type { Server, Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import type { Logger } from '../../base/system/logger.js';
+import { type Endpoint, hostAndPort } from '../../net/address.js';
+import { createSocketServer, listen, listenForDatagrams } from '../../net/listen.js';
+import type { Transport } from './message.js';
+
+export interface DnsServerOptions extends Endpoint {
+  /** undefined: no reply. */
+  answer(packet: Buffer, transport: Transport): Buffer | undefined;
+  readonly logger: Logger;
+  readonly limits?: Partial<typeof LIMITS> | undefined;
+}
+
+const LIMITS = {
+  /** Beyond them the one that has asked nothing for longest is closed. */
+  connections: 256,
+  deadlineMs: 10_000,
+};
+/** A name has 255 bytes at most; the rest is for options and padding. */
+const MAX_QUERY_BYTES = 4_096;
+const LENGTH_BYTES = 2;
+/** Replies that the kernel has not taken yet. Those who get none ask again. */
+const MAX_UNSENT = 1_024;
+/** A port that is free for TCP may be taken for UDP. */
+const TRIES_FOR_ANY_PORT = 10;
+
+export class DnsServer {
+  readonly #options: DnsServerOptions;
+  readonly #limits: typeof LIMITS;
+  readonly #tcp: Server = createSocketServer((socket) => void this.#serve(socket));
+  /** The one that asked last is last. */
+  readonly #connections = new Set<Socket>();
+  #udp: UdpSocket | undefined;
+
+  constructor(options: DnsServerOptions) {
+    this.#options = options;
+    this.#limits = { ...LIMITS, ...options.limits };
+  }
+
+  /** Resolves with the port. Rejects with PORT_IN_USE, NOT_ALLOWED or BAD_INPUT; nothing stays open then. */
+  async open(): Promise<number> {
+    for (let tries = 1; ; tries++)
+      try {
+        return await this.#bind();
+      } catch (error) {
+        await this.close();
+        const failure = errorOf(error as NodeJS.ErrnoException, this.#options);
+        if (this.#options.port !== 0 || failure.code !== 'PORT_IN_USE' || tries === TRIES_FOR_ANY_PORT) throw failure;
+      }
+  }
+
+  async close(): Promise<void> {
+    const udp = this.#udp;
+    this.#udp = undefined;
+    for (const socket of this.#connections) socket.destroy();
+    await Promise.all([
+      new Promise((resolve) => this.#tcp.close(resolve)),
+      udp && new Promise<void>((resolve) => udp.close(resolve)),
+    ]);
+  }
+
+  async #bind(): Promise<number> {
+    const { ip, logger } = this.#options;
+    const onTrouble = (error: string) => logger.warn({ error }, 'the port of DNS has trouble');
+    const { port } = await listen(this.#tcp, { ip, port: this.#options.port, backlog: 511 }, onTrouble);
+    const udp = await listenForDatagrams({ ip, port }, onTrouble);
+    udp.on('message', (packet, from) => {
+      // Nothing can be sent to port 0.
+      if (from.port === 0 || udp.getSendQueueCount() >= MAX_UNSENT) return;
+      const reply = this.#answer(packet, 'udp');
+      if (reply !== undefined) udp.send(reply, from.port, from.address, () => undefined);
+    });
+    this.#udp = udp;
+    return port;
+  }
+
+  #answer(packet: Buffer, transport: Transport): Buffer | undefined {
+    try {
+      return this.#options.answer(packet, transport);
+    } catch (error) {
+      this.#options.logger.error({ error: messageOf(error) }, 'a query of DNS cannot be answered');
+      return undefined;
+    }
+  }
+
+  async #serve(socket: Socket): Promise<void> {
+    const connections = this.#connections;
+    const [oldest] = connections;
+    if (oldest !== undefined && connections.size >= this.#limits.connections) connections.delete(oldest.destroy());
+    connections.add(socket);
+    // Who has sent all its questions still gets the answers.
+    socket.allowHalfOpen = true;
+    const deadline = setTimeout(() => socket.destroy(), this.#limits.deadlineMs);
+    try {
+      for await (const query of queriesOf(socket)) {
+        const reply = this.#answer(query, 'tcp');
+        if (reply === undefined || !connections.delete(socket)) break;
+        connections.add(socket);
+        await send(socket, reply);
+        deadline.refresh();
+        await nextTurn();
+      }
+    } catch {
+      // It broke, or was closed here.
+    } finally {
+      clearTimeout(deadline);
+      connections.delete(socket.destroy());
+    }
+  }
+}
+
+/** Each has its length before it. Ends at one that is too long. */
+async function* queriesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    rest = Buffer.concat([rest, chunk]);
+    while (rest.length >= LENGTH_BYTES) {
+      const length = rest.readUInt16BE(0);
+      if (length > MAX_QUERY_BYTES) return;
+      if (rest.length < LENGTH_BYTES + length) break;
+      yield rest.subarray(LENGTH_BYTES, LENGTH_BYTES + length);
+      rest = rest.subarray(LENGTH_BYTES + length);
+    }
+  }
+}
+
+/** Resolves when the kernel has it. */
+function send(socket: Socket, reply: Buffer): Promise<void> {
+  const framed = Buffer.concat([Buffer.alloc(LENGTH_BYTES), reply]);
+  framed.writeUInt16BE(reply.length);
+  return new Promise((resolve, reject) => socket.write(framed, (error) => (error ? reject(error) : resolve())));
+}
+
+function errorOf(cause: NodeJS.ErrnoException, { ip, port }: Endpoint): MesoError {
+  const where = `${hostAndPort(ip, port)}, where DNS is to answer,`;
+  const suggestions = ['choose another port with --dns-port'];
+  if (cause.code === 'EADDRINUSE') return new MesoError('PORT_IN_USE', `${where} is in use`, { cause, suggestions });
+  if (cause.code === 'EACCES')
+    return new MesoError('NOT_ALLOWED', `${where} is reserved, as all ports below 1024`, { cause, suggestions });
+  return new MesoError('BAD_INPUT', `${where} cannot be opened: ${messageOf(cause)}`, { cause });
+}

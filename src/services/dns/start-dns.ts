@@ -1,0 +1,62 @@
+/** DNS of one process of services: its port, and a zone of its own that follows the masters and whoever schedules. */
+import { messageOf } from '../../base/error.js';
+import { systemRandom } from '../../base/system/random.js';
+import { pause } from '../../client/back-off.js';
+import { OperatorClient } from '../../client/operator-client.js';
+import type { Address, Endpoint } from '../../net/address.js';
+import { answerQuery } from './answer.js';
+import { followAgents, followMasters } from './follow-cluster.js';
+import { followTasks, type TasksSource } from './follow-tasks.js';
+import { Hosts } from './hosts.js';
+import { DnsServer } from './server.js';
+import { Zone } from './zone.js';
+
+export interface DnsOptions extends Endpoint, Omit<TasksSource, 'hosts' | 'signal'> {
+  readonly masters: readonly Address[];
+  /** A port that cannot be had is no reason to leave apps alone: it is tried again until it can. */
+  readonly waitsForPort: boolean;
+}
+
+export interface Dns {
+  /** Never rejects. */
+  close(): Promise<void>;
+}
+
+const PORT_RETRY_MS = 2_000;
+
+/** Rejects as `DnsServer.open` does, unless it `waitsForPort`. */
+export async function startDns(options: DnsOptions): Promise<Dns> {
+  const { access, address, ip, logger, masters, waitsForPort } = options;
+  const closing = new AbortController();
+  const { signal } = closing;
+  const zone = new Zone(systemRandom);
+  const server = new DnsServer({ ...options, answer: (packet, transport) => answerQuery(zone, packet, transport) });
+  const open = async () => logger.info({ ip, port: await server.open() }, 'DNS is ready');
+  if (!waitsForPort) await open();
+  const operator = new OperatorClient({ access, masters });
+  const source = { ...options, operator, hosts: new Hosts(), hostname: address.host, signal };
+  const opening = waitsForPort ? openPatiently(open, source) : undefined;
+  // They end with the signal, and hold nothing that somebody could wait for.
+  for (const follow of [followTasks, followAgents, followMasters]) void follow(zone, source);
+  return {
+    async close() {
+      closing.abort();
+      operator.close();
+      await opening;
+      await server.close();
+    },
+  };
+}
+
+async function openPatiently(
+  open: () => Promise<void>,
+  { logger, signal }: Pick<TasksSource, 'logger' | 'signal'>,
+): Promise<void> {
+  for (let isFirst = true; !signal.aborted; isFirst = false)
+    try {
+      return await open();
+    } catch (error) {
+      if (isFirst) logger.error({ reason: messageOf(error) }, 'there is no DNS until --dns-port can be opened');
+      await pause(PORT_RETRY_MS, signal);
+    }
+}

@@ -1,0 +1,89 @@
+/**
+ * What the process that schedules tells those that answer DNS, itself included: all tasks, then those that change.
+ *
+ * Invariant: a reader gets how a task is when it asks for more, not all that happened to it; a slow one costs a set of ids.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { pause } from '../../client/back-off.js';
+import { appIdOf, parseTaskId } from '../core/instance-id.js';
+import type { Told } from '../core/protocol.js';
+import { jobIdOf } from '../jobs/run-id.js';
+import type { Services } from '../shell/services.js';
+import { changeOfInstance, changeOfRun, type TaskChange } from './named-task.js';
+
+export interface TaskNews {
+  readonly changes: readonly TaskChange[];
+  /** Once: tasks that were not told by now are not there. */
+  readonly isWhole?: true | undefined;
+}
+
+/** Some milliseconds on either side. */
+const CHANGES_OF_A_PART = 500;
+const REST_MS = 100;
+/** Without news it says so each second. */
+const RESTS_OF_A_HEARTBEAT = 10;
+
+type Look = (services: Services, key: string) => TaskChange;
+
+/** Ends when `isWanted` says no, which is at the latest when this process schedules no more. */
+export async function* feedTasks(services: Services, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
+  const touched = new Map<string, Look>();
+  const stop = services.onTold((event) => note(touched, event));
+  try {
+    yield* inParts(allTasks(services), isWanted);
+    if (isWanted()) yield { changes: [], isWhole: true };
+    for (let rests = 1; isWanted(); rests++) {
+      if (touched.size > 0) yield* inParts(takeTouched(services, touched), isWanted);
+      else if (rests % RESTS_OF_A_HEARTBEAT === 0) yield { changes: [] };
+      await pause(REST_MS);
+    }
+  } finally {
+    stop();
+  }
+}
+
+function note(touched: Map<string, Look>, { body: { instanceId, runId, taskId }, type }: Told): void {
+  if (type === 'run_changed_event') touched.set(String(runId), lookAtRun);
+  else if (type === 'instance_changed_event' || type === 'instance_health_changed_event')
+    touched.set(String(instanceId), lookAtInstance);
+  else if (type === 'status_update_event') {
+    const name = parseTaskId(String(taskId));
+    if (name !== undefined) touched.set(name.instanceId, lookAtInstance);
+  }
+}
+
+function lookAtInstance({ view }: Services, key: string): TaskChange {
+  const instance = view.instancesOf(appIdOf(key)).get(key);
+  return instance === undefined ? { key } : changeOfInstance(view, instance);
+}
+
+function lookAtRun({ jobs }: Services, key: string): TaskChange {
+  const run = jobs.runsOf(jobIdOf(key)).find(({ id }) => id === key);
+  return run === undefined ? { key } : changeOfRun(run);
+}
+
+function* allTasks({ jobs, view }: Services): Generator<TaskChange, void> {
+  for (const appId of view.apps.keys())
+    for (const instance of view.instancesOf(appId).values()) yield changeOfInstance(view, instance);
+  for (const jobId of jobs.jobs.keys())
+    for (const run of jobs.runsOf(jobId)) if (run.state === 'running') yield changeOfRun(run);
+}
+
+function* takeTouched(services: Services, touched: Map<string, Look>): Generator<TaskChange, void> {
+  for (const [key, look] of touched) {
+    touched.delete(key);
+    yield look(services, key);
+  }
+}
+
+async function* inParts(all: Iterable<TaskChange>, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
+  let changes: TaskChange[] = [];
+  for (const change of all) {
+    if (changes.push(change) < CHANGES_OF_A_PART) continue;
+    yield { changes };
+    changes = [];
+    await nextTurn();
+    if (!isWanted()) return;
+  }
+  if (changes.length > 0) yield { changes };
+}

@@ -1,0 +1,91 @@
+/** Tasks by the names that they have in DNS. No record is kept: a change costs one task, however many there are. Pure. */
+import { Bag } from './bag.js';
+import { labelOf, MAX_LABEL, markOf } from './labels.js';
+import type { NamedTask, TaskChange } from './named-task.js';
+
+export interface IndexedTask extends NamedTask {
+  /** "4dfjd-s9". */
+  readonly mark: string;
+}
+
+export class TaskIndex {
+  readonly #byKey = new Map<string, IndexedTask>();
+  /** By "web.shop" and by "web-shop". */
+  readonly #byName = new Map<string, Bag<IndexedTask>>();
+  /** Nearly always one. */
+  readonly #byMark = new Map<string, readonly IndexedTask[]>();
+  /** "shop": of how many names it is the end. */
+  readonly #ends = new Map<string, number>();
+
+  keys(): Iterable<string> {
+    return this.#byKey.keys();
+  }
+
+  change({ isGuess, key, task }: TaskChange): void {
+    const before = this.#byKey.get(key);
+    if (before !== undefined && isGuess === true) return;
+    if (before !== undefined) this.#remove(key, before);
+    if (task !== undefined) this.#add(key, { ...task, mark: markOf(task.id, task.agentId) });
+  }
+
+  named(name: string): Bag<IndexedTask> | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** By "web-shop-4dfjd-s9" or "web.shop-4dfjd-s9". */
+  single(name: string): readonly IndexedTask[] {
+    return this.#marked(name).filter((task) => name === hostOf(task) || name === `${task.name}-${task.mark}`);
+  }
+
+  /** Whether a name with dots ends in it. */
+  isEnd(name: string): boolean {
+    return this.#ends.has(name) || this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`));
+  }
+
+  #marked(name: string): readonly IndexedTask[] {
+    return this.#byMark.get(name.split('-').slice(-2).join('-')) ?? [];
+  }
+
+  #add(key: string, task: IndexedTask): void {
+    this.#byKey.set(key, task);
+    this.#byMark.set(task.mark, (this.#byMark.get(task.mark) ?? []).concat(task));
+    for (const name of namesOf(task)) {
+      const bag = this.#byName.get(name) ?? new Bag();
+      if (bag.size === 0) this.#countEnds(name, 1);
+      bag.add(task);
+      this.#byName.set(name, bag);
+    }
+  }
+
+  #remove(key: string, task: IndexedTask): void {
+    this.#byKey.delete(key);
+    const others = this.#byMark.get(task.mark)?.filter((other) => other !== task) ?? [];
+    if (others.length === 0) this.#byMark.delete(task.mark);
+    else this.#byMark.set(task.mark, others);
+    for (const name of namesOf(task)) {
+      const bag = this.#byName.get(name);
+      bag?.delete(task);
+      if (bag?.size !== 0) continue;
+      this.#byName.delete(name);
+      this.#countEnds(name, -1);
+    }
+  }
+
+  #countEnds(name: string, change: 1 | -1): void {
+    for (let dot = name.indexOf('.'); dot !== -1; dot = name.indexOf('.', dot + 1)) {
+      const end = name.slice(dot + 1);
+      const count = (this.#ends.get(end) ?? 0) + change;
+      if (count === 0) this.#ends.delete(end);
+      else this.#ends.set(end, count);
+    }
+  }
+}
+
+/** The label of this one task; a long name gives way to the mark. */
+export function hostOf({ mark, name }: IndexedTask): string {
+  return `${labelOf(name, MAX_LABEL - mark.length - 1)}-${mark}`;
+}
+
+function namesOf({ name }: NamedTask): ReadonlySet<string> {
+  return new Set([name, labelOf(name)]);
+}

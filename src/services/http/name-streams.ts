@@ -1,0 +1,57 @@
+/** `/mesoctl/v1/names`: how processes that do not schedule learn what their DNS is to say. A line of JSON for each `TaskNews`. */
+import type { StreamLimits, StreamWriter } from '../../http/stream-writer.js';
+import { feedTasks } from '../dns/task-feed.js';
+import type { Services } from '../shell/services.js';
+import type { ApiRequest } from './api-request.js';
+import { json, type Reply } from './reply.js';
+
+/** There is one for each master. */
+const MAX_READERS = 32;
+/** The feed waits at the backlog, so the queue never gets much longer. */
+const LIMITS: StreamLimits = {
+  backlogBytes: 2 ** 20,
+  maxQueuedBytes: 2 ** 24,
+  stallMs: 30_000,
+  endDeadlineMs: 1_000,
+};
+
+export class NameStreams {
+  readonly #writers = new Set<StreamWriter>();
+  readonly #current: () => Services | undefined;
+
+  /** `current`: undefined while this process does not schedule. */
+  constructor(current: () => Services | undefined) {
+    this.#current = current;
+  }
+
+  /** Resolves with a refusal, or when the stream has ended. */
+  async serve({ exchange, rights, services }: ApiRequest): Promise<Reply | undefined> {
+    if (!rights.seesAll)
+      return json({ message: 'Names are of all apps, and you may see those of some roles only' }, { status: 403 });
+    if (this.#writers.size >= MAX_READERS)
+      return json({ message: `${MAX_READERS} follow the names already` }, { status: 503 });
+    if (exchange.method === 'HEAD') return { status: 200 };
+    let room: Promise<void> | undefined;
+    let goOn: () => void = () => undefined;
+    const onBacklog = (isHigh: boolean) => {
+      if (!isHigh) return goOn();
+      room = new Promise((resolve) => {
+        goOn = resolve;
+      });
+    };
+    const observer = { onBacklog, onClosed: () => goOn() };
+    const writer = exchange.openStream({ contentType: 'application/x-ndjson', limits: LIMITS, observer });
+    if (writer === undefined) return undefined;
+    this.#writers.add(writer);
+    try {
+      for await (const news of feedTasks(services, () => !writer.isClosed && this.#current() === services)) {
+        writer.write(Buffer.from(`${JSON.stringify(news)}\n`));
+        await room;
+      }
+    } finally {
+      this.#writers.delete(writer);
+      writer.end();
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,145 @@
+import { type Answer, DNSSEC_OK, encode, type OptAnswer, RECURSION_DESIRED } from 'dns-packet';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { answerQuery } from '../../../../src/services/dns/answer.js';
+import { ask, queryOf, replyTo, said, zoneOf } from './fixture.js';
+
+const NAME = 'b-a.marathon.mesos';
+const SERVICE = '_b-a._tcp.marathon.mesos';
+const zone = zoneOf([{}]);
+
+function edns(more: Partial<OptAnswer> = {}): Answer {
+  return { type: 'OPT', name: '.', udpPayloadSize: 4096, ...more } as OptAnswer;
+}
+
+function instances(count: number) {
+  return zoneOf(Array.from({ length: count }, () => ({})));
+}
+
+test('a reply has authority, no recursion, and the name in the case in which it was asked', () => {
+  const name = 'B-a.MaRaThOn.mEsOs';
+  expect(replyTo(zone, queryOf(name, 'A', { flags: RECURSION_DESIRED }))).toMatchObject({
+    id: 7,
+    type: 'response',
+    flag_aa: true,
+    flag_rd: true,
+    flag_ra: false,
+    questions: [{ name }],
+    answers: [{ name, type: 'A', ttl: 60, data: '10.0.1.9' }],
+    additionals: [],
+  });
+});
+
+test('services come with the addresses of their targets', () => {
+  const { additionals = [], answers } = replyTo(zone, queryOf(SERVICE, 'SRV'));
+  expect(additionals).toMatchObject([{ type: 'A', data: '10.0.1.9' }]);
+  expect(answers).toMatchObject([{ data: { priority: 0, weight: 1, port: 31_000, target: additionals[0]?.name } }]);
+});
+
+test('the domain has SOA and NS, and each no says for how long it holds', () => {
+  const soa = { type: 'SOA', name: 'mesos', data: { mname: 'ns1.mesos', minimum: 5 } };
+  expect(replyTo(zone, queryOf('mesos', 'SOA')).answers).toMatchObject([soa]);
+  expect(replyTo(zone, queryOf('mesos', 'NS'))).toMatchObject({
+    answers: [{ data: 'ns1.mesos' }],
+    additionals: [{ name: 'ns1.mesos', data: '10.0.0.2' }],
+  });
+  for (const [query, rcode] of [
+    [queryOf('mesos'), 'NOERROR'],
+    [queryOf(NAME, 'NS'), 'NOERROR'],
+    [queryOf(NAME, 'UNKNOWN_65'), 'NOERROR'],
+    [queryOf('no.mesos'), 'NXDOMAIN'],
+  ] as const)
+    expect(replyTo(zone, query)).toMatchObject({ rcode, flag_aa: true, answers: [], authorities: [soa] });
+});
+
+test.each([
+  ['another domain', queryOf('example.org')],
+  ['a domain that ends alike', queryOf('notmesos')],
+  ['the root', queryOf('.', 'NS')],
+  ['a copy of the zone', queryOf('mesos', 'AXFR')],
+  ['another class', queryOf('', '', { questions: [{ name: NAME, type: 'A', class: 'CH' }] })],
+])('%s is refused', (_, query) => {
+  expect(replyTo(zone, query)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, answers: [] });
+});
+
+test('a label with a dot or bytes that are no text is no name of ours, and comes back as it was', () => {
+  for (const byte of [0x2e, 0xff]) {
+    const query = queryOf(NAME);
+    query[query.indexOf('-')] = byte;
+    expect(said(replyTo(zone, query))).toBe('NXDOMAIN');
+    expect(answerQuery(zone, query, 'udp')?.subarray(12, query.length)).toEqual(query.subarray(12));
+  }
+});
+
+test.each([
+  ['no EDNS', undefined, 512],
+  ['less than 512', 100, 512],
+  ['800', 800, 800],
+  ['more than is safe', 4096, 1232],
+])('UDP with %s is filled, and says that there is more', (_, udpPayloadSize, size) => {
+  const query = queryOf(SERVICE, 'SRV', { additionals: udpPayloadSize ? [edns({ udpPayloadSize })] : [] });
+  const many = instances(200);
+  const { length = 0 } = answerQuery(many, query, 'udp') ?? {};
+  expect(length).toBeLessThanOrEqual(size);
+  expect(length).toBeGreaterThan(size - 50);
+  expect(replyTo(many, query).flag_tc).toBe(true);
+  expect(replyTo(many, query, 'tcp').flag_tc).toBe(false);
+  expect(new Set(ask(many, SERVICE, 'SRV')).size).toBe(200);
+});
+
+test('addresses of targets for which there is no room are no reason to ask again', () => {
+  const { additionals = [], answers, flag_tc } = replyTo(instances(8), queryOf(SERVICE, 'SRV'));
+  expect([answers?.length, flag_tc]).toEqual([8, false]);
+  expect(additionals.length).toBeLessThan(8);
+});
+
+test('TCP has as many as a message holds', () => {
+  const many = instances(2_000);
+  expect(answerQuery(many, queryOf(SERVICE, 'SRV'), 'tcp')?.length).toBeLessThanOrEqual(65_535);
+  const { answers = [], flag_tc } = replyTo(many, queryOf(SERVICE, 'SRV'), 'tcp');
+  expect(answers.length).toBeGreaterThan(1_300);
+  expect(flag_tc).toBe(false);
+});
+
+test('EDNS is answered in version 0', () => {
+  expect(
+    replyTo(zone, queryOf(NAME, 'A', { additionals: [edns({ flags: DNSSEC_OK | 1 })] })).additionals,
+  ).toMatchObject([{ type: 'OPT', udpPayloadSize: 1232, ednsVersion: 0, extendedRcode: 0, flags: DNSSEC_OK }]);
+  expect(replyTo(zone, queryOf(NAME, 'A', { additionals: [edns({ ednsVersion: 1 })] }))).toMatchObject({
+    answers: [],
+    additionals: [{ ednsVersion: 0, extendedRcode: 1 }],
+  });
+});
+
+const QUESTION = { name: NAME, type: 'A' } as const;
+
+test.each([
+  ['no question', encode({ id: 7 }), 'FORMERR'],
+  ['two questions', encode({ id: 7, questions: [QUESTION, QUESTION] }), 'FORMERR'],
+  ['a name that is cut off', queryOf(NAME).subarray(0, 20), 'FORMERR'],
+  ['a class that is cut off', queryOf(NAME).subarray(0, -1), 'FORMERR'],
+  ['a name that points at itself', Buffer.from('000700000001000000000000c00c00010001', 'hex'), 'FORMERR'],
+  ['a name of 300 bytes', queryOf(`${'abcdefghi.'.repeat(30)}mesos`), 'FORMERR'],
+  ['EDNS twice', queryOf(NAME, 'A', { additionals: [edns(), edns()] }), 'FORMERR'],
+  ['an update', queryOf('mesos', 'SOA', { flags: 5 << 11 }), 'NOTIMP'],
+])('%s is an error', (_, query, rcode) => {
+  expect(replyTo(zone, query)).toMatchObject({ id: 7, rcode, answers: [] });
+});
+
+test('a reply, and less than a header, get no reply', () => {
+  expect(answerQuery(zone, queryOf(NAME, 'A', { type: 'response' }), 'udp')).toBeUndefined();
+  expect(answerQuery(zone, queryOf(NAME).subarray(0, 11), 'udp')).toBeUndefined();
+});
+
+test('a query that is damaged anywhere gets a reply that can be read', () => {
+  const whole = queryOf(SERVICE, 'SRV', { additionals: [edns()] });
+  const place = fc.integer({ min: 3, max: whole.length - 1 });
+  fc.assert(
+    fc.property(fc.array(fc.tuple(place, fc.nat(255))), fc.uint8Array(), (damages, more) => {
+      const query = Buffer.concat([whole, more]);
+      for (const [at, byte] of damages) query[at] = byte;
+      expect(replyTo(zone, query)).toMatchObject({ id: 7, type: 'response' });
+    }),
+    { numRuns: 1_000 },
+  );
+});

@@ -1,0 +1,79 @@
+// A zone with a small cluster in it, and questions as resolvers put them.
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { type Answer, type DecodedPacket, decode, encode, type Packet, type RecordType } from 'dns-packet';
+import { seededRandom } from '../../../../src/base/random.js';
+import { answerQuery } from '../../../../src/services/dns/answer.js';
+import type { Transport } from '../../../../src/services/dns/message.js';
+import type { NamedTask } from '../../../../src/services/dns/named-task.js';
+import { Zone } from '../../../../src/services/dns/zone.js';
+
+export type Replied = DecodedPacket & { readonly rcode: string };
+
+export function zoneOf(tasks: readonly Partial<NamedTask>[] = [], random = seededRandom(1)): Zone {
+  const zone = new Zone(random);
+  const leader = { ips: ['10.0.0.2'], port: 5050 };
+  zone.masters = { all: [{ ips: ['10.0.0.1'], port: 5050 }, leader], leader };
+  zone.scheduler = { ips: ['10.0.0.1'], port: 8080 };
+  zone.ownIps = ['10.0.0.2'];
+  zone.putAgent('c-S9', { ip: '10.0.1.9', port: 5051 });
+  zone.putAgent('c-S10', { ip: '10.0.1.10', port: 5052 });
+  zone.hasAgents = true;
+  zone.hasTasks = true;
+  for (const [i, task] of tasks.entries()) zone.tasks.change({ key: `i${i}`, task: taskOf({ id: `t${i}`, ...task }) });
+  return zone;
+}
+
+/** Of app /a/b, with a port "http". */
+export function taskOf(more: Partial<NamedTask> = {}): NamedTask {
+  const ports = [{ name: 'http', number: 31_000, protocols: ['tcp'], isOfAgent: true }] as const;
+  return { id: 't', name: 'b.a', agentId: 'c-S9', addresses: [], ports, ...more };
+}
+
+export function queryOf(name: string, type = 'A', more: Packet = {}): Buffer {
+  return encode({ type: 'query', id: 7, questions: [{ name, type: type as RecordType }], ...more });
+}
+
+export function replyTo(zone: Zone, query: Buffer, transport: Transport = 'udp'): Replied {
+  return decode(answerQuery(zone, query, transport) ?? Buffer.alloc(0)) as Replied;
+}
+
+/** Sorted; where there are none, the code of the reply. */
+export function said({ answers = [], rcode }: Replied): readonly string[] | string {
+  return answers.length === 0 ? rcode : answers.map(textOf).sort();
+}
+
+export function ask(zone: Zone, name: string, type = 'A'): readonly string[] | string {
+  return said(replyTo(zone, queryOf(name, type), 'tcp'));
+}
+
+function textOf(record: Answer): string {
+  if (record.type === 'SRV') return `${record.data.target}:${record.data.port}`;
+  return 'data' in record && typeof record.data === 'string' ? record.data : record.type;
+}
+
+/** Of a server on 127.0.0.1; the first reply to any of them. */
+export async function askByUdp(port: number, ...queries: readonly Buffer[]): Promise<Replied> {
+  const socket = createSocket('udp4');
+  try {
+    for (const query of queries) socket.send(query, port, '127.0.0.1');
+    const [reply] = await once(socket, 'message');
+    return decode(reply) as Replied;
+  } finally {
+    socket.close();
+  }
+}
+
+/** The same on one connection, which is closed for writing then; all replies until the server closes it. */
+export async function askByTcp(port: number, ...queries: readonly Buffer[]): Promise<readonly Replied[]> {
+  const socket = connect(port, '127.0.0.1').end(Buffer.concat(queries.map(framed)));
+  const replies: Replied[] = [];
+  for (let rest = Buffer.concat(await socket.toArray()); rest.length > 0; rest = rest.subarray(2 + rest.readUInt16BE()))
+    replies.push(decode(rest.subarray(2)) as Replied);
+  return replies;
+}
+
+export function framed(query: Buffer): Buffer {
+  return Buffer.concat([Buffer.from([query.length >> 8, query.length & 0xff]), query]);
+}

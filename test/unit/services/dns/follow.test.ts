@@ -1,0 +1,197 @@
+// From what schedulers and masters know to the zone of a process, whether it schedules or not.
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Address } from '../../../../src/net/address.js';
+import type { Instance } from '../../../../src/services/core/model.js';
+import { taskIdOf } from '../../../../src/services/core/model.js';
+import { type ClusterSource, followAgents, followMasters } from '../../../../src/services/dns/follow-cluster.js';
+import { followTasks, type TasksSource } from '../../../../src/services/dns/follow-tasks.js';
+import { feedTasks } from '../../../../src/services/dns/task-feed.js';
+import type { Zone } from '../../../../src/services/dns/zone.js';
+import type { JobSpec } from '../../../../src/services/jobs/job-spec.js';
+import { until } from '../../../harness/process.mjs';
+import { silentLogger } from '../../http/fixture.js';
+import { FakeServices } from '../http/fake-services.js';
+import { startPort } from '../http/fixture.js';
+import { ask, zoneOf } from './fixture.js';
+
+const APP = { id: '/a/b', cmd: 'serve', portDefinitions: [{ port: 0, name: 'http' }] };
+const IN_NETWORK = {
+  id: '/c',
+  cmd: 'serve',
+  networks: [{ mode: 'container', name: 'inner' }],
+  container: { type: 'MESOS', portMappings: [{ containerPort: 80, name: 'http' }] },
+};
+const hosts = { ipsOf: (host: string) => Promise.resolve([host]) };
+
+function signalOfTest(): AbortSignal {
+  const over = new AbortController();
+  onTestFinished(() => over.abort());
+  return over.signal;
+}
+
+function follow(source: Partial<TasksSource>): Zone {
+  const zone = zoneOf();
+  zone.hasTasks = false;
+  zone.putAgent('S1', { ip: '10.0.1.1', port: 5051 });
+  void followTasks(zone, {
+    services: () => undefined,
+    holder: () => undefined,
+    address: { host: '127.0.0.1', port: 1 },
+    access: undefined,
+    hosts,
+    logger: silentLogger,
+    signal: signalOfTest(),
+    ...source,
+  });
+  return zone;
+}
+
+/** Resolves when the zone says so; of services only their ports. */
+function says(zone: Zone, name: string, wanted: unknown, type = 'A'): Promise<boolean> {
+  const found = () => {
+    const said = ask(zone, `${name}.mesos`, type);
+    return JSON.stringify(typeof said === 'string' ? said : said.map((text) => text.replace(/.*:/, '')).sort());
+  };
+  return until(`${name} is ${wanted}`, () => found() === JSON.stringify(wanted), { explain: found });
+}
+
+function ports(zone: Zone, wanted: readonly number[]): Promise<boolean> {
+  return says(zone, '_http._b-a._tcp.marathon', wanted.map(String), 'SRV');
+}
+
+function change(services: FakeServices, instance: Instance, more: Partial<Instance>, type: string): void {
+  services.instances.get(instance.appId)?.set(instance.id, { ...instance, ...more });
+  services.tell(type, type === 'status_update_event' ? { taskId: taskIdOf(instance) } : { instanceId: instance.id });
+}
+
+describe.each(['schedules', 'does not schedule'])('a process that %s', (role) => {
+  test('hands out what runs, unless it drains or is known to be unhealthy', async () => {
+    const { address, services } = await startPort();
+    services.run(APP);
+    const [drains, sick, killed] = [services.start('/a/b'), services.start('/a/b'), services.start('/a/b')];
+    const coming = services.start('/a/b', { phase: 'starting', isReady: false });
+    const zone = follow(role === 'schedules' ? { services: () => services } : { holder: () => address });
+    await ports(zone, [31_000, 31_001, 31_002]);
+
+    change(services, drains, { phase: 'stopping' }, 'instance_changed_event');
+    change(services, sick, { isHealthy: false }, 'instance_health_changed_event');
+    change(services, killed, { task: { state: 'TASK_KILLING', addresses: [] } }, 'status_update_event');
+    change(services, coming, { phase: 'running' }, 'instance_changed_event');
+    await ports(zone, [31_003]);
+
+    change(services, sick, { isHealthy: true }, 'instance_health_changed_event');
+    services.instances.get('/a/b')?.delete(coming.id);
+    services.tell('instance_changed_event', { instanceId: coming.id });
+    await ports(zone, [31_001]);
+  });
+});
+
+test('a run has the name of its job while it runs', async () => {
+  const services = new FakeServices();
+  const job = { spec: { id: 'team.report' } as JobSpec, version: '' };
+  services.jobs.jobs.set('team.report', job);
+  const place = { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 };
+  const run = services.startRun(job, { state: 'running', place });
+  const zone = follow({ services: () => services });
+  await says(zone, 'report-team.marathon', ['10.0.1.1']);
+  services.runs.set('team.report', [{ ...run, state: 'succeeded' }]);
+  services.tell('run_changed_event', { jobId: run.jobId, runId: run.id }, true);
+  await says(zone, 'report-team.marathon', 'NXDOMAIN');
+});
+
+test('what was known outlives its scheduler, and stays until the next one knows better', async () => {
+  const [first, second] = [await startPort(), await startPort()];
+  for (const { services } of [first, second]) for (const app of [APP, IN_NETWORK]) services.run(app);
+  first.services.start('/a/b', { isReady: false });
+  first.services.start('/a/b');
+  const place = { agentId: 'S1', host: 'a1', values: {}, ports: [null], launchedAt: 0 };
+  first.services.start('/c', { place });
+  // As the store has them. The second one of /a/b has ended meanwhile.
+  second.services.start('/a/b', { task: undefined, isReady: false });
+  const unheard = second.services.start('/c', { task: undefined, place });
+
+  let holder: Address = first.address;
+  let looks = 0;
+  const zone = follow({
+    holder() {
+      looks += 1;
+      return holder;
+    },
+  });
+  await ports(zone, [31_000, 31_001]);
+  first.services.isLoaded = false;
+  const before = looks;
+  await until('the stream has ended', () => looks > before);
+  await ports(zone, [31_000, 31_001]);
+
+  holder = second.address;
+  await first.close();
+  await says(zone, '_framework._tcp.marathon', [String(second.port)], 'SRV');
+  await ports(zone, [31_000]);
+  await says(zone, '_http._c._tcp.marathon', ['80'], 'SRV');
+  expect(ask(zone, 'c.marathon.mesos')).toEqual(['10.0.0.1']);
+  const addresses = [{ ipAddress: '10.0.0.9', protocol: 'IPv4' }] as const;
+  change(second.services, unheard, { task: { state: 'TASK_RUNNING', addresses } }, 'status_update_event');
+  await says(zone, 'c.marathon', ['10.0.0.9']);
+});
+
+test('a process that begins during a takeover hands out what was ready', async () => {
+  const services = new FakeServices();
+  services.run(APP);
+  services.start('/a/b', { task: undefined });
+  services.start('/a/b', { task: undefined, isReady: false });
+  await ports(follow({ services: () => services }), [31_000]);
+});
+
+test('all tasks are told in parts, and then only those that change, once', async () => {
+  const services = new FakeServices();
+  services.run(APP);
+  const { id } = Array.from({ length: 1_200 }, () => services.start('/a/b'))[5] as Instance;
+  const told: unknown[] = [];
+  for await (const { changes, isWhole } of feedTasks(services, () => told.length < 5)) {
+    told.push(isWhole ?? changes.length);
+    if (isWhole) for (let i = 0; i < 3; i++) services.tell('instance_changed_event', { instanceId: id });
+  }
+  expect(told).toEqual([500, 500, 200, true, 1]);
+  expect(services.listeners.size).toBe(0);
+});
+
+function clusterOf(operator: object): ClusterSource {
+  return { operator, hosts, hostname: '10.0.0.3', logger: silentLogger, signal: signalOfTest() } as ClusterSource;
+}
+
+test('agents are those of the last whole picture, and of what changed since', async () => {
+  const zone = zoneOf();
+  const agent = (id: string, state: string, ip?: string) => ({ agent_id: { value: id }, state, ip, port: 5051 });
+  const seen: unknown[] = [];
+  const events = [
+    { type: 'SUBSCRIBED' },
+    { type: 'SNAPSHOT', snapshot: { agents: [agent('c-S9', 'RECOVERED'), agent('c-S1', 'ACTIVE', '10.0.1.1')] } },
+    { type: 'SNAPSHOT_END' },
+    { type: 'AGENTS_UPDATED', agents_updated: { agents: [agent('c-S9', 'UNREACHABLE', '10.0.1.9')] } },
+    { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'c-S1' } } },
+  ];
+  async function* watch() {
+    for (const event of events) {
+      yield event;
+      seen.push(ask(zone, 'slave.mesos'));
+    }
+  }
+  void followAgents(zone, clusterOf({ watch }));
+  await until('all is told', () => seen.length >= events.length);
+  expect(seen.slice(0, events.length)).toEqual([
+    ['10.0.1.10', '10.0.1.9'],
+    ['10.0.1.1', '10.0.1.10', '10.0.1.9'],
+    ['10.0.1.1', '10.0.1.9'],
+    ['10.0.1.1'],
+    'NOERROR',
+  ]);
+});
+
+test('during an election the leader is the last one', async () => {
+  const zone = zoneOf();
+  const members = [{ api_address: '10.0.0.5:5050', leader: false }, { raft_address: '10.0.0.6:5060' }];
+  void followMasters(zone, clusterOf({ members: () => Promise.resolve({ members: { members } }) }));
+  await says(zone, 'master', ['10.0.0.5', '10.0.0.6']);
+  expect([ask(zone, 'leader.mesos'), ask(zone, 'ns1.mesos')]).toEqual([['10.0.0.2'], ['10.0.0.3']]);
+});
