@@ -5,7 +5,7 @@
  * unless it is larger than the store takes. Ends with the first failure that asking again does not mend.
  */
 import type { StoreChange } from '../../client/store.js';
-import type { KeyChanges } from '../store/kept-records.js';
+import type { KeyChanges } from '../store/value-parts.js';
 import { OrderedWrites, type OrderedWritesOptions } from './ordered-writes.js';
 
 /** What the store takes at once, with the key that each write has beside its own. */

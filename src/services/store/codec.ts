@@ -7,6 +7,7 @@ import { MesoError } from '../../base/error.js';
 
 const PLAIN = 1;
 const DEFLATED = 2;
+const IN_PARTS = 3;
 /** Of one value in the store. */
 export const MAX_VALUE_BYTES = 256 * 1024;
 /** To make a compressor takes longer than to write as many bytes. */
@@ -31,4 +32,19 @@ export function decodeValue(key: string, bytes: Uint8Array): unknown {
   throw new MesoError('WORK_DIR_NEWER', `${key} in the store of services was written by a later version`, {
     details: { key, form },
   });
+}
+
+/** Where the bytes of a value are that is too large for its key (value-parts.ts). */
+export interface Parts {
+  readonly number: number;
+  readonly count: number;
+}
+
+export function encodeParts(parts: Parts): Uint8Array {
+  return Buffer.concat([Buffer.of(IN_PARTS), Buffer.from(JSON.stringify(parts))]);
+}
+
+/** undefined: it is the value itself. */
+export function decodeParts(bytes: Uint8Array): Parts | undefined {
+  return bytes[0] === IN_PARTS ? JSON.parse(Buffer.from(bytes.subarray(1)).toString('utf8')) : undefined;
 }

@@ -2,7 +2,7 @@
  * Between the records of the core and the keys and values of the store: what a change of records means for them, and what was read of them.
  * Knows what is kept, because several records share a key.
  *
- * Invariant: whatever was encoded is decoded to the same records, but for what is not kept of instances.
+ * Invariants: whatever was encoded is decoded to the same records, but for what is not kept of instances; no value is larger than the store takes.
  */
 import type { Deployment, Instance } from '../core/model.js';
 import type { RecordName, ServicesEffect, StoredRecord } from '../core/protocol.js';
@@ -11,11 +11,9 @@ import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { type InstancePage, InstancePages, type KeptInstance } from './instance-pages.js';
 import { type KeptRuns, keptRunsOf, runsOfKept } from './kept-runs.js';
 import { FRAMEWORK_KEY, keyOf, keyOfInstances, keyOfOriginals } from './record-keys.js';
+import { type Entry, type KeyChanges, ValueParts } from './value-parts.js';
 
 export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>;
-
-/** undefined: the key goes. */
-export type KeyChanges = ReadonlyMap<string, Uint8Array | undefined>;
 
 type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
@@ -48,6 +46,7 @@ export interface DecodedRecords {
 
 export class KeptRecords {
   readonly #pages = new InstancePages();
+  readonly #parts = new ValueParts();
   /** By deployment. */
   readonly #originals = new Map<string, Originals>();
 
@@ -65,13 +64,12 @@ export class KeptRecords {
       out.set(keyOfInstances(appId, number), instances.size === 0 ? undefined : encodeValue(value));
       this.#pages.forget(page);
     }
-    return out;
+    return this.#parts.split(out);
   }
 
   /** All that the store has, once, first: in slices, because of many it takes seconds. */
-  *decode(
-    entries: Iterable<{ readonly key: string; readonly value: Uint8Array }>,
-  ): Generator<undefined, DecodedRecords, undefined> {
+  *decode(stored: Iterable<Entry>): Generator<undefined, DecodedRecords, undefined> {
+    const { entries, leftovers } = this.#parts.join(stored);
     const records: StoredRecord[] = [];
     const heads: DeploymentHead[] = [];
     const originals = new Map<string, { readonly keys: string[]; readonly apps: Record<string, Originals[string]> }>();
@@ -96,7 +94,7 @@ export class KeptRecords {
       this.#originals.set(head.id, original);
       records.push({ kind: 'deployment', deployment: { ...head, original } });
     }
-    return { records, leftovers: [...originals.values()].flatMap(({ keys }) => keys) };
+    return { records, leftovers: [...leftovers, ...[...originals.values()].flatMap(({ keys }) => keys)] };
   }
 
   #put(record: StoredRecord, out: Map<string, Uint8Array | undefined>, pages: Set<InstancePage>): void {
@@ -165,7 +163,7 @@ export class KeptRecords {
   }
 }
 
-/** Whether the store takes a record with this definition. */
+/** Whether a record with this definition is one value: larger ones would be written in parts with each change of their app. */
 export function isStorable(definition: unknown): boolean {
   return encodeValue(definition).length <= MAX_VALUE_BYTES - BESIDE_DEFINITION_BYTES;
 }
@@ -179,7 +177,7 @@ function encodeWhatFits<T>(items: readonly T[], recordOf: (items: readonly T[]) 
   let kept = items;
   for (;;) {
     const bytes = encodeValue(recordOf(kept));
-    if (bytes.length <= MAX_VALUE_BYTES || kept.length === 0) return bytes;
+    if (bytes.length <= MAX_VALUE_BYTES || kept.length <= 1) return bytes;
     kept = kept.slice(0, Math.floor(kept.length * LEAST_KEPT));
   }
 }

@@ -21,6 +21,15 @@ export function keyOfOriginals(deploymentId: string, page: number): string {
   return `original/${idIn(deploymentId)}/${page}`;
 }
 
+export function keyOfPart(number: number, at: number): string {
+  return `part/${number}/${at}`;
+}
+
+/** undefined: no key of a part. */
+export function numberOfPart(key: string): number | undefined {
+  return key.startsWith('part/') ? Number(key.split('/')[1]) : undefined;
+}
+
 /** "/shop/web" is shop/web. Nothing bounds the ids of apps: of a long one its beginning stays readable. */
 function idIn(id: string): string {
   const name = id.replace(/^\//, '');

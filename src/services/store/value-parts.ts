@@ -1,0 +1,71 @@
+/**
+ * A value that is larger than the store takes is kept in parts, and its own key says in which. No bound on what people write could promise that a
+ * value fits: instances share one, so do the apps of a deployment, and agents decide what is in them, too.
+ *
+ * Invariant: parts are never changed. They are written before the key that names them and go after it, so wherever a step in several writes is cut
+ * off, the key has its old value or its new one.
+ */
+import { present } from '../../base/assert.js';
+import { decodeParts, encodeParts, MAX_VALUE_BYTES, type Parts } from './codec.js';
+import { keyOfPart, numberOfPart } from './record-keys.js';
+
+/** undefined: the key goes. */
+export type KeyChanges = ReadonlyMap<string, Uint8Array | undefined>;
+
+export interface Entry {
+  readonly key: string;
+  readonly value: Uint8Array;
+}
+
+export class ValueParts {
+  readonly #byKey = new Map<string, Parts>();
+  /** Above all in the store, also those that are left over: they may be deleted at any time. */
+  #nextNumber = 0;
+
+  /** To be written in their order. */
+  split(changes: KeyChanges): KeyChanges {
+    const out = new Map<string, Uint8Array | undefined>();
+    for (const [key, value] of changes) {
+      const before = this.#byKey.get(key);
+      this.#byKey.delete(key);
+      if (value === undefined || value.length <= MAX_VALUE_BYTES) out.set(key, value);
+      else {
+        const parts = { number: this.#nextNumber++, count: Math.ceil(value.length / MAX_VALUE_BYTES) };
+        for (const [at, part] of keysOf(parts).entries())
+          out.set(part, value.subarray(at * MAX_VALUE_BYTES, (at + 1) * MAX_VALUE_BYTES));
+        out.set(key, encodeParts(parts));
+        this.#byKey.set(key, parts);
+      }
+      if (before !== undefined) for (const part of keysOf(before)) out.set(part, undefined);
+    }
+    return out;
+  }
+
+  /** All that the store has, once, first. `leftovers`: parts that no key names. */
+  join(stored: Iterable<Entry>): { readonly entries: readonly Entry[]; readonly leftovers: readonly string[] } {
+    const unused = new Map<string, Uint8Array>();
+    const others: Entry[] = [];
+    for (const entry of stored) {
+      const number = numberOfPart(entry.key);
+      if (number === undefined) others.push(entry);
+      else {
+        unused.set(entry.key, entry.value);
+        this.#nextNumber = Math.max(this.#nextNumber, number + 1);
+      }
+    }
+    const entries = others.map((entry) => {
+      const parts = decodeParts(entry.value);
+      if (parts === undefined) return entry;
+      this.#byKey.set(entry.key, parts);
+      const keys = keysOf(parts);
+      const value = Buffer.concat(keys.map((key) => present(unused.get(key), 'parts are written before their key')));
+      for (const key of keys) unused.delete(key);
+      return { key: entry.key, value };
+    });
+    return { entries, leftovers: [...unused.keys()] };
+  }
+}
+
+function keysOf({ count, number }: Parts): readonly string[] {
+  return Array.from({ length: count }, (_, at) => keyOfPart(number, at));
+}

@@ -1,0 +1,101 @@
+/** Records that are too much for one value of the store. */
+import { randomBytes } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/random.js';
+import type { App, Instance } from '../../../src/services/core/model.js';
+import type { StoredRecord } from '../../../src/services/core/protocol.js';
+import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
+import { KeptRecords } from '../../../src/services/store/kept-records.js';
+import type { KeyChanges } from '../../../src/services/store/value-parts.js';
+
+type Store = Map<string, Uint8Array>;
+
+const random = seededRandom(1);
+/** They cannot be deflated much. */
+const numbers = (length: number) => Array.from({ length }, () => 1 + Math.floor(random.next() * 65_535));
+
+function instanceWith(number: number, ports: number): StoredRecord {
+  const place = { agentId: 'S1', host: 'a1', values: {}, ports: numbers(ports), launchedAt: 1 };
+  const instance: Instance = {
+    id: `web.instance-${number}`,
+    appId: '/web',
+    incarnation: 1,
+    version: 'v',
+    phase: 'placed',
+    phaseSince: 1,
+    place,
+    health: [],
+    isReady: false,
+  };
+  return { kind: 'instance', instance };
+}
+
+function groupWith(bytes: number): StoredRecord {
+  const group = { id: '/g', dependencies: [randomBytes(bytes).toString('base64')], enforceRole: false, version: 'v' };
+  return { kind: 'group', group };
+}
+
+function put(kept: KeptRecords, records: readonly StoredRecord[]): KeyChanges {
+  return kept.encode(records.map((record) => ({ type: 'persist', kind: 'put', record })));
+}
+
+/** As the masters do: it refuses what is too large. */
+function write(store: Store, changes: Iterable<readonly [string, Uint8Array | undefined]>): Store {
+  for (const [key, value] of changes) {
+    expect(value?.length ?? 0).toBeLessThanOrEqual(MAX_VALUE_BYTES);
+    if (value === undefined) store.delete(key);
+    else store.set(key, value);
+  }
+  return store;
+}
+
+function takeOver(store: Store) {
+  const kept = new KeptRecords();
+  const work = kept.decode([...store].map(([key, value]) => ({ key, value })));
+  for (;;) {
+    const { done, value } = work.next();
+    if (done === true) return { kept, ...value, text: JSON.stringify(value.records) };
+  }
+}
+
+describe('what is too much for one value', () => {
+  it('is kept: 200 instances that get 800 ports each when they start again', () => {
+    const kept = new KeptRecords();
+    const all = (ports: number) => Array.from({ length: 200 }, (_, number) => instanceWith(number, ports));
+    const store = write(new Map(), put(kept, all(1)));
+    const records = all(800);
+    expect(takeOver(write(store, put(kept, records))).records).toEqual(records);
+  });
+
+  it('is kept: what a deployment of many large apps replaced', () => {
+    const original = Object.fromEntries(
+      Array.from({ length: 50 }, (_, at) => [`/a${at}`, { spec: { cmd: numbers(3_000).join(' ') } } as App]),
+    );
+    const deployment = { id: 'd', version: 'v', affectedApps: [], steps: [], step: 0, original };
+    const records = [{ kind: 'deployment', deployment }] as const;
+    expect(takeOver(write(new Map(), put(new KeptRecords(), records))).records).toEqual(records);
+  });
+
+  it.each([
+    ['a large one', 550_000, 300_000],
+    ['a small one', 300_000, 1],
+    ['a large one from a small one', 1, 300_000],
+  ])('becomes %s, or stays as it was, wherever its writes are cut off', (_, from, to) => {
+    const [before, after, later] = [groupWith(from), groupWith(to), groupWith(300_000)];
+    const writer = new KeptRecords();
+    const first = write(new Map(), put(writer, [before]));
+    const changes = [...put(writer, [after])];
+    const texts = [before, after].map((record) => JSON.stringify([record]));
+    for (let done = 0; done <= changes.length; done++) {
+      const store = write(new Map(first), changes.slice(0, done));
+      const { kept, leftovers, text } = takeOver(store);
+      expect(texts.includes(text)).toBe(true);
+      // A successor may write before it has cleared up.
+      write(store, put(kept, [later]));
+      for (const key of leftovers) store.delete(key);
+      expect(takeOver(store).text === JSON.stringify([later])).toBe(true);
+      write(store, kept.encode([{ type: 'persist', kind: 'remove', name: { kind: 'group', id: '/g' } }]));
+      expect([...store.keys()]).toEqual([]);
+    }
+  });
+});
