@@ -40,3 +40,17 @@ export function findApp<App extends { readonly id: string }>(apps: readonly App[
     },
   );
 }
+
+/** APP or APP/INSTANCE: an app may be called as the whole; else what follows the last slash is an instance. Throws as `findApp`. */
+export function findAppAndInstance<App extends { readonly id: string }>(
+  apps: readonly App[],
+  target: string,
+): { readonly app: App; readonly instance: string | undefined } {
+  const at = target.lastIndexOf('/');
+  try {
+    return { app: findApp(apps, target), instance: undefined };
+  } catch (error) {
+    if (at <= 0 || !(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+    return { app: findApp(apps, target.slice(0, at)), instance: target.slice(at + 1) };
+  }
+}

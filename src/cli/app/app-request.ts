@@ -73,7 +73,7 @@ function hostPorts(ports: readonly NamedPort[]): Json {
   return { portDefinitions: ports, requirePorts: ports.some(({ port }) => port > 0) || undefined };
 }
 
-function commandJson({ arguments: args = [], shell, value }: mesos.CommandInfo, hasImage: boolean): Json {
+export function commandJson({ arguments: args = [], shell, value }: mesos.CommandInfo, hasImage: boolean): Json {
   if (shell === true) return { cmd: value };
   if (args.length === 0 && !hasImage) throw new MesoError('BAD_INPUT', 'nothing to run: write -- and then the command');
   return { args };

@@ -22,12 +22,12 @@ export interface AppChangeFlags extends SteerFlags {
   readonly force: boolean;
 }
 
-/** Sends the change of one app. */
+/** Sends the change of one app; undefined: there was none to send. */
 type Send = (
   report: AppReport,
   session: ServicesSession,
   signal: AbortSignal,
-) => Promise<Pick<Deployed, 'deploymentId'>>;
+) => Promise<Pick<Deployed, 'deploymentId'> | undefined>;
 
 export function scaleApp(name: string, count: number, flags: AppChangeFlags): Promise<number> {
   return changeOne(name, flags, ({ id }, { services }, signal) =>
@@ -67,7 +67,7 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string |
       'NOT_FOUND',
       wanted === undefined ? `${name} has no older version` : `${name} has no version ${wanted}`,
       {
-        suggestions: [`mesoctl app show ${name}`],
+        suggestions: [`mesoctl app history ${name}`],
       },
     );
   if (others.length > 0)
@@ -75,7 +75,13 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string |
   return first;
 }
 
-async function changeOne(name: string, flags: SteerFlags, send: Send, { isReturning = false } = {}): Promise<number> {
+/** Returns the exit status. */
+export async function changeOne(
+  name: string,
+  flags: SteerFlags,
+  send: Send,
+  { isReturning = false } = {},
+): Promise<number> {
   return withChangeSession(flags, async (change) => {
     const { interrupts, session, timeoutMs } = change;
     const { console } = session;
@@ -83,11 +89,11 @@ async function changeOne(name: string, flags: SteerFlags, send: Send, { isReturn
     const wait = flags.detach ? undefined : await RolloutWait.open(change);
     try {
       const shown = nameOfApp(report.id);
-      const { deploymentId } = await withinTimeout(timeoutMs, 'the answer', (signal) =>
-        send(report, session, signal),
-      ).catch((error) => refuseLocked(error, shown));
-      if (wait === undefined) console.say(`${shown} is accepted. See: mesoctl app show ${shown}`);
-      const after = await wait?.ready(report.id, deploymentId, { isReturning });
+      const sent = await withinTimeout(timeoutMs, 'the answer', (signal) => send(report, session, signal)).catch(
+        (error) => refuseLocked(error, shown),
+      );
+      if (sent !== undefined && wait === undefined) console.say(`${shown} is accepted. See: mesoctl app show ${shown}`);
+      const after = sent && (await wait?.ready(report.id, sent.deploymentId, { isReturning }));
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       if (after !== undefined)
         console.say(restingText(after) ?? `${shown}: ${after.ready} of ${after.wanted} ready (${wait?.span})`);

@@ -20,15 +20,24 @@ export function describeChange(report: AppReport | undefined, after: AppSpec): D
   if (report === undefined) return { text: `new, ${formatCounted(after.instances, 'instance')}.`, isAny: true };
   const before = report.spec;
   const wanted = withPortsOf(before, after);
-  const keys = [...new Set([...Object.keys(before), ...Object.keys(wanted)])] as (keyof AppSpec)[];
-  const changed = keys.filter((key) => !isSame(before[key], wanted[key]));
-  if (changed.length === 0) return { text: 'nothing changes.', isAny: false };
-  const words = changed.slice(0, MAX_CHANGES).map((key) => wordsOf(key, before[key], wanted[key]));
+  const words = differenceText(before, wanted);
+  if (words === '') return { text: 'nothing changes.', isAny: false };
+  return { text: `${words}. ${needsNewTasks(before, wanted) ? restartText(report, wanted) : ''}`.trim(), isAny: true };
+}
+
+/** `mem 256 -> 512, env +MODE`; '': there is none. */
+export function differenceText(before: AppSpec, after: AppSpec): string {
+  const [old, now] = [withImageApart(before), withImageApart(after)];
+  const changed = Object.keys({ ...old, ...now }).filter((key) => !isSame(old[key], now[key]));
+  const words = changed.slice(0, MAX_CHANGES).map((key) => wordsOf(key, old[key], now[key]));
   const more = changed.length > MAX_CHANGES ? ` and ${changed.length - MAX_CHANGES} more` : '';
-  return {
-    text: `${words.join(', ')}${more}. ${needsNewTasks(before, wanted) ? restartText(report, wanted) : ''}`.trim(),
-    isAny: true,
-  };
+  return `${words.join(', ')}${more}`;
+}
+
+/** Most changes are of the image, and it is deep in the container. */
+function withImageApart({ container, ...spec }: AppSpec): Readonly<Record<string, unknown>> {
+  const docker = container?.docker && { ...container.docker, image: undefined };
+  return { image: container?.docker?.image, ...spec, container: container && { ...container, docker } };
 }
 
 /** A service port that the file leaves open stays. */
@@ -56,6 +65,7 @@ function restartText({ wanted }: AppReport, { upgradeStrategy }: AppSpec): strin
 
 function wordsOf(key: string, before: unknown, after: unknown): string {
   if (MAPS.has(key)) return `${key} ${namesOf(before as object, after as object)}`;
+  if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
   if (isPlain(before) && isPlain(after)) return `${key} ${plain(before)} -> ${plain(after)}`;
   return key;
 }
@@ -70,6 +80,12 @@ function namesOf(before: object, after: object): string {
     (name) => `${Object.hasOwn(old, name) ? (Object.hasOwn(now, name) ? '' : '-') : '+'}${sanitize(name)}`,
   );
   return signed.length > MAX_CHANGES ? `(${signed.length} changed)` : signed.join(' ');
+}
+
+/** Its tag is at the end, and the registry is the same most of the time. */
+function imageText(image: unknown): string {
+  const isLong = typeof image === 'string' && image.length > MAX_VALUE;
+  return isLong ? `...${sanitize(image.slice(3 - MAX_VALUE))}` : plain(image);
 }
 
 function isPlain(value: unknown): boolean {

@@ -34,6 +34,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       apps: await services.apps(signal),
       groups: await services.groups(signal),
       jobs: await services.jobs(signal),
+      defaultUser: await services.defaultUser(signal),
     }));
     const items = found.map((one) => planOf(one, present));
     const due = items.filter(({ fate }) => fate === 'new' || (fate === 'differs' && flags.force));
@@ -41,6 +42,12 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     if (!flags['dry-run']) await send(due, session, { force: flags.force, timeoutMs });
     if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
     console.say(sumOf(items, due, flags));
+    const { defaultUser } = present;
+    // Marathon's default is whoever started it.
+    if (defaultUser !== 'root' && due.some(namesNoUser))
+      console.say(
+        `What names no user runs as ${defaultUser} here, and may have run as root there. Try: mesoctl app set APP --user root`,
+      );
     return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
   });
 }
@@ -57,6 +64,11 @@ async function send(
   const apps = of('app').map(({ json }) => json);
   if (apps.length > 0) await ask((signal) => services.putApps(apps, force, signal));
   for (const { id, json } of of('job')) await ask((signal) => services.putJob(id, json, signal));
+}
+
+function namesNoUser({ json, kind }: ImportItem): boolean {
+  const { user } = (kind === 'job' ? json.run : json) as { readonly user?: unknown };
+  return kind !== 'group' && typeof user !== 'string';
 }
 
 function lineOf({ fate, id, kind, notes, text }: ImportItem, { force }: ImportFlags): string {

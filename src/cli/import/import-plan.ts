@@ -14,6 +14,8 @@ export interface Present {
   readonly apps: readonly AppReport[];
   readonly groups: readonly GroupNote[];
   readonly jobs: readonly JobReport[];
+  /** Of what names none. */
+  readonly defaultUser: string;
 }
 
 export type Fate =
@@ -51,14 +53,14 @@ export function planOf(found: Found, present: Present): ImportItem {
 
 type FoundOf<Kind extends Found['kind']> = Extract<Found, { readonly kind: Kind }>;
 
-function planApp({ enforceRole, id, ignored, json, kind }: FoundOf<'app'>, { apps }: Present): ImportItem {
+function planApp({ enforceRole, id, ignored, json, kind }: FoundOf<'app'>, { apps, defaultUser }: Present): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
   const spec = readApp(json, { existing: before?.spec, isPartial: false, enforceRole });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   const { isAny, text } = describeChange(before, spec);
   const left = ignored.length === 0 ? [] : [`left out: ${ignored.join(', ')}`];
   const fate = before === undefined ? 'new' : isAny ? 'differs' : 'same';
-  return { kind, id, fate, text, notes: [...needsOf(spec), ...left], json };
+  return { kind, id, fate, text, notes: [...needsOf(spec), ...userNotes(spec, defaultUser), ...left], json };
 }
 
 function needsOf({ container, networks }: AppSpec): readonly string[] {
@@ -68,6 +70,14 @@ function needsOf({ container, networks }: AppSpec): readonly string[] {
     ...(engine === undefined ? [] : [`its ${engine}`]),
     ...(names.length === 0 ? [] : [`needs agents with the network ${names.join(' and ')}`]),
   ];
+}
+
+/** A Docker engine takes the user of the image, which is mostly root; an agent that makes the container itself takes that of the task. */
+function userNotes({ container, user }: Pick<AppSpec, 'container' | 'user'>, defaultUser: string): readonly string[] {
+  const isByEngine = engineText(container) !== undefined;
+  if (user !== undefined || defaultUser === 'root' || container?.docker === undefined || isByEngine) return [];
+  const where = container.type === 'DOCKER' ? ' on agents without a Docker engine' : '';
+  return [`runs as ${defaultUser}${where}: if its image needs root, give it "user: root"`];
 }
 
 function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { groups }: Present): ImportItem {
@@ -83,20 +93,21 @@ function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { 
   return { kind, id, fate, text: isEqual ? 'nothing changes.' : `${words.join(', ')}.`, notes: [], json };
 }
 
-function planJob({ id, json, kind }: FoundOf<'job'>, { jobs }: Present): ImportItem {
+function planJob({ id, json, kind }: FoundOf<'job'>, { defaultUser, jobs }: Present): ImportItem {
   const spec = readJob(json);
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   if (Array.isArray(json.dependencies) && json.dependencies.length > 0)
     return { kind, id, fate: 'impossible', text: 'this version has no jobs that wait for others', notes: [], json };
   const before = jobs.find((job) => job.spec.id === id);
-  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes: [], json };
+  const notes = userNotes(spec.run, defaultUser);
+  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
   const isEqual = isSame(before.spec, spec);
   return {
     kind,
     id,
     fate: isEqual ? 'same' : 'differs',
     text: isEqual ? 'nothing changes.' : 'another definition.',
-    notes: [],
+    notes,
     json,
   };
 }

@@ -19,6 +19,7 @@ export const appArgs = {
 export const rolloutFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'leave once the change is accepted' }),
   force: Flags.boolean({ summary: 'end changes of the same apps that are under way' }),
+  message: Flags.string({ char: 'm', summary: 'why; app history has it beside who you are', helpValue: 'TEXT' }),
   timeout: Flags.string({
     summary: 'how long to wait until it is carried out; it goes on then',
     helpValue: 'DURATION',
@@ -26,6 +27,13 @@ export const rolloutFlags = {
     helpGroup: 'GLOBAL',
   }),
 };
+
+export const readyTimeoutFlag = Flags.string({
+  summary: 'how long to wait until it is ready; it goes on then',
+  helpValue: 'DURATION',
+  default: '5mins',
+  helpGroup: 'GLOBAL',
+});
 
 /** Apps and jobs run when nobody is there, so their user is not whoever typed the command. */
 export const userFlag = {

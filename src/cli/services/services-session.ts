@@ -5,11 +5,13 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
 import { findServices } from '../../services/client/find-services.js';
 import { ServicesClient } from '../../services/client/services-client.js';
+import { MAX_MESSAGE_CHARS } from '../../services/http/change-message.js';
 import { badFlag } from '../bad-flag.js';
 import { type ClusterClient, type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 
 export interface ServicesSessionFlags extends SessionFlags {
   readonly services?: string | undefined;
+  readonly message?: string | undefined;
 }
 
 export interface ServicesSession {
@@ -28,13 +30,16 @@ export function withServices<T>(
   run: (session: ServicesSession) => Promise<T>,
 ): Promise<T> {
   const given = addressFrom(flags.services ?? process.env.MESOCTL_SERVICES);
+  const { message } = flags;
+  if (message !== undefined && message.length > MAX_MESSAGE_CHARS)
+    throw badFlag('--message', `it has ${message.length} letters, and at most ${MAX_MESSAGE_CHARS} are kept`);
   return withSession(flags, async (cluster) => {
     const address =
       given ??
       (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), 'the address of services', (signal) =>
         findServices(cluster.client, signal),
       ));
-    const services = new ServicesClient({ address, access: cluster.access });
+    const services = new ServicesClient({ address, access: cluster.access, message });
     return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });
   });
 }

@@ -77,16 +77,15 @@ export async function runInContainer(
 }
 
 /** Without `--` nobody could tell whose the flags are. */
-export function checkWords({
-  misplaced,
-  reference,
-  words,
-}: Pick<ExecOptions, 'misplaced' | 'reference' | 'words'>): void {
+export function checkWords(
+  { misplaced, reference, words }: Pick<ExecOptions, 'misplaced' | 'reference' | 'words'>,
+  noun: 'task' | 'app' = 'task',
+): void {
   if (words.length > 0 && misplaced.length === 0) return;
   const command = shellCommand([...misplaced, ...words]);
-  throw new MesoError('BAD_INPUT', 'write the task, then -- and then the command', {
+  throw new MesoError('BAD_INPUT', `write the ${noun}, then -- and then the command`, {
     suggestions: [
-      `mesoctl task exec ${command === '' ? '-it ' : ''}${reference} -- ${command === '' ? 'sh' : command}`,
+      `mesoctl ${noun} exec ${command === '' ? '-it ' : ''}${reference} -- ${command === '' ? 'sh' : command}`,
     ],
   });
 }

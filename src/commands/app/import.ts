@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { membershipFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Takes over what a running Marathon has. */
 export default class AppImport extends BaseCommand {
@@ -33,6 +33,7 @@ export default class AppImport extends BaseCommand {
       summary: 'password of the user in the address; - is stdin',
       helpValue: 'FILE',
     }),
+    message: rolloutFlags.message,
     ...membershipFlags,
   };
 

@@ -15,7 +15,7 @@ export default class AppRollback extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override args = {
     ...appArgs,
-    version: Args.string({ description: 'the version, or a beginning of it, as app show has them' }),
+    version: Args.string({ description: 'the version, or a beginning of it, as app history has them' }),
   };
   static override flags = rolloutFlags;
 

@@ -2,7 +2,7 @@ import { splitAtDoubleDash } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { taskFlags, taskInputOf } from '../../cli/launch/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { rolloutFlags, servicesFlags, userFlag } from '../../cli/services/services-flags.js';
+import { readyTimeoutFlag, rolloutFlags, servicesFlags, userFlag } from '../../cli/services/services-flags.js';
 
 // An app has its name as an argument; the rest of these is of tasks that end.
 const {
@@ -62,12 +62,8 @@ export default class AppRun extends BaseCommand {
       helpValue: 'PORT',
     }),
     detach: rolloutFlags.detach,
-    timeout: Flags.string({
-      summary: 'how long to wait until it is ready; it goes on then',
-      helpValue: 'DURATION',
-      default: '5mins',
-      helpGroup: 'GLOBAL',
-    }),
+    message: rolloutFlags.message,
+    timeout: readyTimeoutFlag,
   };
 
   async run(): Promise<void> {

@@ -12,7 +12,8 @@ import {
   sendRequest,
 } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import type { AppReport, FirstApps, JobReport } from '../http/reports.js';
+import { MESSAGE_HEADER, writeMessage } from '../http/change-message.js';
+import type { AppHistory, AppReport, FirstApps, JobReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { GroupNote } from '../spec/read-group.js';
 import { errorOfServices } from './services-error.js';
@@ -37,6 +38,8 @@ export type ScheduleStep = 'suspend' | 'resume';
 export interface ServicesClientOptions {
   readonly address: Address;
   readonly access?: Access | undefined;
+  /** Why it changes apps: kept in their histories. */
+  readonly message?: string | undefined;
 }
 
 type Request = Pick<HttpRequest, 'path' | 'method'> & {
@@ -78,6 +81,10 @@ export class ServicesClient {
   /** undefined: there is none. */
   async app(id: string, signal: AbortSignal): Promise<AppReport | undefined> {
     return (await this.#askForOne(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
+  }
+
+  async history(id: string, signal: AbortSignal): Promise<AppHistory> {
+    return (await this.#ask({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
   }
 
   /** All of them, or nothing happens. */
@@ -127,6 +134,12 @@ export class ServicesClient {
   async frameworkId(signal: AbortSignal): Promise<string | undefined> {
     const { frameworkId } = (await this.#ask({ path: '/v2/info' }, signal)) as { readonly frameworkId?: string };
     return frameworkId;
+  }
+
+  /** Whom apps and jobs run as that name no user. */
+  async defaultUser(signal: AbortSignal): Promise<string> {
+    const info = await this.#ask({ path: '/v2/info' }, signal);
+    return (info as { readonly marathon_config: { readonly mesos_user: string } }).marathon_config.mesos_user;
   }
 
   /** Whatever else is under way with it. */
@@ -249,6 +262,8 @@ export class ServicesClient {
     signal: AbortSignal,
     address = this.#options.address,
   ): Promise<HttpResponse> {
+    const isChange = json !== undefined || request.method !== undefined;
+    const { message } = this.#options;
     try {
       return await sendRequest({
         ...request,
@@ -256,9 +271,11 @@ export class ServicesClient {
         headers: {
           Accept: 'application/json',
           ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
+          ...(isChange && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
           ...request.headers,
         },
-        body: json === undefined ? undefined : JSON.stringify(json),
+        // Bytes: with a text Node would encode the headers as it does the text.
+        body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
         connectTimeoutMs: CONNECT_MS,
         responseTimeoutMs: ANSWER_MS,
         signal,
@@ -266,7 +283,6 @@ export class ServicesClient {
       });
     } catch (error) {
       if (!(error instanceof ConnectionFailure)) throw error;
-      const isChange = json !== undefined || request.method !== undefined;
       if (isChange && error.maybeSeen)
         throw new MesoError(
           'OUTCOME_UNKNOWN',

@@ -12,7 +12,7 @@ import { deploymentsByApp } from './marathon/app-list.js';
 import { change } from './marathon/change.js';
 import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './own-jobs.js';
 import { isRefusal, json, Refusal, type Reply, unknownApp } from './reply.js';
-import type { AppReport, AppState, FirstApps } from './reports.js';
+import type { AppHistory, AppReport, AppState, FirstApps } from './reports.js';
 
 const MAX_ADDRESSES = 20;
 /** A wait of so long is a failure that repeats itself, not a hiccup. */
@@ -25,6 +25,7 @@ type Way = (request: ApiRequest, id: string, part: string) => Reply | Promise<Re
 const PATHS: Paths<Way> = [
   [/^apps$/, { get: listApps }],
   [/^apps\/(.+)$/, { get: (request, id) => showApp(request, absoluteId(id)) }],
+  [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => steerRollout(request, absoluteId(id)) }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: putJob }],
@@ -87,6 +88,13 @@ function showApp({ rights, services }: ApiRequest, id: string): Reply {
     taskId: taskIdOf(instance),
   }));
   return json({ ...reportOf(view, app, deploymentsByApp(view).get(id)), instances } satisfies AppReport);
+}
+
+/** It may have had a role that the caller does not see. */
+function showHistory({ rights, services: { view } }: ApiRequest, id: string): Reply {
+  const app = view.apps.get(id);
+  if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
+  return json({ versions: view.versionsOf(id).filter(({ spec }) => rights.maySee(spec)) } satisfies AppHistory);
 }
 
 /** Also while it is being deleted: people watch it go. */

@@ -1,5 +1,5 @@
 /** Answers of our own API below `/mesoctl/v1`, as JSON; what `mesoctl app` and `mesoctl job`, `top` and the web UI show is made of them. */
-import type { ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
+import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { Wait } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -36,6 +36,11 @@ export interface FirstApps {
   /** That have as many instances ready as are wanted. */
   readonly complete: number;
   readonly fitting: number;
+}
+
+/** GET /mesoctl/v1/histories/ID: the app as it is, then as it was. */
+export interface AppHistory {
+  readonly versions: readonly App[];
 }
 
 /** GET /mesoctl/v1/jobs: `{jobs: JobReport[]}`, each with its newest run only. GET, PUT /mesoctl/v1/jobs/ID: one, with all that are kept. POST /mesoctl/v1/jobs/ID/runs `{env?, args?}`: a Run. */

@@ -1,0 +1,85 @@
+/** `app set`: what its flags say, as the keys of Marathon's JSON that change. Pure, but for the user's environment. */
+import { MesoError } from '../../base/error.js';
+import { parseMegabytes } from '../../base/text/size.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { writeApp } from '../../services/spec/write-app.js';
+import { badFlag, checkFlag } from '../bad-flag.js';
+import { parseEnvironment } from '../launch/task-request.js';
+import { parseCpus } from '../launch/task-resources.js';
+import { commandOf } from '../task/command-words.js';
+import { commandJson } from './app-request.js';
+
+export interface AppEditInput {
+  /** The new command; none: it stays. */
+  readonly words: readonly string[];
+  readonly image?: string | undefined;
+  readonly cpus?: string | undefined;
+  readonly mem?: string | undefined;
+  readonly disk?: string | undefined;
+  readonly gpus?: number | undefined;
+  readonly user?: string | undefined;
+  /** NAME=VALUE, NAME for the user's own, NAME- to take it away. */
+  readonly env?: readonly string[] | undefined;
+  /** NAME=VALUE, NAME- */
+  readonly label?: readonly string[] | undefined;
+}
+
+type Json = Readonly<Record<string, unknown>>;
+/** undefined: it goes. */
+type Setting = readonly [name: string, value: string | undefined];
+
+/** Marathon replaces each key as a whole, so maps and the container need the app as it is. */
+export type AppEdit = (spec: AppSpec) => Json;
+
+/** Throws BAD_INPUT naming the flag. */
+export function parseEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): AppEdit {
+  const { cpus, disk, gpus, image, mem, user, words } = input;
+  const empty = (['image', 'user'] as const).find((name) => input[name] === '');
+  if (empty !== undefined) throw badFlag(`--${empty}`, 'it is empty');
+  const env = (input.env ?? []).map((text) => removalOf(text) ?? variableOf(text, ownEnv));
+  const labels = (input.label ?? []).map((text) => removalOf(text) ?? labelOf(text));
+  const plain = {
+    ...(words.length === 0 ? {} : commandJson(commandOf(words), false)),
+    ...(cpus === undefined ? {} : { cpus: checkFlag('--cpus', parseCpus(cpus)) }),
+    ...(mem === undefined ? {} : { mem: checkFlag('--mem', parseMegabytes(mem)) }),
+    ...(disk === undefined ? {} : { disk: checkFlag('--disk', parseMegabytes(disk)) }),
+    ...(gpus === undefined ? {} : { gpus }),
+    ...(user === undefined ? {} : { user }),
+  };
+  if (Object.keys(plain).length + env.length + labels.length === 0 && image === undefined)
+    throw new MesoError('BAD_INPUT', 'nothing to set: name what changes, as in --mem 512 or --env MODE=fast', {
+      suggestions: ['mesoctl app set --help'],
+    });
+  return (spec) => ({
+    ...plain,
+    ...(image === undefined ? {} : { container: containerWith(spec, image) }),
+    ...(env.length === 0 ? {} : { env: withSettings(spec.env, env) }),
+    ...(labels.length === 0 ? {} : { labels: withSettings(spec.labels, labels) }),
+  });
+}
+
+function removalOf(text: string): Setting | undefined {
+  return /^[^=]+-$/.test(text) ? [text.slice(0, -1), undefined] : undefined;
+}
+
+function variableOf(text: string, ownEnv: NodeJS.ProcessEnv): Setting {
+  const [variable] = checkFlag('--env', parseEnvironment([text], ownEnv))?.variables ?? [];
+  return [variable?.name ?? text, variable?.value ?? ''];
+}
+
+function labelOf(text: string): Setting {
+  const at = text.indexOf('=');
+  if (at < 1) throw badFlag('--label', `"${text}" is neither NAME=VALUE nor NAME-`);
+  return [text.slice(0, at), text.slice(at + 1)];
+}
+
+/** Of the same name the last one counts. */
+function withSettings(before: Json, settings: readonly Setting[]): Json {
+  const all = new Map([...Object.entries(before), ...settings]);
+  return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
+}
+
+function containerWith(spec: AppSpec, image: string): Json {
+  const container = (writeApp(spec).container ?? { type: 'MESOS' }) as Json & { readonly docker?: Json };
+  return { ...container, docker: { ...container.docker, image } };
+}

@@ -1,0 +1,49 @@
+/** `app history`: the versions of an app, each with who made it, what changed, and why. */
+import { formatAgeOf } from '../../base/text/format.js';
+import type { App } from '../../services/core/model.js';
+import { withinTimeout } from '../cluster/session.js';
+import { formatDocument, outputFormOf } from '../output-form.js';
+import { withServices } from '../services/services-session.js';
+import { formatTable } from '../table.js';
+import { findApp, nameOfApp } from './app-name.js';
+import { differenceText } from './describe-change.js';
+import type { AppShowFlags } from './show-app.js';
+
+export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
+  const form = outputFormOf(flags);
+  return withServices(flags, async ({ cluster, console, nowMs, services }) => {
+    const { id, versions } = await withinTimeout(cluster.timeoutMs, 'the history', async (signal) => {
+      const app = findApp(await services.apps(signal), name);
+      return { id: app.id, ...(await services.history(app.id, signal)) };
+    });
+    const records = historyRecords(versions);
+    if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, records));
+    if (form === 'name') return console.print(records.map(({ version }) => `${version}\n`).join(''));
+    const rows = records.map(({ by, change, message, version }) => [
+      version,
+      formatAgeOf(Date.parse(version) / 1000, nowMs() / 1000),
+      by ?? '',
+      change,
+      message ?? '',
+    ]);
+    const heads = ['VERSION', { head: 'AGE', align: 'right' }, 'BY', 'CHANGE', 'MESSAGE'] as const;
+    await console.print(`${formatTable(heads, rows).join('\n')}\n`);
+    if (records.length > 1) console.hint(`\nBack: mesoctl app rollback ${nameOfApp(id)} VERSION`);
+  });
+}
+
+/** Newest first. Pure. docs/schemas/app-history.json */
+function historyRecords(versions: readonly App[]) {
+  return versions.map((app, at) => ({
+    version: app.version,
+    by: app.by?.principal ?? null,
+    message: app.by?.message ?? null,
+    change: changeText(versions[at + 1], app),
+    definition: app.spec,
+  }));
+}
+
+function changeText(before: App | undefined, { lastConfigChangeAt, spec, version }: App): string {
+  if (before === undefined) return 'oldest that is kept';
+  return differenceText(before.spec, spec) || (lastConfigChangeAt === version ? 'restart' : 'the same again');
+}

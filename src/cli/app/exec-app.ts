@@ -1,0 +1,53 @@
+/** `app exec`: `task exec` in an instance of an app. */
+import { MesoError } from '../../base/error.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { sanitize } from '../../views/text/width.js';
+import { withinTimeout } from '../cluster/session.js';
+import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
+import { checkWords, type ExecOptions, runInContainer } from '../task/exec-task.js';
+import { findContainer } from '../task/task-container.js';
+import { findAppAndInstance, nameOfApp, uuidOf } from './app-name.js';
+import { LABEL_CHARS } from './log-tasks.js';
+
+type Instance = NonNullable<AppReport['instances']>[number];
+
+/** `reference`: APP or APP/INSTANCE. Returns the exit status. */
+export function execInApp(options: Omit<ExecOptions, 'framework'>, flags: ServicesSessionFlags): Promise<number> {
+  checkWords(options, 'app');
+  return withServices(flags, async ({ cluster, console, services }) => {
+    const { meant, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
+      const { app, instance } = findAppAndInstance(await services.apps(signal), options.reference);
+      return { report: (await services.app(app.id, signal)) ?? app, meant: instance };
+    });
+    const { id, taskId } = chooseInstance(report, meant);
+    const task = await findContainer({ reference: taskId, framework: undefined }, cluster);
+    if (meant === undefined && (report.instances?.length ?? 0) > 1)
+      console.say(`mesoctl: in ${nameOfApp(report.id)}/${uuidOf(id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
+    return runInContainer(options, task, cluster);
+  });
+}
+
+/** `meant`: a beginning of its uuid; undefined: the same one each time, as long as it is ready. Pure. Throws NOT_FOUND, AMBIGUOUS, REFUSED. */
+export function chooseInstance(
+  { id, instances = [] }: Pick<AppReport, 'id' | 'instances'>,
+  meant: string | undefined,
+): Instance {
+  const name = nameOfApp(id);
+  if (meant === undefined) {
+    const running = instances.filter(({ phase }) => phase === 'running');
+    const [best] = running.sort((a, b) => Number(b.isReady) - Number(a.isReady) || (a.id < b.id ? -1 : 1));
+    if (best !== undefined) return best;
+    throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [`mesoctl why app ${name}`] });
+  }
+  const suggestions = [`mesoctl app show ${name}`];
+  const [first, ...others] = instances.filter((one) => one.id === meant || uuidOf(one.id).startsWith(meant));
+  const shown = sanitize(meant);
+  if (first === undefined) throw new MesoError('NOT_FOUND', `${name} has no instance ${shown}`, { suggestions });
+  if (others.length > 0)
+    throw new MesoError('AMBIGUOUS', `${others.length + 1} instances of ${name} begin with "${shown}"`, {
+      suggestions,
+    });
+  // One that drains still runs.
+  if (first.phase === 'running' || first.phase === 'stopping') return first;
+  throw new MesoError('REFUSED', `${name}/${shown} does not run: it is ${first.phase}`, { suggestions });
+}

@@ -1,0 +1,32 @@
+/** `app set`: changes some keys of an app without a file; says what that restarts, and waits. */
+import { MesoError } from '../../base/error.js';
+import { readApp } from '../../services/spec/read-app.js';
+import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { type AppEditInput, parseEdit } from './app-edit.js';
+import { nameOfApp } from './app-name.js';
+import { type AppChangeFlags, changeOne } from './change-apps.js';
+import { describeChange } from './describe-change.js';
+
+export interface AppSetFlags extends AppChangeFlags {
+  readonly 'dry-run': boolean;
+}
+
+/** Returns the exit status. */
+export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
+  const edit = parseEdit(input, process.env);
+  return changeOne(name, flags, async (report, { console, services }, signal) => {
+    const { id, spec, state, version } = report;
+    const shown = nameOfApp(id);
+    if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
+    const change = edit(spec);
+    const after = readApp(change, { existing: spec, isPartial: true });
+    if (isSpecErrors(after)) {
+      const why = after.faults.map(({ at, why }) => `${at.join('.')}: ${why}`).join('\n');
+      throw new MesoError('BAD_INPUT', `${shown}: ${why}`);
+    }
+    const { isAny, text } = describeChange(report, after);
+    console.say(`${shown}: ${text}`);
+    if (!isAny || flags['dry-run']) return undefined;
+    return await services.changeApp(id, change, { force: flags.force, version }, signal);
+  });
+}

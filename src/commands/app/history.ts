@@ -1,0 +1,26 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { showFlags } from '../../cli/client-flags.js';
+import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
+
+/** What an app was. */
+export default class AppHistory extends BaseCommand {
+  static override summary = 'List the versions of an app, newest first: who changed what, and why.';
+  static override description = [
+    'The last 50 are kept. BY is the account in a secured cluster; MESSAGE is what --message said, or the header',
+    'Mesoctl-Message. With --json each has its whole definition.',
+  ].join('\n');
+  static override examples = ['mesoctl app history web', "mesoctl app history web --json | jq '.[1].definition'"];
+  static override helpExtras = {
+    next: 'mesoctl app rollback APP VERSION',
+    exits: '3 no such app, or several · 5 no services',
+  };
+  static override baseFlags = servicesFlags;
+  static override args = appArgs;
+  static override flags = showFlags;
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(AppHistory);
+    const { showHistory } = await import('../../cli/app/app-history.js');
+    await showHistory(args.app, flags);
+  }
+}

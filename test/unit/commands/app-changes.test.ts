@@ -1,0 +1,109 @@
+/** What `app set` sends, which instance `app exec` takes, and what `app import` says of users. */
+import { describe, expect, test } from 'vitest';
+import { type AppEditInput, parseEdit } from '../../../src/cli/app/app-edit.js';
+import { differenceText } from '../../../src/cli/app/describe-change.js';
+import { chooseInstance } from '../../../src/cli/app/exec-app.js';
+import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { planOf } from '../../../src/cli/import/import-plan.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readApp } from '../../../src/services/spec/read-app.js';
+import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
+import { instanceOf } from '../../harness/fake-services.js';
+
+function specOf(json: object, existing?: AppSpec): AppSpec {
+  const spec = readApp(json, { existing, isPartial: existing !== undefined });
+  if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
+  return spec;
+}
+
+describe('app set', () => {
+  const web = specOf({
+    id: '/web',
+    cmd: './serve',
+    env: { KEPT: '1', OLD: '1', MODE: 'slow' },
+    labels: { team: 'shop' },
+    networks: [{ mode: 'container/bridge' }],
+    container: {
+      type: 'DOCKER',
+      docker: { image: 'web:1', parameters: [{ key: 'init', value: 'true' }] },
+      portMappings: [{ containerPort: 80, hostPort: 0, servicePort: 10_001 }],
+      volumes: [{ containerPath: '/data', hostPath: '/srv', mode: 'RO' }],
+    },
+  });
+  const set = (input: Partial<AppEditInput>, spec = web) =>
+    specOf(parseEdit({ words: [], ...input }, { OWN: 'mine' })(spec), spec);
+
+  test.each<[Partial<AppEditInput>, string]>([
+    [{ image: 'web:2' }, 'image web:1 -> web:2'],
+    [{ cpus: '0.5', mem: '1G' }, 'cpus 1 -> 0.5, mem 128 -> 1024'],
+    [{ user: 'root' }, 'user none -> root'],
+    [{ words: ['./other', '--fast'] }, 'cmd ./serve -> none, args'],
+    [{ label: ['team-', 'tier=a=b'] }, 'labels -team +tier'],
+    [{ env: ['ABSENT-', 'KEPT=1'] }, ''],
+  ])('%j changes that and nothing else', (input, text) => {
+    expect(differenceText(web, set(input))).toBe(text);
+  });
+
+  test('sets, passes on and removes variables, in their order', () => {
+    const { env } = set({ env: ['MODE=fast-', 'OLD-', 'OWN', 'GONE=1', 'GONE-'] });
+    expect(env).toEqual({ KEPT: '1', MODE: 'fast-', OWN: 'mine' });
+  });
+
+  test('gives an image to an app that had none', () => {
+    const { container } = set({ image: 'web:2' }, specOf({ id: '/plain', cmd: 'true' }));
+    expect(container).toMatchObject({ type: 'MESOS', docker: { image: 'web:2' } });
+  });
+
+  test.each<[Partial<AppEditInput>, string]>([
+    [{}, 'nothing to set'],
+    [{ mem: 'much' }, '--mem'],
+    [{ image: '' }, '--image'],
+    [{ env: ['NOWHERE'] }, '"NOWHERE" has no value here'],
+    [{ label: ['team'] }, 'neither NAME=VALUE nor NAME-'],
+  ])('refuses %j', (input, text) => {
+    expect(() => set(input)).toThrow(text);
+  });
+});
+
+describe('app exec', () => {
+  const waiting = instanceOf('/web', 10, { phase: 'waiting', isReady: false });
+  const notReady = instanceOf('/web', 20, { isReady: false });
+  const [ready, alsoReady] = [instanceOf('/web', 30), instanceOf('/web', 31)];
+  const all = { id: '/web', instances: [waiting, notReady, alsoReady, ready] };
+
+  test('takes one that is ready, else one that runs', () => {
+    expect(chooseInstance(all, undefined)).toBe(ready);
+    expect(chooseInstance({ ...all, instances: [waiting, notReady] }, undefined)).toBe(notReady);
+    expect(() => chooseInstance({ ...all, instances: [waiting] }, undefined)).toThrow('no instance of web runs');
+  });
+
+  test('takes the one that is named, or none', () => {
+    expect(chooseInstance(all, '0000002')).toBe(notReady);
+    expect(() => chooseInstance(all, '0000003')).toThrow('2 instances of web begin with');
+    expect(() => chooseInstance(all, '0000001')).toThrow('it is waiting');
+    expect(() => chooseInstance(all, 'f')).toThrow('web has no instance f');
+  });
+});
+
+describe('app import', () => {
+  const notesOf = (document: object, defaultUser = 'nobody') =>
+    findDefinitions(document, 'there').flatMap(
+      (found) => planOf(found, { apps: [], groups: [], jobs: [], defaultUser }).notes,
+    );
+  const appWith = (container: object, more = {}) => ({ apps: [{ id: '/web', cmd: 'true', container, ...more }] });
+  const docker = { image: 'nginx' };
+
+  test('says that an image does not run as root', () => {
+    const remedy = 'if its image needs root, give it "user: root"';
+    expect(notesOf(appWith({ type: 'MESOS', docker }))).toEqual([`runs as nobody: ${remedy}`]);
+    const byEither = [`runs as nobody on agents without a Docker engine: ${remedy}`];
+    expect(notesOf(appWith({ type: 'DOCKER', docker }))).toEqual(byEither);
+    expect(notesOf([{ id: 'report', run: { cmd: 'true', docker } }])).toEqual(byEither);
+  });
+
+  test('but not where it does, or the app or the engine has a user', () => {
+    expect(notesOf(appWith({ type: 'DOCKER', docker }), 'root')).toEqual([]);
+    expect(notesOf(appWith({ type: 'DOCKER', docker }, { user: 'www' }))).toEqual([]);
+    expect(notesOf(appWith({ type: 'DOCKER', docker: { ...docker, privileged: true } })).join()).not.toContain('root');
+  });
+});
