@@ -7,6 +7,8 @@
 import type { Instance } from '../core/model.js';
 
 const PER_PAGE = 200;
+/** A page is written whenever one of its instances changes, so those with many ports share it with fewer. */
+const PORTS_PER_PAGE = 10_000;
 
 /** What a takeover needs; all else tasks and checks tell again. */
 export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
@@ -36,7 +38,7 @@ export class InstancePages {
 
   /** Returns the page that is to be written. */
   put(instance: Instance): InstancePage {
-    const page = this.#byInstance.get(instance.id) ?? this.#pageWithRoom(instance.appId);
+    const page = this.#byInstance.get(instance.id) ?? this.#pageWithRoom(instance);
     this.#place(page, keptOf(instance));
     return page;
   }
@@ -62,9 +64,10 @@ export class InstancePages {
     this.#byInstance.set(instance.id, page);
   }
 
-  #pageWithRoom(appId: string): Page {
+  #pageWithRoom({ appId, place }: Instance): Page {
+    const most = Math.min(PER_PAGE, PORTS_PER_PAGE / (place?.ports.length ?? 0));
     const pages = this.#byApp.get(appId);
-    for (const page of pages?.values() ?? []) if (page.instances.size < PER_PAGE) return page;
+    for (const page of pages?.values() ?? []) if (page.instances.size < most) return page;
     let number = 0;
     while (pages?.has(number) === true) number += 1;
     return this.#pageAt(appId, number);

@@ -67,6 +67,17 @@ describe('what is too much for one value', () => {
     expect(takeOver(write(store, put(kept, records))).records).toEqual(records);
   });
 
+  it('is avoided where instances have many ports from the start: a change of one writes little', () => {
+    const kept = new KeptRecords();
+    put(
+      kept,
+      Array.from({ length: 200 }, (_, number) => instanceWith(number, 800)),
+    );
+    const [only, ...others] = put(kept, [instanceWith(7, 800)]).values();
+    expect(others).toEqual([]);
+    expect(only?.length).toBeLessThan(MAX_VALUE_BYTES / 4);
+  });
+
   it('is kept: what a deployment of many large apps replaced', () => {
     const original = Object.fromEntries(
       Array.from({ length: 50 }, (_, at) => [`/a${at}`, { spec: { cmd: numbers(3_000).join(' ') } } as App]),
