@@ -60,8 +60,11 @@ describe('app import', () => {
     expect(idsOf(items, 'impossible')).toEqual(IMPOSSIBLE);
     expect(items.get('app /volumes/kept')?.text).toContain('persistent volumes');
     expect(items.get('app /team/secret')?.text).toContain('secrets');
-    expect(items.get('app /old')?.notes).toEqual(['left out: storeUrls']);
-    expect(items.get('app /net/own')?.notes).toEqual(['needs agents with the network dcos']);
+    expect(items.get('app /old')?.notes).toEqual([expect.stringContaining('"user: root"'), 'left out: storeUrls']);
+    expect(items.get('app /net/own')?.notes).toEqual([
+      'needs agents with the network dcos',
+      expect.stringMatching(/^runs as nobody: /),
+    ]);
     expect(items.get('app /net/engine')?.notes).toEqual([expect.stringContaining('docker.privileged needs an agent')]);
     expect(idsOf(items, 'new')).toHaveLength(items.size - IMPOSSIBLE.length);
     const { apps } = (await (await ask(api, '/v2/apps')).json()) as { readonly apps: readonly unknown[] };
@@ -74,6 +77,7 @@ describe('app import', () => {
     expect(stdout).toContain('app host: new, 1 instance.\n');
     expect(stdout).toContain('app volumes/kept: cannot run here: ');
     expect(stderr).toMatch(/^\d+ definitions taken over, 5 cannot run here\. See: mesoctl app list\./);
+    expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
     const shown = (await (await ask(api, '/v2/apps/net/bridge')).json()) as { readonly app: object };
     expect(shown.app).toMatchObject({
