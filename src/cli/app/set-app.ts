@@ -18,6 +18,10 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
     const { id, spec, state, version } = report;
     const shown = nameOfApp(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
+    if (spec.pod !== undefined)
+      throw new MesoError('REFUSED', `${shown} is a pod: each of its containers has its own settings`, {
+        suggestions: ['mesoctl app deploy FILE'],
+      });
     const change = edit(spec);
     const after = readApp(change, { existing: spec, isPartial: true });
     if (isSpecErrors(after)) {

@@ -8,7 +8,8 @@ export default class AppExec extends BaseCommand {
   static override summary = 'Run a command inside an instance of an app, as task exec does.';
   static override description = [
     'Without INSTANCE it takes one that is ready, else one that runs, and says which if there are several. An instance is',
-    'named by a beginning of its id, as app show has it. Ctrl-C goes to the command; Ctrl-p Ctrl-q leaves.',
+    'named by a beginning of its id, as app show has it. Of a pod it takes the first container: task exec reaches the others.',
+    'Ctrl-C goes to the command; Ctrl-p Ctrl-q leaves.',
   ].join('\n');
   static override examples = [
     'mesoctl app exec -it web -- sh',

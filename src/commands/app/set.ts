@@ -22,7 +22,7 @@ export default class AppSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app history APP · mesoctl app rollback APP',
     exits:
-      '1 it failed, or was rolled back · 2 bad flag · 3 no such app, or several · 5 no services · 6 another change is under way · 7 not ready within --timeout, it goes on',
+      '1 it failed, or was rolled back · 2 bad flag · 3 no such app, or several · 5 no services · 6 another change is under way, or it is a pod · 7 not ready within --timeout, it goes on',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

@@ -4,10 +4,9 @@ import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { ChangeNote } from '../core/model.js';
 import type { Services } from '../shell/services.js';
+import { MESSAGE_HEADER, readMessage } from './change-message.js';
 import { isRefusal, notAnObject, Refusal } from './reply.js';
 import type { Guarded, Rights } from './rights.js';
-
-const MAX_MESSAGE_CHARS = 1_000;
 
 /** A JSON object, as somebody sent it. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -43,7 +42,7 @@ export class ApiRequest {
 
   /** Who changes something, and why. */
   get note(): ChangeNote {
-    const message = this.exchange.header('mesoctl-message')?.slice(0, MAX_MESSAGE_CHARS);
+    const message = readMessage(this.exchange.header(MESSAGE_HEADER));
     return { principal: this.rights.caller.principal, message };
   }
 

@@ -28,6 +28,21 @@ it('lets in whom the masters know, as far as their level goes', async () => {
   expect((await port.ask('GET', '/ping')).status).toBe(200);
 });
 
+it('has in the history who changed an app and why, but no version of a role that the caller may not see', async () => {
+  const port = await securedPort({ ann: { level: 'OPERATE' }, ci: { level: 'FRAMEWORK', roles: ['build'] } });
+  const ann = { authorization: 'Bearer ann' };
+  const utf8 = Buffer.from('größer').toString('latin1');
+  await port.ask('PUT', '/v2/apps/build/x', { cmd: 'true', role: '*' }, { ...ann, 'mesoctl-message': 'schöner' });
+  await port.ask('PUT', '/v2/apps/build/x', { role: 'build' }, { ...ann, 'mesoctl-message': utf8 });
+  const notesFor = async (authorization: string) => {
+    const { json } = await port.ask('GET', '/mesoctl/v1/histories/build/x', undefined, { authorization });
+    return json.versions.map(({ by }: { by: unknown }) => by);
+  };
+  const newest = { principal: 'ann', message: 'größer' };
+  expect(await notesFor('Bearer ann')).toEqual([newest, { principal: 'ann', message: 'schöner' }]);
+  expect(await notesFor('Bearer ci')).toEqual([newest]);
+});
+
 it('asks the masters once for many requests', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' } });
   const authorization = 'Bearer ann';
