@@ -24,6 +24,7 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'offer',
   'image',
   'services',
+  'store',
   'user',
   'token',
   'security',

@@ -5,6 +5,7 @@ import type { Access } from '../client/access.js';
 import { Store } from '../client/store.js';
 import type { Address } from '../net/address.js';
 import type { SecurePort } from '../net/secure-port.js';
+import { SERVICES_NAMESPACE } from './client/find-services.js';
 import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
 import { startHttp } from './http/server.js';
@@ -13,9 +14,6 @@ import { nextDue } from './jobs/schedule/next-due.js';
 import type { ServicesParts } from './main.js';
 import { matchInSlices } from './placement/match-offers.js';
 import { giveServicePorts } from './placement/service-ports.js';
-
-/** Of the store: the masters keep it for this process. */
-const NAMESPACE = 'services';
 
 export interface PartsOptions {
   readonly masters: readonly Address[];
@@ -39,7 +37,7 @@ export function createParts(options: PartsOptions): ServicesParts {
   const { access, dns, hostname, ip, logger, masters, ownNames, secure, user } = options;
   const keys = secure?.keys;
   return {
-    store: new Store({ access, masters, namespace: NAMESPACE }),
+    store: new Store({ access, masters, namespace: SERVICES_NAMESPACE }),
     createCore() {
       const random = createBufferedRandom();
       const core = new ServicesCore({

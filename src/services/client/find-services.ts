@@ -4,7 +4,9 @@ import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
 
-const LEASE = { namespace: 'services', name: 'scheduler' };
+/** Of the store: the masters keep it for that process. */
+export const SERVICES_NAMESPACE = 'services';
+const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
 
 /** undefined: none runs. */
 export async function lookForServices(

@@ -5,11 +5,11 @@ import type * as api from '../gen/mesoctl-api.js';
 import type * as store from '../gen/mesoctl-store.js';
 
 const MAX_KEY_BYTES = 512;
-const MAX_VALUE_BYTES = 256 * 1024;
+export const MAX_VALUE_BYTES = 256 * 1024;
 const MAX_WRITE_CHANGES = 1_024;
 /** Of keys and values. An entry of the log takes twice as much. */
 const MAX_WRITE_BYTES = 512 * 1024;
-const MAX_READ_KEYS = 1_000;
+export const MAX_READ_KEYS = 1_000;
 const MAX_LIMIT = 1_000;
 const MAX_HOLDER_BYTES = 256;
 const MAX_LEASE_VALUE_BYTES = 1_024;

@@ -1,0 +1,107 @@
+/** `store set` and `store delete`: each is one write, all of it or nothing, and is not sent twice. */
+import { MesoError } from '../../base/error.js';
+import { formatCount, formatCounted } from '../../base/text/format.js';
+import { SERVICES_NAMESPACE } from '../../services/client/find-services.js';
+import type { Change } from '../../wire/gen/mesoctl-store.js';
+import { MAX_READ_KEYS, MAX_VALUE_BYTES } from '../../wire/validation/store-call.js';
+import { clusterNameOf } from '../cluster/cluster-name.js';
+import { confirm } from '../confirm.js';
+import { formatDocument } from '../output-form.js';
+import { noKey, readEntries, type StoreKey, type StoreSession } from './read-store.js';
+
+export interface ChangeStoreFlags {
+  readonly 'if-revision'?: number | undefined;
+  readonly json: boolean;
+  readonly yes: boolean;
+  readonly 'no-input': boolean;
+  readonly confirm?: string | undefined;
+}
+
+/** Returns the exit status. */
+export async function setValue(
+  { key, namespace }: StoreKey,
+  input: AsyncIterable<Uint8Array>,
+  flags: ChangeStoreFlags,
+  session: StoreSession,
+): Promise<number> {
+  const { console } = session;
+  if (!(await mayChange(`Set ${key}`, { namespace, keys: [key] }, flags, session))) return 1;
+  if (console.canAsk) console.say('Type the value; Ctrl-D ends it.');
+  const value = await readValue(input);
+  const revision = await write(namespace, [{ key, value, if_revision: flags['if-revision'] }], session);
+  await console.print(
+    flags.json
+      ? await formatDocument('json', { namespace, key, revision })
+      : `Set ${key}: ${formatCounted(value.length, 'byte')}, revision ${revision}\n`,
+  );
+  return 0;
+}
+
+/** Returns the exit status. Throws NOT_FOUND where one of them is not there. */
+export async function deleteKeys(
+  { keys: given, namespace }: Keys,
+  flags: ChangeStoreFlags,
+  session: StoreSession,
+): Promise<number> {
+  const keys = [...new Set(given)];
+  const { 'if-revision': if_revision, json } = flags;
+  if (keys.length > 1 && if_revision !== undefined)
+    throw new MesoError('BAD_INPUT', `--if-revision is that of one key, and there are ${keys.length}`);
+  if (keys.length > MAX_READ_KEYS)
+    throw new MesoError('BAD_INPUT', `${formatCount(MAX_READ_KEYS)} keys can be deleted at once`, {
+      suggestions: [`xargs -n ${MAX_READ_KEYS}`],
+    });
+  const found = new Set((await readEntries({ namespace, keys, keys_only: true }, session)).map(({ key }) => key));
+  const missing = keys.find((key) => !found.has(key));
+  if (missing !== undefined) throw noKey({ namespace, key: missing });
+  if (!(await mayChange(`Delete ${formatCounted(keys.length, 'key')}`, { namespace, keys }, flags, session))) return 1;
+  const changes = keys.map((key) => ({ key, delete: true, if_revision }));
+  const revision = await write(namespace, changes, session);
+  const records = keys.map((key) => ({ namespace, key, revision }));
+  await session.console.print(
+    json ? await formatDocument('json', records) : keys.map((key) => `Deleted ${key}\n`).join(''),
+  );
+  return 0;
+}
+
+interface Keys {
+  readonly namespace: string;
+  readonly keys: readonly string[];
+}
+
+/** Asks before several keys, and before those of apps and jobs: their scheduler stumbles only when it next reads them. */
+async function mayChange(
+  what: string,
+  { keys, namespace }: Keys,
+  flags: ChangeStoreFlags,
+  session: StoreSession,
+): Promise<boolean> {
+  const isOfServices = namespace === SERVICES_NAMESPACE;
+  if (keys.length === 1 && !isOfServices) return true;
+  const danger = isOfServices ? ' Apps and jobs are kept there, and can be lost.' : '';
+  const text = `${what} in ${namespace} on ${await clusterNameOf(session)}?${danger}`;
+  return await confirm({ text, items: keys, hasDryRun: false }, { ...flags, noInput: flags['no-input'] }, session);
+}
+
+/** Stops reading at what is too much: it may have no end. */
+async function readValue(input: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const parts: Uint8Array[] = [];
+  let size = 0;
+  for await (const part of input) {
+    size += part.length;
+    if (size > MAX_VALUE_BYTES)
+      throw new MesoError('BAD_INPUT', `stdin has more than ${MAX_VALUE_BYTES / 1024} KiB, the most that a value may`, {
+        suggestions: ['compress it, or give its parts keys of their own'],
+      });
+    parts.push(part);
+  }
+  return Buffer.concat(parts);
+}
+
+/** Resolves with the revision. */
+async function write(namespace: string, changes: Change[], { client, timeoutMs }: StoreSession): Promise<number> {
+  const call = { type: 'STORE_WRITE', store_write: { namespace, changes } } as const;
+  const { store_written: written } = await client.callExtension(call, { timeoutMs });
+  if (written === undefined) throw new MesoError('PROTOCOL', 'the master answered STORE_WRITE without a revision');
+  return Number(written.revision);
+}

@@ -1,0 +1,83 @@
+/** `store list` and `store show`: what frameworks keep in the masters. A value goes to stdout as it is. */
+import { isUtf8 } from 'node:buffer';
+import { MesoError } from '../../base/error.js';
+import { formatCounted } from '../../base/text/format.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type { Entry, Read } from '../../wire/gen/mesoctl-store.js';
+import { type Session, withinTimeout } from '../cluster/session.js';
+import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatTable } from '../table.js';
+
+export type StoreSession = Session<Pick<OperatorClient, 'callExtension' | 'getInfo'>>;
+
+export interface StoreKey {
+  readonly namespace: string;
+  readonly key: string;
+}
+
+/** What would steer a terminal. */
+const CONTROL = /[^\P{Cc}\t\n]/u;
+
+export async function listKeys(
+  {
+    form,
+    namespace,
+    prefix,
+  }: { readonly namespace: string; readonly prefix?: string | undefined; readonly form: OutputForm },
+  session: StoreSession,
+): Promise<void> {
+  const { console } = session;
+  const entries = await readEntries({ namespace, prefix, keys_only: true }, session);
+  const records = entries.map(({ key, revision }) => ({ key, revision: Number(revision) }));
+  if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, records));
+  if (records.length === 0) return console.say(`No keys in ${namespace}${prefix ? ` begin with ${prefix}` : ''}.`);
+  const rows = records.map(({ key, revision }) => [key, String(revision)]);
+  const lines =
+    form === 'name' ? records.map(({ key }) => key) : formatTable(['KEY', { head: 'REVISION', align: 'right' }], rows);
+  return console.print(`${lines.join('\n')}\n`);
+}
+
+/** Throws NOT_FOUND. */
+export async function showValue(
+  { json, key, namespace }: StoreKey & { readonly json: boolean },
+  session: StoreSession,
+): Promise<void> {
+  const { console } = session;
+  const [entry] = await readEntries({ namespace, keys: [key] }, session);
+  if (entry === undefined) throw noKey({ namespace, key });
+  const value = Buffer.from(entry.value ?? []);
+  const revision = Number(entry.revision);
+  if (json)
+    return console.print(
+      await formatDocument('json', { namespace, key, revision, value_base64: value.toString('base64') }),
+    );
+  if (console.columns === undefined) return console.print(value);
+  const size = formatCounted(value.length, 'byte');
+  const text = value.toString();
+  if (!isUtf8(value) || CONTROL.test(text))
+    throw new MesoError('BAD_INPUT', `${key} has ${size} that are no text for a terminal`, {
+      suggestions: ['the same with > FILE', 'the same with --json'],
+    });
+  await console.print(text.endsWith('\n') ? text : `${text}\n`);
+  return console.hint(`${size}, revision ${revision}`);
+}
+
+/** All of them, in as many answers as it takes. */
+export function readEntries(read: Read, { client, timeoutMs }: StoreSession): Promise<readonly Entry[]> {
+  return withinTimeout(timeoutMs, `what is in ${read.namespace}`, async (signal) => {
+    const all: Entry[] = [];
+    for (;;) {
+      const store_read = { ...read, after: all.at(-1)?.key };
+      const { store_entries: answer } = await client.callExtension({ type: 'STORE_READ', store_read }, { signal });
+      all.push(...(answer?.entries ?? []));
+      if (answer?.more !== true) return all;
+    }
+  });
+}
+
+export function noKey({ key, namespace }: StoreKey): MesoError {
+  return new MesoError('NOT_FOUND', `${namespace} has no key ${key}`, {
+    details: { namespace, key },
+    suggestions: [`mesoctl store list ${namespace}`],
+  });
+}

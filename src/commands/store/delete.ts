@@ -1,0 +1,34 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { queryFlags, questionFlags } from '../../cli/client-flags.js';
+import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
+
+/** Keys go. */
+export default class StoreDelete extends BaseCommand {
+  static override summary = 'Delete keys and their values.';
+  static override description =
+    'Several are deleted together or not at all, after a question. So are those of "services", where apps and jobs are kept.';
+  static override examples = [
+    'mesoctl store delete chronos job/report',
+    'mesoctl store delete chronos job/report --if-revision 41',
+    "mesoctl store list chronos -o name | xargs -d '\\n' -n 1000 mesoctl store delete chronos --yes",
+  ];
+  static override usage = 'NAMESPACE KEY... [flags]';
+  static override helpExtras = {
+    next: 'mesoctl store list NAMESPACE',
+    exits:
+      "1 the answer was no · 3 no such key · 4 the namespace is somebody else's · 5 no leader · 6 another revision · 7 too many writes · 8 outcome unknown",
+  };
+  static override changes = true as const;
+  static override baseFlags = queryFlags;
+  static override strict = false;
+  static override args = keyArgs;
+  static override flags = { ...revisionFlag, ...questionFlags };
+
+  async run(): Promise<void> {
+    const { args, argv, flags } = await this.parse(StoreDelete);
+    const { withSession } = await import('../../cli/cluster/session.js');
+    const { deleteKeys } = await import('../../cli/store/change-store.js');
+    const keys = { namespace: args.namespace, keys: argv.slice(1).map(String) };
+    process.exitCode = await withSession(flags, (session) => deleteKeys(keys, flags, session));
+  }
+}

@@ -1,0 +1,25 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { queryFlags, showFlags } from '../../cli/client-flags.js';
+import { Args } from '../../cli/oclif.js';
+import { namespaceArgs } from '../../cli/store/store-flags.js';
+
+/** Keys without their values. */
+export default class StoreList extends BaseCommand {
+  static override summary = 'List the keys that a framework keeps in the masters, with their revisions.';
+  static override examples = ['mesoctl store list chronos', 'mesoctl store list chronos job/ -o name'];
+  static override helpExtras = {
+    next: 'mesoctl store show NAMESPACE KEY',
+    exits: "0 also for an empty list · 4 the namespace is somebody else's · 5 no leader",
+  };
+  static override baseFlags = queryFlags;
+  static override args = { ...namespaceArgs, prefix: Args.string({ description: 'only keys that begin with it' }) };
+  static override flags = showFlags;
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(StoreList);
+    const { withSession } = await import('../../cli/cluster/session.js');
+    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { listKeys } = await import('../../cli/store/read-store.js');
+    await withSession(flags, (session) => listKeys({ ...args, form: outputFormOf(flags) }, session));
+  }
+}

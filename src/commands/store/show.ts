@@ -1,0 +1,26 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { queryFlags } from '../../cli/client-flags.js';
+import { keyArgs } from '../../cli/store/store-flags.js';
+
+/** One value. */
+export default class StoreShow extends BaseCommand {
+  static override summary = 'Print the value of a key, byte for byte.';
+  static override description = 'A terminal gets text only. --json has the value as base64, and its revision.';
+  static override examples = [
+    'mesoctl store show chronos job/report > report.json',
+    'mesoctl store show chronos job/report --json',
+  ];
+  static override helpExtras = {
+    next: 'mesoctl store set NAMESPACE KEY --if-revision N',
+    exits: "2 no text, on a terminal · 3 no such key · 4 the namespace is somebody else's · 5 no leader",
+  };
+  static override baseFlags = queryFlags;
+  static override args = keyArgs;
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(StoreShow);
+    const { withSession } = await import('../../cli/cluster/session.js');
+    const { showValue } = await import('../../cli/store/read-store.js');
+    await withSession(flags, (session) => showValue({ ...args, json: flags.json }, session));
+  }
+}
