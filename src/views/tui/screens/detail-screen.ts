@@ -11,7 +11,7 @@ import type { RowOf, TableName } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
 import type { Wish } from '../ui.js';
 import { logCommand, showCommand } from './commands.js';
-import { type ListPort, openList } from './lists.js';
+import { openList } from './lists.js';
 import { LogView } from './log-view.js';
 import { type Line, padLine, span, spread } from './paint.js';
 import { killQuestion, teardownQuestion } from './questions.js';
@@ -58,7 +58,7 @@ export class DetailScreen implements Screen {
   readonly about: Subject;
   private tab: TabName;
   private readonly log = new LogView();
-  private readonly lists = new Map<TabName, ListPort>();
+  private readonly lists = new Map<TabName, Screen>();
   private file: 'stdout' | 'stderr' = 'stdout';
   private last: RowOf[TableName] | undefined;
   private detail: DetailState | undefined;
@@ -188,7 +188,7 @@ export class DetailScreen implements Screen {
 
   filterPort(): FilterPort | undefined {
     const list = this.listOf(this.tab);
-    if (list !== undefined) return list;
+    if (list !== undefined) return list.filterPort?.();
     if (!this.showsLog()) return undefined;
     const { log } = this;
     return {
@@ -201,7 +201,7 @@ export class DetailScreen implements Screen {
   }
 
   sortPort(): SortPort | undefined {
-    return this.listOf(this.tab);
+    return this.listOf(this.tab)?.sortPort?.();
   }
 
   pause(isPaused: boolean): void {
@@ -231,13 +231,13 @@ export class DetailScreen implements Screen {
   }
 
   /** The list that the page `tab` shows: its tasks below the facts, or a list alone. */
-  private listOf(tab: TabName): ListPort | undefined {
+  private listOf(tab: TabName): Screen | undefined {
     const { table, key } = this.about;
     const shown = tab === 'Facts' && TABS[table].includes('Tasks') ? 'Tasks' : tab;
     if (shown !== 'Tasks' && shown !== 'Offers') return undefined;
     let list = this.lists.get(shown);
     if (list === undefined) {
-      list = openList(this.world, shown === 'Tasks' ? 'tasks' : 'offers', { scope: scopeOf(table, key) });
+      list = openList(this.world, shown === 'Tasks' ? 'tasks' : 'offers', scopeOf(table, key));
       this.lists.set(shown, list);
     }
     return list;

@@ -3,8 +3,6 @@
  * that leave from anywhere. No boxes: a rule, lines, and the keys in the last line.
  */
 import type { Field } from '../../facts/field.js';
-import { fieldsOf } from '../../facts/index.js';
-import type { RowOf, TableName } from '../../facts/rows.js';
 import type { Order } from '../../model/cluster-model.js';
 import { padEndTo, widthOf } from '../../text/width.js';
 import { type GotoChoice, gotoChoices } from './goto.js';
@@ -49,12 +47,11 @@ export function confirmLines(
 
 /** Columns a list can be sorted by; choosing the one it is sorted by turns it round. */
 export class SortMenu {
-  private readonly columns: readonly Field<RowOf[TableName]>[];
+  private readonly columns: readonly Field<never>[];
   private index: number;
 
   constructor(private readonly port: SortPort) {
-    const all = fieldsOf(port.tableName);
-    this.columns = all.filter(({ key, isHidden }) => key !== 'severity' && isHidden !== true);
+    this.columns = port.fields.filter(({ key, isHidden }) => key !== 'severity' && isHidden !== true);
     this.index = Math.max(
       0,
       this.columns.findIndex(({ key }) => key === port.order.column),

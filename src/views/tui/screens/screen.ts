@@ -2,6 +2,7 @@
  * What a screen of `top` is to the rest of it: lines for its body, keys that work here and now, and what a key does. Screens
  * are told the time and the size, they know neither terminal nor network.
  */
+import type { Field } from '../../facts/field.js';
 import type { TableName } from '../../facts/rows.js';
 import type { ClusterModel, Order } from '../../model/cluster-model.js';
 import type { Theme, Wish } from '../ui.js';
@@ -83,7 +84,7 @@ export interface FilterPort {
 }
 
 export interface SortPort {
-  readonly tableName: TableName;
+  readonly fields: readonly Field<never>[];
   readonly order: Order;
   setOrder(order: Order): void;
 }

@@ -6,6 +6,7 @@ import { taskStateWord } from '../../facts/task.js';
 import type { ClusterModel, History, SortedView, Totals } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
 import { type Line, type Span, span, widthOfLine } from './paint.js';
+import { FILTER, SORT } from './row-list.js';
 import type { KeyHint, ScreenWorld } from './screen.js';
 
 /** What a first line may look at besides totals: rows as they are sorted and filtered, and who holds most offers. */
@@ -28,8 +29,6 @@ export interface TableSpec<Name extends TableName> {
 
 const OPEN: KeyHint = { key: 'Enter', label: 'open' };
 const WHY: KeyHint = { key: 'w', label: 'why' };
-const FILTER: KeyHint = { key: '/', label: 'filter' };
-const SORT: KeyHint = { key: 's', label: 'sort' };
 const TASKS: KeyHint = { key: 't', label: 'tasks' };
 
 export const AGENT_SPEC: TableSpec<'agents'> = {

@@ -1,0 +1,220 @@
+/**
+ * Rows of any table on a screen: movement, filter, order, and the line that tells of them. They come from a view that is open only while
+ * they are shown; filter, order and selection outlive it.
+ */
+import { formatCount, shortId } from '../../../base/text/format.js';
+import { type Field, isColumn, type RowContext } from '../../facts/field.js';
+import type { Order, SortedView, Table } from '../../model/cluster-model.js';
+import type { AnyRow } from '../../model/table.js';
+import { ListCursor, type Listed } from './list-cursor.js';
+import { movement } from './movement.js';
+import { type Line, type Span, span, spread } from './paint.js';
+import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, ScreenWorld, SortPort } from './screen.js';
+import { TablePainter } from './table-painter.js';
+import { indented } from './wrap.js';
+
+const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
+/** Below, lines that are only there to breathe are left out. */
+export const ROOMY_FROM = 12;
+
+export const FILTER: KeyHint = { key: '/', label: 'filter' };
+export const SORT: KeyHint = { key: 's', label: 'sort' };
+export const REVERSE: KeyHint = { key: 'S', label: 'reverse the order' };
+
+export interface RowListOptions<R> {
+  readonly table: Table<R>;
+  readonly fields: readonly Field<R>[];
+  /** How the status names a row. */
+  readonly nameOf: (row: R) => string;
+  /** Always applied, and not shown as the user's: what this list is about. */
+  readonly scope?: string | undefined;
+  /** Until the user sorts; default: problems first. */
+  readonly order?: Order;
+  /** What the status calls "problems first". */
+  readonly problemWords?: string | undefined;
+}
+
+/** What a screen says around its rows. */
+export interface ListWords {
+  /** The line above them, in `room` cells. */
+  readonly summary: (room: number) => Line;
+  /** Where there is no row, and no filter to blame. */
+  readonly empty: string;
+}
+
+export class RowList<R extends AnyRow> implements FilterPort, SortPort {
+  /** Keys of the rows that are drawn as marked. */
+  readonly marks = new Set<string>();
+  private readonly painter: TablePainter<R>;
+  private shown: { readonly view: SortedView<R>; readonly cursor: ListCursor<R> } | undefined;
+  private wantedKey: string | undefined;
+  private isPaused = false;
+  private userFilter = '';
+  private userOrder: Order;
+  private height = 1;
+
+  constructor(
+    private readonly world: ScreenWorld,
+    private readonly options: RowListOptions<R>,
+  ) {
+    this.userOrder = options.order ?? PROBLEMS_FIRST;
+    this.painter = new TablePainter<R>(options.fields.filter(isColumn), world.palette);
+  }
+
+  get view(): SortedView<R> {
+    return this.opened().view;
+  }
+
+  /** What was drawn as selected. */
+  get selected(): Listed<R> | undefined {
+    return this.shown?.cursor.selected;
+  }
+
+  get filter(): string {
+    return this.userFilter;
+  }
+
+  get filterError(): string {
+    return this.view.filterError;
+  }
+
+  setFilter(filter: string): void {
+    this.userFilter = filter;
+    this.shown?.view.setFilter(this.wholeFilter());
+    this.showAnew();
+  }
+
+  get fields(): readonly Field<never>[] {
+    return this.options.fields;
+  }
+
+  get order(): Order {
+    return this.userOrder;
+  }
+
+  setOrder(order: Order): void {
+    this.userOrder = order;
+    this.shown?.view.setOrder(order);
+    this.showAnew();
+  }
+
+  /** Summary, heading and rows. */
+  body(area: Area, { empty, summary }: ListWords): readonly BodyLine[] {
+    this.height = Math.max(1, area.rows - 2);
+    const rows = this.tableLines(area);
+    const counted =
+      this.userFilter === '' ? `${Math.max(0, rows.length - 1)} shown` : `${formatCount(this.view.size)} fit`;
+    const first = spread(summary(area.columns - counted.length - 1), counted, area.columns);
+    if (rows.length > 0) return [first, ...rows];
+    const why = this.userFilter === '' ? empty : `Nothing fits "${this.userFilter}". Esc clears the filter.`;
+    return [first, '', ...indented(why, area.columns)];
+  }
+
+  status(): Line {
+    const { view, cursor } = this.opened();
+    const place = view.size === 0 ? '' : `   row ${formatCount(cursor.index + 1)} of ${formatCount(view.size)}`;
+    const error = this.filterError;
+    const selected = cursor.selected;
+    const pieces: Span[] = [
+      span(`sort: ${this.orderText()}   filter: `),
+      this.userFilter === '' ? span('-') : span(this.userFilter, 'accent'),
+      ...(error === '' ? [] : [span(`  ${error}`, 'bad')]),
+      span(place),
+      ...(this.marks.size === 0 ? [] : [span(`   ${formatCount(this.marks.size)} marked`, 'accent')]),
+    ];
+    if (selected?.isGone !== true) return pieces;
+    const { nameOf, table } = this.options;
+    const fate = table.get(selected.key) === undefined ? 'has ended' : 'does not fit the filter any more';
+    return [span(`? ${nameOf(selected.row)} ${fate}`, 'unknown'), span('   '), ...pieces];
+  }
+
+  /** Undefined: not a key of every list. */
+  handleKey(key: KeyName, nowMs: number): readonly Effect[] | undefined {
+    const { cursor } = this.opened();
+    if (movement(cursor, key, this.height, nowMs)) return [];
+    cursor.page(this.height, nowMs);
+    switch (key) {
+      case '/':
+        return [{ kind: 'edit-filter' }];
+      case 's':
+        return [{ kind: 'sort' }];
+      case 'S':
+        this.setOrder({ ...this.userOrder, descending: !this.userOrder.descending });
+        return [];
+      case 'escape':
+        if (this.marks.size > 0) this.marks.clear();
+        else if (this.userFilter !== '') this.setFilter('');
+        else return undefined;
+        return [];
+      default:
+        return undefined;
+    }
+  }
+
+  pause(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    if (isPaused) this.shown?.cursor.pause();
+    else this.shown?.cursor.resume();
+  }
+
+  close(): void {
+    this.wantedKey = this.selected?.key;
+    this.shown?.view.close();
+    this.shown = undefined;
+  }
+
+  private opened(): { readonly view: SortedView<R>; readonly cursor: ListCursor<R> } {
+    if (this.shown !== undefined) return this.shown;
+    const { table } = this.options;
+    const view = table.open({ order: this.userOrder, filter: this.wholeFilter() });
+    const cursor = new ListCursor<R>({
+      get size() {
+        return view.size;
+      },
+      window: (from, count) => view.window(from, count),
+      indexOf: (key) => view.indexOf(key),
+      get: (key) => table.get(key),
+      keyOf: (row) => row.key,
+    });
+    if (this.wantedKey !== undefined) cursor.selectKey(this.wantedKey, this.height);
+    if (this.isPaused) cursor.pause();
+    this.shown = { view, cursor };
+    return this.shown;
+  }
+
+  private showAnew(): void {
+    this.painter.reset();
+    this.shown?.cursor.release();
+  }
+
+  private wholeFilter(): string {
+    return [this.options.scope ?? '', this.userFilter].filter((part) => part !== '').join(' ');
+  }
+
+  /** `problem first`, `cpu down` */
+  private orderText(): string {
+    const { column, descending } = this.userOrder;
+    if (column !== 'problem') return `${column} ${descending ? 'down' : 'up'}`;
+    return descending ? 'problem last' : (this.options.problemWords ?? 'problem first');
+  }
+
+  /** Empty: there is no row to show. */
+  private tableLines(area: Area): readonly BodyLine[] {
+    const page = this.opened().cursor.page(this.height, area.nowMs);
+    if (page.items.length === 0) return [];
+    const context: RowContext = {
+      now: this.world.model.masterTime(area.nowMs),
+      shortId,
+      asTree: this.userOrder.column === 'problem' || this.userOrder.column === 'role',
+      unicode: this.world.theme.unicode,
+    };
+    const painted = page.items.map((item, index) => ({
+      row: item.row,
+      severity: item.row.severity,
+      isSelected: index === page.selected,
+      isMarked: this.marks.has(item.key),
+      isGone: item.isGone,
+    }));
+    return this.painter.paint(painted, area.columns, context).map((line) => ({ painted: line }));
+  }
+}
