@@ -2,15 +2,16 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatBytes } from '../../base/text/format.js';
+import { reachServices } from '../../services/client/reach-services.js';
 import * as master from '../../wire/gen/master.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { decodeJsonValue, encodeJson } from '../../wire/json.js';
+import { changeApp, changeJob } from '../control/change-services.js';
 import { findThing } from '../control/find-thing.js';
 import { explain } from '../control/reasons.js';
 import { type AgentMatch, agentDetailRecord } from '../facts/agent-detail.js';
 import { type FrameworkMatch, frameworkDetailRecord } from '../facts/framework-detail.js';
 import { type TaskMatch, taskDetailRecord } from '../facts/task-detail.js';
-import { changeApp, changeJob } from './change-apps.js';
 import { launchOf } from './launch-again.js';
 import type { TabWorld } from './live-part.js';
 import { OneThing } from './one-thing.js';
@@ -54,9 +55,11 @@ export async function answer(world: TabWorld, question: KnownQuestion, signal: A
     case 'read':
       return await readText(world, question, signal);
     case 'changeApp':
-      return await changeApp(world, question, signal);
+      await changeApp(await reachServices(world, signal), question, signal);
+      return {};
     case 'changeJob':
-      return await changeJob(world, question, signal);
+      await changeJob(await reachServices(world, signal), question, signal);
+      return {};
   }
 }
 

@@ -1,7 +1,8 @@
 /** The apps of a cluster, and one with its instances. */
+
+import { appDetail, appRow } from '../facts/app-rows.js';
 import type { AppPart, AppRequest, AppsPart, AppsRequest } from '../web/apps-protocol.js';
 import { MOST_ROWS } from '../web/protocol.js';
-import { appRollout, appRow, appVersions, instanceRows, programOf } from './app-rows.js';
 import { FrameworkName, servicesPart } from './ask-services.js';
 import type { LivePart, TabWorld } from './live-part.js';
 import { keepEqual } from './part-changes.js';
@@ -34,19 +35,8 @@ export function appPart(world: TabWorld, { app: id }: AppRequest): LivePart {
   return servicesPart<AppPart>(world, NO_APP, async ({ before, services, signal }) => {
     const report = await services.app(id, signal);
     if (report === undefined) return NO_APP;
-    const instances = instanceRows(report, await framework.of(services, signal));
-    return {
-      services: 'here',
-      error: '',
-      row: appRow(report),
-      role: report.spec.role,
-      program: programOf(report.spec),
-      addresses: report.addresses,
-      rollout: appRollout(report),
-      isLocked: report.deployments.length > 0,
-      versions: appVersions(report),
-      instanceCount: instances.length,
-      rows: keepEqual(before?.rows ?? [], instances.slice(0, MOST_ROWS)),
-    };
+    const detail = appDetail(report, await framework.of(services, signal));
+    const rows = keepEqual(before?.rows ?? [], detail.rows.slice(0, MOST_ROWS));
+    return { ...NO_APP, ...detail, instanceCount: detail.rows.length, rows };
   });
 }

@@ -2,18 +2,12 @@
  * The way from a tab to whoever runs its apps: the masters know where that is, and it is asked in the name of whoever has the tab open. Nothing is
  * asked where no tab shows apps.
  */
-import { lookForServices } from '../../services/client/find-services.js';
-import { ServicesClient } from '../../services/client/services-client.js';
+import { reachServices } from '../../services/client/reach-services.js';
+import type { ServicesClient } from '../../services/client/services-client.js';
 import type { LivePart, TabWorld } from './live-part.js';
 import { type Polled, polledPart } from './polled-part.js';
 
 const EVERY_MS = 2_000;
-
-/** undefined: nothing runs apps in this cluster. */
-export async function servicesOf(world: TabWorld, signal: AbortSignal): Promise<ServicesClient | undefined> {
-  const address = await lookForServices(world.client, signal);
-  return address && new ServicesClient({ address, access: world.access });
-}
 
 export interface OfServices extends Polled {
   readonly services: 'here' | 'none';
@@ -36,7 +30,7 @@ export function servicesPart<Value extends OfServices>(
   return polledPart<Value>(
     { clock, everyMs: EVERY_MS },
     async (before, signal) => {
-      const services = await servicesOf(world, signal);
+      const services = await reachServices(world, signal);
       return services === undefined ? { ...nothing, services: 'none' } : await ask({ services, before, signal });
     },
     nothing,

@@ -1,8 +1,9 @@
 /** The jobs of a cluster, and one with its runs. */
+
+import { jobDetail, jobRow } from '../facts/app-rows.js';
 import { compareJobs } from '../facts/job.js';
 import type { JobPart, JobRequest, JobsPart } from '../web/apps-protocol.js';
 import { MOST_ROWS } from '../web/protocol.js';
-import { jobRow, programOf, runRow } from './app-rows.js';
 import { FrameworkName, servicesPart } from './ask-services.js';
 import type { LivePart, TabWorld } from './live-part.js';
 import { keepEqual } from './part-changes.js';
@@ -27,14 +28,7 @@ export function jobPart(world: TabWorld, { job: id }: JobRequest): LivePart {
   return servicesPart<JobPart>(world, NO_JOB, async ({ before, services, signal }) => {
     const report = await services.job(id, signal);
     if (report === undefined) return NO_JOB;
-    const frameworkId = await framework.of(services, signal);
-    const runs = report.runs.slice(0, MOST_ROWS).map((run) => runRow(run, frameworkId));
-    return {
-      ...NO_JOB,
-      row: jobRow(report, frameworkId),
-      role: report.spec.run.role,
-      program: programOf(report.spec.run),
-      rows: keepEqual(before?.rows ?? [], runs),
-    };
+    const detail = jobDetail(report, await framework.of(services, signal));
+    return { ...NO_JOB, ...detail, rows: keepEqual(before?.rows ?? [], detail.rows.slice(0, MOST_ROWS)) };
   });
 }

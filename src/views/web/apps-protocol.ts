@@ -1,10 +1,8 @@
 /**
- * What a tab is told of apps and jobs, and asks for: the part of the protocol (`protocol.ts`) that services answer, in the name of whoever has the tab
+ * What a tab is told of apps and jobs: the part of the protocol (`protocol.ts`) that services answer, in the name of whoever has the tab
  * open. Types for both sides, no code.
- *
- * Times are Unix seconds; memory is MB.
  */
-import type { Severity } from '../facts/rows.js';
+import type { AppDetail, AppRow, JobDetail, JobRow } from '../facts/service-rows.js';
 
 interface FromServices {
   /** `none`: nothing runs apps in this cluster; the rest says nothing then. */
@@ -12,8 +10,6 @@ interface FromServices {
   /** Why they could not be asked; '' if they were. */
   readonly error: string;
 }
-
-// ---- parts
 
 export interface AppsRequest {
   readonly part: 'apps';
@@ -34,93 +30,17 @@ export interface AppsPart extends FromServices {
   readonly rows: readonly AppRow[];
 }
 
-export interface AppRow {
-  /** `/shop/web` */
-  readonly key: string;
-  readonly severity: Severity;
-  /** `running`, `waiting`, `deploying`... */
-  readonly state: string;
-  /** What is under way, or why it waits; '' if there is nothing to say. */
-  readonly note: string;
-  readonly wanted: number;
-  readonly ready: number;
-  /** Of each instance. */
-  readonly cpus: number;
-  readonly memMb: number;
-  /** When it was last changed. */
-  readonly changedAt: number;
-  readonly failure: AppFailure | null;
-}
-
-/** The last of its tasks that ended unasked. */
-export interface AppFailure {
-  readonly at: number;
-  /** `out of memory on node-09` */
-  readonly text: string;
-  readonly taskId: string;
-}
-
 export interface AppRequest {
   readonly part: 'app';
   /** `/shop/web` */
   readonly app: string;
 }
 
-export interface AppPart extends FromServices {
+export interface AppPart extends FromServices, Omit<AppDetail, 'row'> {
   /** null: there is none. */
   readonly row: AppRow | null;
-  readonly role: string;
-  /** What it runs, in a line. */
-  readonly program: string;
-  /** `host:port` of ready instances, at most 20. */
-  readonly addresses: readonly string[];
-  /** A change that has not ended, or has failed. */
-  readonly rollout: AppRollout | null;
-  /** Another change is refused unless it ends the one that is under way. */
-  readonly isLocked: boolean;
-  /** Newest first, that of today included. */
-  readonly versions: readonly AppVersion[];
+  /** `rows` has at most `MOST_ROWS` of them. */
   readonly instanceCount: number;
-  /** Problems first; at most `MOST_ROWS`. */
-  readonly rows: readonly InstanceRow[];
-}
-
-export interface AppRollout {
-  /** `rolling`, `awaiting`, `paused`... */
-  readonly state: string;
-  /** What that means, in a sentence. */
-  readonly text: string;
-  /** Instances of the new version that are ready. */
-  readonly done: number;
-  /** What may be done to it now. */
-  readonly steps: readonly RolloutStep[];
-}
-
-export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
-
-export interface AppVersion {
-  /** As it is asked for. */
-  readonly version: string;
-  readonly at: number;
-  readonly by: string;
-  readonly message: string;
-}
-
-export interface InstanceRow {
-  readonly key: string;
-  readonly severity: Severity;
-  /** `Ready`, `Starting`... */
-  readonly state: string;
-  readonly note: string;
-  /** While a change is under way: of the old version. */
-  readonly isOld: boolean;
-  /** Key of its row among tasks; '': it has none yet. */
-  readonly task: string;
-  readonly agentId: string;
-  readonly host: string;
-  /** `10.0.0.17:31021`; '': none. */
-  readonly address: string;
-  readonly since: number;
 }
 
 export interface JobsPart extends FromServices {
@@ -129,61 +49,12 @@ export interface JobsPart extends FromServices {
   readonly rows: readonly JobRow[];
 }
 
-export interface JobRow {
-  readonly key: string;
-  readonly severity: Severity;
-  readonly last: RunRow | null;
-  /** null: never, or when somebody asks for it. */
-  readonly nextAt: number | null;
-  /** `0 3 * * * Europe/Berlin`; '': none. */
-  readonly schedule: string;
-  /** Its schedules are off. */
-  readonly isSuspended: boolean;
-}
-
-export interface RunRow {
-  readonly key: string;
-  readonly severity: Severity;
-  readonly state: string;
-  /** Exit status, or why it never ran. */
-  readonly note: string;
-  /** When it ended, else began, else was due. */
-  readonly at: number;
-  /** null: it has not begun. */
-  readonly startedAt: number | null;
-  readonly endedAt: number | null;
-  /** Key of its last task's row; '': it had none. */
-  readonly task: string;
-  readonly host: string;
-  /** What may be done to it now. */
-  readonly step: 'stop' | 'retry' | null;
-}
-
 export interface JobRequest {
   readonly part: 'job';
   readonly job: string;
 }
 
-export interface JobPart extends FromServices {
+export interface JobPart extends FromServices, Omit<JobDetail, 'row'> {
   /** null: there is none. */
   readonly row: JobRow | null;
-  readonly role: string;
-  readonly program: string;
-  /** Those that live, then ended ones, newest first. */
-  readonly rows: readonly RunRow[];
 }
-
-// ---- changes
-
-/** `force`: ends another change of the app that is under way, which else refuses this one. */
-export type AppChange =
-  | { readonly action: 'scale'; readonly instances: number; readonly force: boolean }
-  | { readonly action: 'restart'; readonly force: boolean }
-  /** Refused if the app is no longer as it was in `from`. */
-  | { readonly action: 'rollback'; readonly version: string; readonly from: string; readonly force: boolean }
-  | { readonly action: RolloutStep }
-  | { readonly action: 'delete' };
-
-export type JobChange =
-  | { readonly action: 'run' | 'suspend' | 'resume' | 'delete' }
-  | { readonly action: 'stop' | 'retry'; readonly run: string };

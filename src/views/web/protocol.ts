@@ -13,17 +13,8 @@ import type * as mesoctl from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
 import type { FieldKind } from '../facts/field.js';
 import type { EventRow, Severity, TableName } from '../facts/rows.js';
-import type {
-  AppChange,
-  AppPart,
-  AppRequest,
-  AppsPart,
-  AppsRequest,
-  JobChange,
-  JobPart,
-  JobRequest,
-  JobsPart,
-} from './apps-protocol.js';
+import type { AppChange, JobChange } from '../facts/service-rows.js';
+import type { AppPart, AppRequest, AppsPart, AppsRequest, JobPart, JobRequest, JobsPart } from './apps-protocol.js';
 
 export type { Amounts, EventRow, FieldKind, Severity, TableName };
 

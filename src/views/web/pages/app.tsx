@@ -2,7 +2,9 @@
 import './apps/apps.css';
 import { formatCount, formatScalar, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import type { AppPart, AppRow, AppVersion, InstanceRow } from '../apps-protocol.js';
+import { headOfApp, shortInstance } from '../../facts/app-words.js';
+import type { AppRow, AppVersion, InstanceRow } from '../../facts/service-rows.js';
+import type { AppPart } from '../apps-protocol.js';
 import { Age } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
 import { Size } from '../parts/amount.js';
@@ -17,7 +19,6 @@ import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppActions, RollBack, RolloutSteps } from './apps/app-actions.js';
 import { TaskDoors, TaskLink } from './apps/app-links.js';
-import { headOfApp } from './apps/app-words.js';
 import { NoServices, NotAsked } from './apps/no-services.js';
 
 export default function App({ params: { app: name = '' } }: PageProps) {
@@ -90,7 +91,7 @@ function Rollout({ part, row }: { readonly part: AppPart; readonly row: AppRow }
       </ol>
       {rollout.steps.length > 0 && (
         <div className="acts">
-          <RolloutSteps app={row.key} steps={rollout.steps} />
+          <RolloutSteps row={row} steps={rollout.steps} />
         </div>
       )}
     </Panel>
@@ -136,16 +137,8 @@ function Instances({ part: { instanceCount, rollout, rows } }: { readonly part: 
   );
 }
 
-/** `shop_web.instance-7f3a...` as `7f3a2c91`. */
-function shortName(key: string): string {
-  return key
-    .slice(key.lastIndexOf('.') + 1)
-    .replace(/^instance-/, '')
-    .slice(0, 8);
-}
-
 const COLUMNS: readonly GridColumn<InstanceRow>[] = [
-  { heading: 'Instance', place: 'a', cell: ({ key, task }) => <TaskLink task={task}>{shortName(key)}</TaskLink> },
+  { heading: 'Instance', place: 'a', cell: ({ key, task }) => <TaskLink task={task}>{shortInstance(key)}</TaskLink> },
   { heading: 'State', place: 'b', cell: ({ severity, state }) => <Mark severity={severity}>{state}</Mark> },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ note }) => note },
   {

@@ -1,6 +1,8 @@
 /** All apps and jobs: what waits, what is being changed, and why. */
 import { formatCount, formatCounted, formatScalar } from '../../../base/text/format.js';
-import type { AppRow, AppsPart, JobRow, JobsPart } from '../apps-protocol.js';
+import { FIRST_APP, FIRST_JOB, headOfApps } from '../../facts/app-words.js';
+import type { AppRow, JobRow } from '../../facts/service-rows.js';
+import type { AppsPart, JobsPart } from '../apps-protocol.js';
 import { Age, Left } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
 import { PartOf, Size } from '../parts/amount.js';
@@ -14,7 +16,6 @@ import { useQuery } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppLink, JobLink } from './apps/app-links.js';
-import { headOfApps } from './apps/app-words.js';
 import { NoServices, NotAsked } from './apps/no-services.js';
 
 const FEW = 100;
@@ -61,7 +62,7 @@ function AppTable({ part, text }: { readonly part: AppsPart; readonly text: stri
   if (part.total > 0) return <Say title={`No app fits ${text}`} />;
   return (
     <Say title="No apps yet">
-      Try one: <code className="copy">mesoctl app run hello --port http -- 'python3 -m http.server $PORT'</code>
+      Try one: <code className="copy">{FIRST_APP}</code>
     </Say>
   );
 }
@@ -125,7 +126,7 @@ function Jobs({ part }: { readonly part: JobsPart | undefined }) {
       {rows.length > 0 && <Grid caption="Jobs" columns={JOB_COLUMNS} rows={rows} keyOf={({ key }) => key} />}
       {rows.length === 0 && error === '' && (
         <p className="hint">
-          No jobs yet. Try one: <code className="copy">mesoctl job run once -- echo done</code>
+          No jobs yet. Try one: <code className="copy">{FIRST_JOB}</code>
         </p>
       )}
     </Panel>

@@ -1,7 +1,9 @@
 /** One job: its runs with what they wrote, when it is due; and what may be done to it. */
 import { formatSpan } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import type { JobPart, JobRow, RunRow } from '../apps-protocol.js';
+import { titleOfJob, whenAskedText } from '../../facts/app-words.js';
+import type { JobRow, RunRow } from '../../facts/service-rows.js';
+import type { JobPart } from '../apps-protocol.js';
 import { Age, Left } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
 import { Facts, Panel } from '../parts/panel.js';
@@ -44,17 +46,14 @@ interface KnownJobProps {
 
 function KnownJob({ part, row, cluster, command }: KnownJobProps) {
   const { error, program, role, rows } = part;
-  const { isSuspended, key, last, nextAt, schedule, severity } = row;
-  const never = isSuspended
-    ? 'It is suspended: it runs only when somebody asks for it.'
-    : 'It runs when somebody asks for it.';
+  const { key, nextAt, schedule, severity } = row;
   return (
     <Page
-      title={last === null ? `${key} has not run yet` : `${key}: last run ${stateWord(last.state).toLowerCase()}`}
+      title={titleOfJob(row)}
       severity={severity}
       lead={
         nextAt === null ? (
-          never
+          whenAskedText(row)
         ) : (
           <>
             It runs again in <Left at={nextAt} />.

@@ -1,7 +1,8 @@
 /** Every change of an app, each after a question. The page shows what becomes of it. */
 import { type ComponentProps, useState } from 'react';
-import { formatCounted } from '../../../../base/text/format.js';
-import type { AppChange, AppPart, AppRow, AppVersion, RolloutStep } from '../../apps-protocol.js';
+import { appChangeOutcome, appChangeWords, MOST_INSTANCES } from '../../../facts/change-words.js';
+import type { AppChange, AppRow, AppVersion, RolloutStep } from '../../../facts/service-rows.js';
+import type { AppPart } from '../../apps-protocol.js';
 import { ask } from '../../live/hooks.js';
 import { AskingButton, QuestionButton } from '../../parts/asking-button.js';
 import { Question } from '../../parts/question.js';
@@ -12,14 +13,16 @@ interface AppProps {
   readonly cluster: string;
 }
 
-async function change(app: string, wanted: AppChange, outcome: string): Promise<string> {
+async function change(app: string, wanted: AppChange): Promise<string> {
   await ask({ ask: 'changeApp', app, change: wanted });
-  return outcome;
+  return appChangeOutcome(app, wanted);
 }
 
 export function AppActions({ row, part, cluster }: AppProps) {
   const { key, state, wanted } = row;
   if (state === 'deleting') return null;
+  const restart = appChangeWords(row, { action: 'restart', force: false });
+  const deletion = appChangeWords(row, { action: 'delete' });
   return (
     <>
       <QuestionButton name="Scale…">
@@ -29,25 +32,25 @@ export function AppActions({ row, part, cluster }: AppProps) {
         <QuestionButton name="Restart…">
           {(onClose) => (
             <ForcibleQuestion
-              title={`Restart ${key} on ${cluster}?`}
+              title={`${restart.what} on ${cluster}?`}
               action="Restart it"
               isLocked={part.isLocked}
-              onYes={(force) => change(key, { action: 'restart', force }, `restarting ${key}`)}
+              onYes={(force) => change(key, { action: 'restart', force })}
               onClose={onClose}
             >
-              <p>New tasks take the place of {formatCounted(wanted, 'instance')}, a few at a time.</p>
+              <p>{restart.about}</p>
             </ForcibleQuestion>
           )}
         </QuestionButton>
       )}
       <AskingButton
         name="Delete…"
-        title={`Delete ${key} on ${cluster}?`}
+        title={`${deletion.what} on ${cluster}?`}
         typed={key.slice(1)}
         action="Delete the app"
-        onYes={() => change(key, { action: 'delete' }, `deleting ${key}`)}
+        onYes={() => change(key, { action: 'delete' })}
       >
-        <p>{formatCounted(wanted, 'instance')} will end, and its versions are forgotten.</p>
+        <p>{deletion.about}</p>
       </AskingButton>
     </>
   );
@@ -92,7 +95,7 @@ function ScaleQuestion({ row: { key, wanted }, isLocked, cluster, onClose }: Sca
       action={text !== '' && instances === 0 ? 'Suspend it' : 'Scale it'}
       isHarmless={instances >= wanted}
       isLocked={isLocked}
-      onYes={(force) => change(key, { action: 'scale', instances, force }, `scaling ${key} to ${instances}`)}
+      onYes={(force) => change(key, { action: 'scale', instances, force })}
       onClose={onClose}
     >
       <label>
@@ -101,7 +104,7 @@ function ScaleQuestion({ row: { key, wanted }, isLocked, cluster, onClose }: Sca
           type="number"
           required
           min={0}
-          max={100_000}
+          max={MOST_INSTANCES}
           value={text}
           onChange={(event) => setText(event.target.value)}
         />
@@ -114,52 +117,39 @@ interface RollBackProps extends AppProps {
   readonly version: AppVersion;
 }
 
-export function RollBack({ row: { key }, part, cluster, version: { version } }: RollBackProps) {
+export function RollBack({ row, part, cluster, version: { version } }: RollBackProps) {
   const from = part.versions[0]?.version ?? '';
+  const back = { action: 'rollback', version, from } as const;
+  const { about, what } = appChangeWords(row, { ...back, force: false });
   return (
     <QuestionButton name="Bring back…">
       {(onClose) => (
         <ForcibleQuestion
-          title={`Bring back an older ${key} on ${cluster}?`}
+          title={`${what} on ${cluster}?`}
           action="Bring it back"
           isLocked={part.isLocked}
-          onYes={(force) =>
-            change(key, { action: 'rollback', version, from, force }, `${key} goes back to an older version`)
-          }
+          onYes={(force) => change(row.key, { ...back, force })}
           onClose={onClose}
         >
-          <p>
-            The version of <code>{version}</code> takes over, a few instances at a time.
-          </p>
+          <p>{about}</p>
         </ForcibleQuestion>
       )}
     </QuestionButton>
   );
 }
 
-const STEPS: Readonly<Record<RolloutStep, { readonly name: string; readonly about: string; readonly done: string }>> = {
-  promote: { name: 'Promote', about: 'The new version takes over from all old instances.', done: 'goes on' },
-  pause: {
-    name: 'Pause',
-    about: 'Old and new instances run side by side until somebody resumes it.',
-    done: 'is paused',
-  },
-  resume: { name: 'Resume', about: 'The new version goes on to take over.', done: 'goes on' },
-  abort: { name: 'Abort', about: 'It goes back to the version before.', done: 'goes back' },
-};
-
 /** What may be done to a change that is under way. */
-export function RolloutSteps({ app, steps }: { readonly app: string; readonly steps: readonly RolloutStep[] }) {
+export function RolloutSteps({ row, steps }: { readonly row: AppRow; readonly steps: readonly RolloutStep[] }) {
   return steps.map((step) => {
-    const { about, done, name } = STEPS[step];
+    const { about, name, what } = appChangeWords(row, { action: step });
     return (
       <AskingButton
         key={step}
         name={`${name}…`}
-        title={`${name} the change of ${app}?`}
+        title={`${what}?`}
         action={name}
         isHarmless={step !== 'abort'}
-        onYes={() => change(app, { action: step }, `the change of ${app} ${done}`)}
+        onYes={() => change(row.key, { action: step })}
       >
         <p>{about}</p>
       </AskingButton>

@@ -1,11 +1,46 @@
 /** What may be done to a job and to its runs, each after a question. */
-import type { JobChange, JobRow, RunRow } from '../../apps-protocol.js';
+import { jobChangeWords } from '../../../facts/change-words.js';
+import type { JobChange, JobRow, RunRow } from '../../../facts/service-rows.js';
 import { ask } from '../../live/hooks.js';
 import { AskingButton } from '../../parts/asking-button.js';
 
-async function changeJob(job: string, change: JobChange, outcome: string): Promise<string> {
-  await ask({ ask: 'changeJob', job, change });
-  return outcome;
+/** The button that says yes. */
+const YES: Readonly<Record<JobChange['action'], string>> = {
+  run: 'Run it now',
+  stop: 'Stop it',
+  retry: 'Retry it',
+  suspend: 'Suspend it',
+  resume: 'Resume it',
+  delete: 'Delete the job',
+};
+const HARMLESS: ReadonlySet<JobChange['action']> = new Set(['run', 'retry', 'resume']);
+
+interface ChangeProps {
+  readonly job: string;
+  readonly change: JobChange;
+  readonly cluster: string;
+}
+
+/** It has a key: a question that is open never turns into its opposite. */
+function Change({ job, change, cluster }: ChangeProps) {
+  const { action } = change;
+  const { about, name, outcome, what } = jobChangeWords(job, change);
+  return (
+    <AskingButton
+      key={action}
+      name={`${name}…`}
+      title={`${what} on ${cluster}?`}
+      {...(action === 'delete' ? { typed: job } : {})}
+      action={YES[action]}
+      isHarmless={HARMLESS.has(action)}
+      onYes={async () => {
+        await ask({ ask: 'changeJob', job, change });
+        return outcome;
+      }}
+    >
+      <p>{about}</p>
+    </AskingButton>
+  );
 }
 
 interface JobProps {
@@ -13,56 +48,15 @@ interface JobProps {
   readonly cluster: string;
 }
 
-export function JobActions({ row, cluster }: JobProps) {
-  const { key: id, schedule } = row;
+export function JobActions({ row: { isSuspended, key, schedule }, cluster }: JobProps) {
   return (
     <>
-      <AskingButton
-        name="Run now…"
-        title={`Run ${id} on ${cluster}?`}
-        action="Run it now"
-        isHarmless
-        onYes={() => changeJob(id, { action: 'run' }, `${id} runs`)}
-      >
-        <p>Once, beside its schedule.</p>
-      </AskingButton>
-      {schedule !== '' && <Switch row={row} cluster={cluster} />}
-      <AskingButton
-        name="Delete…"
-        title={`Delete ${id} on ${cluster}?`}
-        typed={id}
-        action="Delete the job"
-        onYes={() => changeJob(id, { action: 'delete' }, `deleted ${id}`)}
-      >
-        <p>All its runs are forgotten; those that live are ended.</p>
-      </AskingButton>
+      <Change job={key} change={{ action: 'run' }} cluster={cluster} />
+      {schedule !== '' && (
+        <Change job={key} change={{ action: isSuspended ? 'resume' : 'suspend' }} cluster={cluster} />
+      )}
+      <Change job={key} change={{ action: 'delete' }} cluster={cluster} />
     </>
-  );
-}
-
-/** Each has a key: a question that is open never turns into its opposite. */
-function Switch({ row: { isSuspended, key: id }, cluster }: JobProps) {
-  return isSuspended ? (
-    <AskingButton
-      key="resume"
-      name="Resume…"
-      title={`Resume ${id} on ${cluster}?`}
-      action="Resume it"
-      isHarmless
-      onYes={() => changeJob(id, { action: 'resume' }, `${id} runs by itself again`)}
-    >
-      <p>It runs by its schedule again. What was due meanwhile is not caught up with.</p>
-    </AskingButton>
-  ) : (
-    <AskingButton
-      key="suspend"
-      name="Suspend…"
-      title={`Suspend ${id} on ${cluster}?`}
-      action="Suspend it"
-      onYes={() => changeJob(id, { action: 'suspend' }, `${id} is suspended`)}
-    >
-      <p>It does not run by its schedule until it is resumed. Runs that live go on.</p>
-    </AskingButton>
   );
 }
 
@@ -74,31 +68,5 @@ interface RunActionProps {
 }
 
 export function RunAction({ id, run: { key: run, step }, cluster }: RunActionProps) {
-  if (step === null) return null;
-  return step === 'stop' ? (
-    <AskingButton
-      key="stop"
-      name="Stop…"
-      title={`Stop this run of ${id} on ${cluster}?`}
-      action="Stop it"
-      onYes={() => changeJob(id, { action: 'stop', run }, `stopping a run of ${id}`)}
-    >
-      <p>
-        <code>{run}</code> is ended, and not tried again.
-      </p>
-    </AskingButton>
-  ) : (
-    <AskingButton
-      key="retry"
-      name="Retry…"
-      title={`Retry this run of ${id} on ${cluster}?`}
-      action="Retry it"
-      isHarmless
-      onYes={() => changeJob(id, { action: 'retry', run }, `${id} runs again`)}
-    >
-      <p>
-        A new run of the job as it is now, with the command and the variables that <code>{run}</code> was given.
-      </p>
-    </AskingButton>
-  );
+  return step !== null && <Change job={id} change={{ action: step, run }} cluster={cluster} />;
 }

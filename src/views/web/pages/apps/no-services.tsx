@@ -1,4 +1,5 @@
 /** What stands on pages of apps where nobody can be asked for them. */
+import { NO_SERVICES, START_SERVICES } from '../../../facts/app-words.js';
 import { Loading, Say } from '../../parts/say.js';
 import { Page } from '../../shell/page.js';
 
@@ -20,8 +21,7 @@ export function NoServices({ part, title, command }: NoServicesProps) {
     <Page title={title} command={command}>
       {part.services === 'none' ? (
         <p>
-          Nothing runs apps in this cluster. Start its masters with services:{' '}
-          <code className="copy">mesoctl master start --services</code>
+          {NO_SERVICES} <code className="copy">{START_SERVICES}</code>
         </p>
       ) : (
         <NotAsked error={part.error} />

@@ -1,20 +1,22 @@
-/** Apps, jobs and what runs of them as a tab gets them. Pure. */
+/** Apps, jobs and what runs of them as the web UI and `top` show them. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
 import { hostAndPort } from '../../net/address.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
-import { noteOfApp, rolloutText, severityOfApp } from '../facts/app.js';
-import { rankOf } from '../facts/health.js';
-import { isLive, isSuspended, scheduleText, severityOfRun } from '../facts/job.js';
+import { noteOfApp, rolloutText, severityOfApp } from './app.js';
+import { rankOf } from './health.js';
+import { isLive, isSuspended, scheduleText, severityOfRun } from './job.js';
 import type {
+  AppDetail,
   AppFailure,
   AppRollout,
   AppRow,
   AppVersion,
   InstanceRow,
+  JobDetail,
   JobRow,
   RolloutStep,
   RunRow,
-} from '../web/apps-protocol.js';
+} from './service-rows.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 type Rollout = NonNullable<AppReport['rollout']>;
@@ -33,6 +35,20 @@ export function appRow(report: AppReport): AppRow {
     memMb: spec.mem,
     changedAt: Date.parse(version) / 1000,
     failure: failureOf(report),
+  };
+}
+
+/** `frameworkId` undefined: no task can be named. */
+export function appDetail(report: AppReport, frameworkId: string | undefined): AppDetail {
+  return {
+    row: appRow(report),
+    role: report.spec.role,
+    program: programOf(report.spec),
+    addresses: report.addresses,
+    rollout: appRollout(report),
+    isLocked: report.deployments.length > 0,
+    versions: appVersions(report),
+    rows: instanceRows(report, frameworkId),
   };
 }
 
@@ -55,7 +71,7 @@ export function appRollout({ instances = [], rollout }: AppReport): AppRollout |
   return { state: rollout.state, text: `${rolloutText(rollout)}.`, done, steps: STEPS[rollout.state] ?? [] };
 }
 
-export function appVersions({ versions }: AppReport): readonly AppVersion[] {
+function appVersions({ versions }: AppReport): readonly AppVersion[] {
   return versions.map(({ by, version }) => ({
     version,
     at: Date.parse(version) / 1000,
@@ -140,6 +156,15 @@ export function jobRow(report: JobReport, frameworkId: string | undefined): JobR
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
     schedule: scheduleText(spec.schedules),
     isSuspended: isSuspended(report),
+  };
+}
+
+export function jobDetail(report: JobReport, frameworkId: string | undefined): JobDetail {
+  return {
+    row: jobRow(report, frameworkId),
+    role: report.spec.run.role,
+    program: programOf(report.spec.run),
+    rows: report.runs.map((run) => runRow(run, frameworkId)),
   };
 }
 

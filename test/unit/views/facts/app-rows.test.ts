@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { compareApps } from '../../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
 import { noteOfApp } from '../../../../src/views/facts/app.js';
-import { appRollout, appRow, instanceRows, programOf, runRow } from '../../../../src/views/tabs/app-rows.js';
+import { appRollout, appRow, instanceRows, programOf, runRow } from '../../../../src/views/facts/app-rows.js';
 import { instanceOf } from '../../../harness/fake-services.js';
 import { reportOf, specOf } from '../../apps/fixtures.js';
 

@@ -1,0 +1,79 @@
+/** What the web UI and `top` say of apps and jobs, first of all. Pure. */
+import { formatCount, formatCounted } from '../../base/text/format.js';
+import type { Severity } from './rows.js';
+import type { AppRow, JobRow } from './service-rows.js';
+
+export const NO_SERVICES = 'Nothing runs apps in this cluster. Start its masters with services:';
+export const START_SERVICES = 'mesoctl master start --services';
+export const FIRST_APP = "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'";
+export const FIRST_JOB = 'mesoctl job run once -- echo done';
+
+interface AppCounts {
+  readonly total: number;
+  /** That have as many instances ready as are wanted. */
+  readonly complete: number;
+}
+
+interface Head {
+  readonly title: string;
+  readonly severity?: Severity;
+  readonly lead?: string;
+}
+
+/** After the name of an app. */
+const STANDINGS: Readonly<Record<string, string>> = {
+  failing: 'keeps failing',
+  degraded: 'lacks instances',
+  waiting: 'waits for room',
+  deploying: 'is being changed',
+  deleting: 'is being deleted',
+  suspended: 'is suspended',
+};
+const MOST_NAMED = 2;
+
+/** `/shop/search waits for room, /shop/web is being changed` */
+export function headOfApps({ complete, rows, total }: AppCounts & { readonly rows: readonly AppRow[] }): Head {
+  if (total === 0) return { title: 'Apps' };
+  const lead = completeText({ complete, total });
+  const troubled = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
+  const [worst] = troubled;
+  if (worst === undefined) return { title: complete === total ? 'All apps run' : 'Apps', lead };
+  const named = troubled.slice(0, MOST_NAMED).map(({ key, state }) => `${key} ${STANDINGS[state] ?? state}`);
+  const more = troubled.length - named.length;
+  const title = `${named.join(', ')}${more > 0 ? `, and ${formatCount(more)} more` : ''}`;
+  return { title, severity: worst.severity, lead };
+}
+
+export function completeText({ complete, total }: AppCounts): string {
+  return `${formatCount(complete)} of ${formatCounted(total, 'app')} ${complete === 1 ? 'has' : 'have'} all instances ready.`;
+}
+
+export function headOfApp(row: AppRow): Head {
+  const { failure, key, note, severity, state } = row;
+  const title = `${key} ${STANDINGS[state] ?? 'runs'}`;
+  const last = failure === null || severity === 'normal' ? '' : ` Last failure: ${failure.text}.`;
+  return { title, severity, lead: `${readyText(row)}. ${note}${last}` };
+}
+
+export function readyText({ ready, wanted }: AppRow): string {
+  return `${formatCount(ready)} of ${formatCounted(wanted, 'instance')} ready`;
+}
+
+/** `shop_web.instance-7f3a...` as `7f3a2c91`. */
+export function shortInstance(key: string): string {
+  return key
+    .slice(key.lastIndexOf('.') + 1)
+    .replace(/^instance-/, '')
+    .slice(0, 8);
+}
+
+export function titleOfJob({ key, last }: JobRow): string {
+  return last === null ? `${key} has not run yet` : `${key}: last run ${last.state}`;
+}
+
+/** Of a job that has no next time. */
+export function whenAskedText({ isSuspended }: JobRow): string {
+  return isSuspended
+    ? 'It is suspended: it runs only when somebody asks for it.'
+    : 'It runs when somebody asks for it.';
+}
