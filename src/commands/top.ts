@@ -8,9 +8,9 @@ import { SCREEN_NAMES } from '../cli/top/settings.js';
 export default class Top extends BaseCommand {
   static override summary = 'Show the whole cluster on one screen, live; act on what is wrong.';
   static override description = [
-    'Keys: 1 to 7 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill (asks), ? help, q quit. A',
-    'lost connection is shown and mended; the picture stays. Without a terminal on stdin and stdout, and where CI is set, it',
-    'prints one plain snapshot, as with --once.',
+    'Keys: 1 to 8 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill (asks), a actions of an app',
+    'or job (ask), ? help, q quit. A lost connection is shown and mended; the picture stays. Without a terminal on stdin and',
+    'stdout, and where CI is set, it prints one plain snapshot, as with --once.',
   ].join('\n');
   static override examples = [
     'mesoctl top                            all of it, live',

@@ -66,6 +66,8 @@ export function createParts(options: PartsOptions): Parts {
     client,
     model,
     connect: (agent) => openAgent(client, agent),
+    reachServices: async (asking) =>
+      (await import('../../services/client/reach-services.js')).reachServices({ access, client }, asking),
     ui,
     clock,
     onAnswer,

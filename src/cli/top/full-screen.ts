@@ -11,7 +11,7 @@ import { systemSchedule } from '../../views/tui/schedule.js';
 import { type Ending, type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
 import { TopScreen } from '../../views/tui/top-screen.js';
 import { closingLine, firstFrame } from './edge-lines.js';
-import { SCREEN_NAMES, type TopSettings } from './settings.js';
+import type { TopSettings } from './settings.js';
 
 /**
  * Percent by which the heap may grow beyond what is alive before garbage is collected. V8's own choice is about twice that
@@ -78,8 +78,7 @@ class Session {
     });
     this.#model = model;
     this.#wishes = wishes;
-    const number = SCREEN_NAMES.indexOf(this.#settings.screen) + 1;
-    if (number > 1) ui.handleKey({ kind: 'text', text: String(number), pasted: false }, unixMs());
+    for (const wish of ui.begin(this.#settings.screen)) wishes.carryOut(wish);
     screen.attach(ui, model);
     feed.run(this.#over.signal).catch((error: unknown) => terminal.fail(error));
     await this.#loadInk(screen);

@@ -8,7 +8,17 @@ import type { Context } from '../context/contexts.js';
 import type { ReachedCluster } from '../context/reach-cluster.js';
 import { isUtf8 } from '../utf8.js';
 
-export const SCREEN_NAMES = ['overview', 'agents', 'frameworks', 'offers', 'tasks', 'roles', 'events'] as const;
+export const SCREEN_NAMES = [
+  'overview',
+  'agents',
+  'frameworks',
+  'offers',
+  'tasks',
+  'roles',
+  'events',
+  'apps',
+  'jobs',
+] as const;
 export type ScreenName = (typeof SCREEN_NAMES)[number];
 
 export interface TopFlags extends ClusterFlags {

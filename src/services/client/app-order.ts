@@ -1,7 +1,7 @@
 /** In which order apps are listed, and which of them a text names: the same for lists, pages and whoever answers them. Pure. */
 import type { AppReport, AppState } from '../http/reports.js';
 
-const RANK: Readonly<Record<AppState, number>> = {
+export const APP_RANKS: Readonly<Record<AppState, number>> = {
   failing: 0,
   degraded: 0,
   waiting: 1,
@@ -15,7 +15,7 @@ type Listed = Pick<AppReport, 'id' | 'state'>;
 
 /** Problems first, then by name. */
 export function compareApps(a: Listed, b: Listed): number {
-  return RANK[a.state] - RANK[b.state] || (a.id < b.id ? -1 : Number(a.id !== b.id));
+  return APP_RANKS[a.state] - APP_RANKS[b.state] || (a.id < b.id ? -1 : Number(a.id !== b.id));
 }
 
 /** `shop waiting`: each word is a part of the id or of the state. */

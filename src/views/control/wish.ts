@@ -1,6 +1,8 @@
 /** What a view wishes of the cluster, and what it is told of it: the words between screens and what carries wishes out. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../facts/rows.js';
+import type { AppChange, JobChange } from '../facts/service-rows.js';
+import type { ServicesNews, ServicesTopic } from './services-news.js';
 
 /** Time as a view knows it. */
 export interface ViewClock {
@@ -16,6 +18,11 @@ export interface ShellWish {
   readonly taskId: string;
 }
 
+/** Confirmed by the user. Answered by `onActionDone`. */
+export type ServicesChange =
+  | { readonly kind: 'change-app'; readonly app: string; readonly change: AppChange }
+  | { readonly kind: 'change-job'; readonly job: string; readonly change: JobChange };
+
 /** What the user wants of the world outside; `WishAnswers` hears what came of it. */
 export type OutsideWish =
   /** Subscribe again now. */
@@ -24,6 +31,10 @@ export type OutsideWish =
   | { readonly kind: 'kill-task'; readonly frameworkId: string; readonly taskId: string }
   | { readonly kind: 'teardown-framework'; readonly frameworkId: string }
   | ShellWish
+  | ServicesChange
+  /** Ends what was followed before. Answered by `onServices`, again and again. */
+  | { readonly kind: 'follow-services'; readonly topic: ServicesTopic }
+  | { readonly kind: 'stop-services' }
   /** Everything about one thing; answered by `onDetail`. */
   | { readonly kind: 'fetch-detail'; readonly table: TableName; readonly key: string }
   /** Answered by `onWhy`. */
@@ -36,6 +47,7 @@ export type OutsideWish =
 
 export interface WishAnswers {
   onLog(state: LogState): void;
+  onServices(news: ServicesNews): void;
   /** One line, for the status. */
   onActionDone(outcome: { readonly ok: boolean; readonly text: string }): void;
   onDetail(table: TableName, key: string, detail: DetailState): void;

@@ -14,6 +14,7 @@ import type { ClusterModel } from '../model/cluster-model.js';
 import { failureText } from './failure-text.js';
 import { findThing } from './find-thing.js';
 import { explain } from './reasons.js';
+import { ServicesWishes, type ServicesWishesOptions } from './services-wishes.js';
 import { followTaskLog } from './task-log.js';
 import { followUsage } from './task-usage.js';
 import type { ContainerUsage, LogState, OutsideWish, ShellWish, ViewClock, WishAnswers } from './wish.js';
@@ -22,6 +23,7 @@ export interface WishesOptions {
   readonly client: Pick<OperatorClient, 'killTask' | 'teardown' | 'find' | 'why'>;
   readonly model: ClusterModel;
   readonly connect: (agent: AgentPlace) => AgentClient;
+  readonly reachServices: ServicesWishesOptions['reach'];
   readonly ui: WishAnswers;
   readonly clock: ViewClock;
   /** The screens heard something: show it. */
@@ -38,11 +40,22 @@ const SAMPLE_MS = 1_000;
 
 export class Wishes {
   readonly #options: WishesOptions;
+  readonly #services: ServicesWishes;
   #log = new AbortController();
   #detail = new AbortController();
 
   constructor(options: WishesOptions) {
     this.#options = options;
+    const { clock, onAnswer, reachServices, signal, ui } = options;
+    this.#services = new ServicesWishes({
+      reach: reachServices,
+      clock,
+      onNews: (news) => {
+        ui.onServices(news);
+        onAnswer();
+      },
+      signal,
+    });
   }
 
   carryOut(wish: OutsideWish): void {
@@ -58,6 +71,16 @@ export class Wishes {
         return;
       case 'open-shell':
         void this.#act(() => this.#options.openShell(wish));
+        return;
+      case 'change-app':
+      case 'change-job':
+        void this.#act(() => this.#services.change(wish));
+        return;
+      case 'follow-services':
+        this.#services.follow(wish.topic);
+        return;
+      case 'stop-services':
+        this.#services.stop();
         return;
       case 'save-log':
         void this.#act(() => this.#save(wish));

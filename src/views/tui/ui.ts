@@ -3,7 +3,10 @@
  * clock. The shell (tui/app) owns those, draws frames, and carries wishes out.
  */
 import type { OutsideWish, WishAnswers } from '../control/wish.js';
+import type { TableName } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
+
+export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs';
 
 /** One key press, or one paste as a whole (a paste is text, never keys). */
 export type Key =
@@ -69,6 +72,8 @@ export interface Theme {
 }
 
 export interface Ui extends WishAnswers {
+  /** With another screen than the overview. */
+  begin(screen: ScreenName): readonly OutsideWish[];
   handleKey(key: Key, nowUnixMs: number): readonly Wish[];
   /** Selection stays in view. */
   resize(columns: number, rows: number): void;

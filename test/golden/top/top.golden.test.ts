@@ -9,6 +9,7 @@ import { createClusterModel } from '../../../src/views/model/cluster-model.js';
 import type { Theme } from '../../../src/views/tui/ui.js';
 import { Driver, logOf } from '../../unit/tui/driver.js';
 import { failedTask, frameworkId, infoOf, mockupModel, NOW_MS } from '../../unit/tui/mockup-cluster.js';
+import { ServicesDriver } from '../../unit/tui/services-driver.js';
 
 const directory = fileURLToPath(new URL('./', import.meta.url));
 const zone = process.env.TZ;
@@ -206,6 +207,40 @@ for (const { name, sizes = ['80x24', '120x40'], theme, draw } of SCENES)
       );
       compare(`${name}-${size}.txt`, driver.text());
     });
+
+const ALL_SIZES = ['80x24', '120x40', '60x16'];
+
+/** Of apps and jobs: name, keys, sizes. */
+const SERVICE_SCENES: readonly (readonly [string, string, (readonly string[])?])[] = [
+  ['apps', '8 j', [...ALL_SIZES, '40x10']],
+  ['apps-why', '8 j w'],
+  ['apps-help', '8 ?'],
+  ['apps-actions', '8 j j a', ['80x24', '60x16']],
+  ['apps-scale', '8 j j a s 2 0 enter'],
+  ['apps-delete', '8 x m a'],
+  ['app-rollout', '8 j j enter', ALL_SIZES],
+  ['app-failing', '8 enter'],
+  ['app-versions', '8 j a b j enter'],
+  ['jobs', '8 8', ALL_SIZES],
+  ['job', '8 8 enter', ALL_SIZES],
+  ['job-actions', '8 8 enter a'],
+];
+
+for (const [name, keys, sizes = ['80x24']] of SERVICE_SCENES)
+  for (const size of sizes)
+    it(`draws ${name} at ${size}`, () => {
+      compare(`${name}-${size}.txt`, new ServicesDriver(sizeOf(size)).press(keys).text());
+    });
+
+it('draws apps where nothing runs them, and where that is lost', () => {
+  const driver = new ServicesDriver();
+  driver.trouble = { kind: 'none' };
+  compare('apps-none-80x24.txt', driver.press('8').text());
+  driver.trouble = undefined;
+  driver.tell();
+  driver.trouble = { kind: 'failed', reason: 'services do not answer at m2:8080: connection refused' };
+  compare('apps-lost-80x24.txt', driver.tell().press('a').text());
+});
 
 it('draws tasks with 16 colours', () => {
   const driver = new Driver(mockupModel(), { theme: { colors: '16', unicode: true } }).press('5');

@@ -11,6 +11,7 @@ import type { Theme, Ui, Wish } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { keyOf, logOf, withoutColors } from './driver.js';
 import { infoOf, NOW_MS } from './mockup-cluster.js';
+import { ServicesDriver } from './services-driver.js';
 
 const HOSTILE = [
   'web',
@@ -301,6 +302,34 @@ describe('top', () => {
         },
       ),
       { numRuns: 400 },
+    );
+  });
+
+  it('draws whole frames of apps and jobs, whatever they are called and say', () => {
+    const ofServices = fc.constantFrom(...'8 8 a a enter enter enter escape x d s b w i f l j tab 3 y'.split(' '));
+    const steps = fc.array(
+      fc.oneof(
+        step,
+        ofServices.map((key): Step => ({ kind: 'key', key })),
+      ),
+      { minLength: 10, maxLength: 50 },
+    );
+    fc.assert(
+      fc.property(name, theme, fc.integer({ min: 40, max: 140 }), steps, (text, shownIn, width, all) => {
+        let [columns, rows] = [width, 24];
+        const driver = new ServicesDriver({ columns, rows, theme: shownIn }).sayEverywhere(text).press('8');
+        for (const one of all) {
+          if (one.kind === 'key') driver.press(one.key);
+          if (one.kind === 'wait') driver.wait(one.ms);
+          if (one.kind === 'answer') driver.ui.onServices({ kind: 'failed', reason: one.text });
+          if (one.kind === 'size') {
+            ({ columns, rows } = one);
+            driver.ui.resize(columns, rows);
+          }
+          expectWhole(driver.ui, columns, rows, driver.nowMs);
+        }
+      }),
+      { numRuns: 150 },
     );
   });
 

@@ -4,18 +4,22 @@
  */
 
 import { shellWord } from '../../../base/text/shell-word.js';
-import type { DetailState, LogState } from '../../control/wish.js';
+import type { OneService, ServicesNews, ServicesTopic } from '../../control/services-news.js';
+import type { DetailState, LogState, OutsideWish } from '../../control/wish.js';
 import type { TableName } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
 import type { Key, Ui, UiOptions, Wish } from '../ui.js';
+import { ActionMenu } from './action-menu.js';
+import { AppScreen } from './app-screen.js';
 import { DetailScreen } from './detail-screen.js';
 import { EventsScreen } from './events-screen.js';
 import { composeFrame, type Toast } from './frame.js';
 import { idLines } from './full-ids.js';
-import { type GotoChoice, gotoTarget } from './goto.js';
 import { helpLines } from './help-text.js';
+import { JobScreen } from './job-screen.js';
 import { LineEditor } from './line-editor.js';
 import { openList } from './lists.js';
+import { type Below, choosingKey, typingKey } from './overlay-keys.js';
 import { GotoPrompt, type Overlay, SortMenu, TextPanel, type TypedName } from './overlays.js';
 import { OverviewScreen } from './overview.js';
 import { paletteOf } from './paint.js';
@@ -24,18 +28,24 @@ import {
   type Area,
   type Effect,
   type KeyName,
+  placeOfScreen,
+  type Question,
   SCREENS,
   type Screen,
   type ScreenName,
   type ScreenWorld,
   type Subject,
 } from './screen.js';
+import { ServiceDetail } from './service-detail.js';
+import { APPS, JOBS } from './service-kinds.js';
+import { ServicesScreen } from './services-screen.js';
 
 /** Header, tabs, status, keys. */
 const FRAME_LINES = 4;
 const TOAST_MS = 8000;
 /** Deeper ways back than anybody remembers. */
 const MOST_OPENED = 50;
+const NO_PASTE: Effect = { kind: 'say', text: 'A paste is text: press / or : first, then paste.' };
 
 export function createUi(options: UiOptions): Ui {
   return new TopUi(options);
@@ -56,6 +66,8 @@ class TopUi implements Ui {
   private isChanged = true;
   private drawnVersion = -1;
   private leader = '';
+  /** What services are asked for: always that of the screen that is shown. */
+  private topic: ServicesTopic | undefined;
 
   constructor(private readonly options: UiOptions) {
     this.columns = Math.max(1, options.columns);
@@ -99,15 +111,18 @@ class TopUi implements Ui {
     return lines;
   }
 
+  begin(screen: ScreenName): readonly OutsideWish[] {
+    this.tab = screen;
+    return this.changeTopic();
+  }
+
   handleKey(key: Key, nowUnixMs: number): readonly Wish[] {
+    return [...this.wishesOf(key, nowUnixMs), ...this.changeTopic()];
+  }
+
+  onServices(news: ServicesNews): void {
     this.isChanged = true;
-    if (key.kind === 'ctrl' && key.letter === 'c') return [{ kind: 'quit' }];
-    if (key.kind === 'ctrl' && key.letter === 'z') return [{ kind: 'suspend' }];
-    this.toast = undefined;
-    if (this.overlay !== undefined) return this.overlayKey(this.overlay, key, nowUnixMs);
-    if (key.kind === 'text' && key.pasted)
-      return this.carryOut({ kind: 'say', text: 'A paste is text: press / or : first, then paste.' }, nowUnixMs);
-    return namesOf(key).flatMap((name) => this.screenKey(name, nowUnixMs));
+    this.screen.onServices?.(news);
   }
 
   onLog(state: LogState): void {
@@ -131,6 +146,31 @@ class TopUi implements Ui {
     if (panel?.subject !== undefined && isSame(panel.subject, { table, key })) panel.answer(lines);
   }
 
+  private wishesOf(key: Key, nowUnixMs: number): readonly Wish[] {
+    this.isChanged = true;
+    if (key.kind === 'ctrl' && key.letter === 'c') return [{ kind: 'quit' }];
+    if (key.kind === 'ctrl' && key.letter === 'z') return [{ kind: 'suspend' }];
+    this.toast = undefined;
+    const typed = this.overlay && typingKey(this.overlay, key, this.below(nowUnixMs));
+    if (typed !== undefined) return typed.flatMap((effect) => this.carryOut(effect, nowUnixMs));
+    if (key.kind === 'text' && key.pasted) return this.overlay === undefined ? this.carryOut(NO_PASTE, nowUnixMs) : [];
+    return this.screenKeys(namesOf(key), nowUnixMs);
+  }
+
+  /** Only a key of its own answers a question: a run of characters may be a paste that was not told as one. */
+  private screenKeys(names: readonly KeyName[], nowMs: number): readonly Wish[] {
+    return names.flatMap((name) =>
+      this.overlay?.kind === 'confirm' && names.length > 1 ? [] : this.screenKey(name, nowMs),
+    );
+  }
+
+  private changeTopic(): readonly OutsideWish[] {
+    const { topic } = this.screen;
+    if (topic === this.topic) return [];
+    this.topic = topic;
+    return [topic === undefined ? { kind: 'stop-services' } : { kind: 'follow-services', topic }];
+  }
+
   private get screen(): Screen {
     const top = this.opened.at(-1);
     if (top !== undefined) return top;
@@ -150,11 +190,20 @@ class TopUi implements Ui {
 
   private newScreen(name: ScreenName): Screen {
     if (name === 'overview') return new OverviewScreen(this.world);
+    if (name === 'apps') return new ServicesScreen(this.world, APPS);
+    if (name === 'jobs') return new ServicesScreen(this.world, JOBS);
     return name === 'events' ? new EventsScreen(this.world) : openList(this.world, name);
   }
 
   private area(nowMs: number): Area {
     return { columns: this.columns, rows: Math.max(1, this.rows - FRAME_LINES), nowMs };
+  }
+
+  private below(nowMs: number): Below {
+    const close = () => {
+      this.overlay = undefined;
+    };
+    return { world: this.world, screen: this.screen, area: this.area(nowMs), close };
   }
 
   /** Why nothing may be changed now; undefined: it may. */
@@ -167,16 +216,18 @@ class TopUi implements Ui {
   }
 
   private screenKey(name: KeyName, nowMs: number): readonly Wish[] {
-    if (this.overlay !== undefined) return this.overlayName(this.overlay, name, nowMs);
     if (name === 'q') return [{ kind: 'quit' }];
-    const effects = this.screen.handleKey(name, this.area(nowMs)) ?? this.commonKey(name);
+    const effects =
+      this.overlay === undefined
+        ? (this.screen.handleKey(name, this.area(nowMs)) ?? this.commonKey(name))
+        : choosingKey(this.overlay, name, this.below(nowMs));
     return effects.flatMap((effect) => this.carryOut(effect, nowMs));
   }
 
   /** Keys that mean the same everywhere, where the screen has no other use for them. */
   private commonKey(name: KeyName): readonly Effect[] {
     const screen = SCREENS[Number(name) - 1];
-    if (/^[1-7]$/.test(name) && screen !== undefined) return [{ kind: 'go', screen: screen.name }];
+    if (/^\d$/.test(name) && screen !== undefined) return [{ kind: 'go', screen: screen.name }];
     const subject = this.screen.subject();
     switch (name) {
       case 'tab':
@@ -220,7 +271,7 @@ class TopUi implements Ui {
   }
 
   private neighbour(step: number): ScreenName {
-    const index = SCREENS.findIndex(({ name }) => name === this.tab);
+    const index = placeOfScreen(this.tab);
     return SCREENS[(index + step + SCREENS.length) % SCREENS.length]?.name ?? 'overview';
   }
 
@@ -242,6 +293,12 @@ class TopUi implements Ui {
 
   private refresh(): readonly Effect[] {
     const { kind } = this.options.model.connection;
+    const { topic } = this;
+    if (kind === 'live' && topic !== undefined)
+      return [
+        { kind: 'wish', wish: { kind: 'follow-services', topic } },
+        { kind: 'say', text: 'Asking the services again.' },
+      ];
     if (kind === 'live') return [{ kind: 'say', text: 'The picture is live: there is nothing to refresh.' }];
     return [
       { kind: 'wish', wish: { kind: 'reconnect' } },
@@ -269,11 +326,13 @@ class TopUi implements Ui {
         return [];
       case 'open':
         return this.open(effect.subject, effect.tab);
+      case 'open-service':
+        return this.openService(effect.topic, effect.page);
       case 'open-problems':
         this.push(new ProblemsScreen(this.world));
         return [];
       case 'go':
-        return this.go(effect.screen);
+        return this.go(effect.screen, effect.filter);
       case 'back':
         return this.back();
       case 'why':
@@ -285,8 +344,17 @@ class TopUi implements Ui {
       case 'ids':
         this.overlay = { kind: 'text', panel: new TextPanel('Ids in full', idLines(this.world.model, effect.subject)) };
         return [];
+      case 'show':
+        this.overlay = { kind: 'text', panel: new TextPanel(effect.title, effect.lines.map(sanitize)) };
+        return [];
+      case 'actions':
+        this.overlay = { kind: 'actions', menu: new ActionMenu(effect.title, effect.actions) };
+        return [];
+      case 'input':
+        this.overlay = { kind: 'input', editor: new LineEditor(), input: effect.input, error: '' };
+        return [];
       case 'confirm':
-        this.overlay = { kind: 'confirm', question: effect.question, typed: this.newTypedName() };
+        this.overlay = { kind: 'confirm', question: effect.question, typed: this.newTypedName(effect.question) };
         return [];
       case 'sort':
         return this.openSort();
@@ -297,8 +365,8 @@ class TopUi implements Ui {
     }
   }
 
-  private newTypedName(): TypedName | undefined {
-    const { confirmName: name } = this.options;
+  private newTypedName({ typed }: Question): TypedName | undefined {
+    const name = this.options.confirmName ?? typed;
     return name === undefined ? undefined : { name, editor: new LineEditor() };
   }
 
@@ -319,6 +387,15 @@ class TopUi implements Ui {
     const screen = new DetailScreen(this.world, { subject, tab });
     if (!this.push(screen)) return before;
     return [...before, ...screen.open()];
+  }
+
+  /** One that is open already only turns to the page. */
+  private openService({ id, kind }: OneService, page = ''): readonly Wish[] {
+    const top = this.opened.at(-1);
+    const screen = top instanceof ServiceDetail ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
+    screen.turnTo(page);
+    if (screen !== top) this.push(screen);
+    return [];
   }
 
   private push(screen: Screen): boolean {
@@ -342,147 +419,17 @@ class TopUi implements Ui {
     return below instanceof DetailScreen ? [...wishes, ...below.open()] : wishes;
   }
 
-  private go(name: ScreenName): readonly Wish[] {
+  private go(name: ScreenName, filter: string | undefined): readonly Wish[] {
     const wishes = this.leaveDetail();
     this.opened.length = 0;
     this.tab = name;
+    if (filter !== undefined) this.screen.filterPort?.()?.setFilter(filter);
     return wishes;
   }
 
   private nameOf({ table, key }: Subject): string {
     const ids = idLines(this.world.model, { table, key })[table === 'agents' || table === 'frameworks' ? 1 : 0] ?? key;
     return sanitize(ids.replace(/^\S+\s+/, ''));
-  }
-
-  private overlayKey(overlay: Overlay, key: Key, nowMs: number): readonly Wish[] {
-    if (overlay.kind === 'filter') return this.filterKey(overlay, key, nowMs);
-    if (overlay.kind === 'goto') return this.gotoKey(overlay.prompt, key, nowMs);
-    if (overlay.kind === 'confirm' && overlay.typed !== undefined)
-      return this.typedNameKey(overlay.question.wishes, overlay.typed, key, nowMs);
-    if (key.kind === 'text' && key.pasted) return [];
-    // Only a key of its own answers a question: a run of characters may be a paste that was not told as one.
-    if (overlay.kind === 'confirm' && key.kind === 'text' && key.text.length > 1) return [];
-    return namesOf(key).flatMap((name) => this.screenKey(name, nowMs));
-  }
-
-  private overlayName(overlay: Overlay, name: KeyName, nowMs: number): readonly Wish[] {
-    if (name === 'q') return [{ kind: 'quit' }];
-    switch (overlay.kind) {
-      case 'confirm':
-        return this.answer(overlay.question.wishes, name, nowMs);
-      case 'sort':
-        return this.sortKey(overlay.menu, name);
-      case 'text':
-        if (LEAVE.has(name)) this.overlay = undefined;
-        else overlay.panel.scroll(name, this.area(nowMs).rows);
-        return [];
-      case 'filter':
-      case 'goto':
-        return [];
-      default:
-        return overlay satisfies never;
-    }
-  }
-
-  /** Enter is the answer: yes if it is the name. */
-  private typedNameKey(wishes: readonly Wish[], { editor, name }: TypedName, key: Key, nowMs: number): readonly Wish[] {
-    const isEnter = key.kind === 'named' && key.name === 'enter';
-    if (isEnter) return this.answer(wishes, editor.text.trim() === name ? 'y' : 'n', nowMs);
-    if (key.kind === 'named' && key.name === 'escape') return this.answer(wishes, 'n', nowMs);
-    editor.handleKey(key);
-    return [];
-  }
-
-  private answer(wishes: readonly Wish[], name: KeyName, nowMs: number): readonly Wish[] {
-    if (name === 'y' || name === 'Y') {
-      this.overlay = undefined;
-      const why = this.whyNotChange();
-      if (why === undefined) return wishes;
-      return this.carryOut({ kind: 'say', text: why, isBad: true }, nowMs);
-    }
-    if (!NO.has(name)) return [];
-    this.overlay = undefined;
-    return this.carryOut({ kind: 'say', text: 'Nothing was done.' }, nowMs);
-  }
-
-  private sortKey(menu: SortMenu, name: KeyName): readonly Wish[] {
-    switch (name) {
-      case 'down':
-      case 'j':
-        menu.move(1);
-        return [];
-      case 'up':
-      case 'k':
-        menu.move(-1);
-        return [];
-      case 'enter':
-        menu.choose();
-        this.overlay = undefined;
-        return [];
-      default:
-        if (LEAVE.has(name) || name === 's') this.overlay = undefined;
-        return [];
-    }
-  }
-
-  private filterKey(overlay: Overlay & { readonly kind: 'filter' }, key: Key, nowMs: number): readonly Wish[] {
-    const { editor, port } = overlay;
-    if (key.kind === 'named' && key.name === 'enter') {
-      this.overlay = undefined;
-      return [];
-    }
-    if (key.kind === 'named' && key.name === 'escape') {
-      this.overlay = undefined;
-      port.setFilter('');
-      return [];
-    }
-    if (key.kind === 'named' && MOVES_THROUGH.has(key.name)) {
-      this.screen.handleKey(key.name, this.area(nowMs));
-      return [];
-    }
-    const before = editor.text;
-    if (editor.handleKey(key) && editor.text !== before) port.setFilter(editor.text);
-    return [];
-  }
-
-  private gotoKey(prompt: GotoPrompt, key: Key, nowMs: number): readonly Wish[] {
-    if (key.kind === 'named') {
-      switch (key.name) {
-        case 'escape':
-          this.overlay = undefined;
-          return [];
-        case 'tab':
-        case 'down':
-          prompt.complete(1);
-          return [];
-        case 'shift-tab':
-        case 'up':
-          prompt.complete(-1);
-          return [];
-        case 'enter':
-          return this.gotoEnter(prompt, nowMs);
-        default:
-          break;
-      }
-    }
-    const before = prompt.editor.text;
-    if (prompt.editor.handleKey(key) && prompt.editor.text !== before) prompt.edited();
-    return [];
-  }
-
-  private gotoEnter(prompt: GotoPrompt, nowMs: number): readonly Wish[] {
-    const target = prompt.choice ?? gotoTarget(this.world.model, prompt.editor.text);
-    if (typeof target === 'string') {
-      prompt.error = target;
-      return [];
-    }
-    this.overlay = undefined;
-    return this.follow(target, nowMs);
-  }
-
-  private follow({ target }: GotoChoice, nowMs: number): readonly Wish[] {
-    if (target.kind === 'screen') return this.carryOut({ kind: 'go', screen: target.screen }, nowMs);
-    return this.carryOut({ kind: 'open', subject: target.subject }, nowMs);
   }
 
   private say(text: string, isBad: boolean): void {
@@ -497,11 +444,6 @@ class TopUi implements Ui {
     else if (nowMs >= toast.untilMs) this.toast = undefined;
   }
 }
-
-const LEAVE: ReadonlySet<KeyName> = new Set(['escape', 'backspace', 'h', 'enter', '?']);
-const NO: ReadonlySet<KeyName> = new Set(['n', 'N', 'enter', 'escape', 'backspace']);
-/** Keys that move the list while its filter is typed. */
-const MOVES_THROUGH: ReadonlySet<KeyName> = new Set(['up', 'down', 'page-up', 'page-down']);
 
 /** A key as screens know it; several characters in one go are as many keys. */
 function namesOf(key: Key): readonly KeyName[] {

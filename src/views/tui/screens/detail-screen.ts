@@ -11,6 +11,7 @@ import type { RowOf, TableName } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
 import type { Wish } from '../ui.js';
 import { logCommand, showCommand } from './commands.js';
+import { pagesLine } from './header.js';
 import { openList } from './lists.js';
 import { LogView } from './log-view.js';
 import { type Line, padLine, span, spread } from './paint.js';
@@ -97,10 +98,7 @@ export class DetailScreen implements Screen {
   }
 
   tabs(): Line {
-    return TABS[this.about.table].flatMap((name, index) => [
-      span(index === 0 ? '' : '  '),
-      name === this.tab ? span(`[${name}]`, 'accent') : span(name),
-    ]);
+    return pagesLine(TABS[this.about.table], this.tab);
   }
 
   body(area: Area): readonly BodyLine[] {

@@ -2,7 +2,7 @@
 import { sanitize, widthOf } from '../../text/width.js';
 import type { BarColor } from '../ui.js';
 import { breadcrumbLine, type Identity, identityLine, tabsLine, tinyLine } from './header.js';
-import { confirmLines, type Overlay, overlayHints, promptLine } from './overlays.js';
+import { confirmLines, type Overlay, overlayHints, promptLine, rule } from './overlays.js';
 import { type Line, type Palette, paintBar, paintLine, span, spread } from './paint.js';
 import type { Area, BodyLine, KeyHint, Screen, ScreenName } from './screen.js';
 
@@ -79,7 +79,10 @@ function overlayLines(overlay: Overlay, area: Area): readonly Line[] {
       return overlay.menu.lines(area.columns, Math.min(area.rows, overlay.menu.height));
     case 'goto':
       return overlay.prompt.lines(area.columns);
+    case 'actions':
+      return [rule(overlay.menu.title, area.columns), ...overlay.menu.lines(area.columns)];
     case 'text':
+    case 'input':
     case 'filter':
       return [];
     default:
@@ -92,6 +95,7 @@ function statusLine({ screen, overlay, toast, columns }: FrameOptions, area: Are
     const { editor, port } = overlay;
     return promptLine('filter: ', editor, port.filterError);
   }
+  if (overlay?.kind === 'input') return promptLine(overlay.input.label, overlay.editor, overlay.error);
   if (overlay?.kind === 'goto') return promptLine('go to: ', overlay.prompt.editor, overlay.prompt.error);
   if (toast !== undefined)
     return [span(sanitize(toast.isBad ? `! ${toast.text}` : toast.text), toast.isBad ? 'bad' : 'accent')];

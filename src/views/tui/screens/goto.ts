@@ -1,5 +1,6 @@
 /**
- * `:` goes to a screen, or to a thing by what people call it: `:tasks`, `:task web.1`, `:agent 17`, `:web.1`. What the last part of an
+ * `:` goes to a screen, or to a thing by what people call it: `:tasks`, `:task web.1`, `:agent 17`, `:web.1`. `:app shop` is the screen of apps, filtered: they are not
+ * known before it is shown. What the last part of an
  * id, a name or a host fits best comes first; several that fit as well are never guessed between.
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
@@ -7,7 +8,7 @@ import type { RowOf, TableName } from '../../facts/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
 import { NOUNS } from './commands.js';
-import { SCREENS, type ScreenName, type Subject } from './screen.js';
+import { JOBS_PAGE, SCREENS, type ScreenName, type Subject } from './screen.js';
 
 export interface GotoChoice {
   /** What the prompt becomes when it is chosen. */
@@ -15,7 +16,7 @@ export interface GotoChoice {
   /** What tells it from the others. */
   readonly note: string;
   readonly target:
-    | { readonly kind: 'screen'; readonly screen: ScreenName }
+    | { readonly kind: 'screen'; readonly screen: ScreenName; readonly filter?: string }
     | { readonly kind: 'thing'; readonly subject: Subject };
   /** How well it fits; 0 best. */
   readonly rank: number;
@@ -29,12 +30,17 @@ const SORTED_FROM = 3;
 /** Without a noun, a thing is looked for in this order. */
 const TABLES: readonly TableName[] = ['tasks', 'agents', 'frameworks', 'roles', 'offers'];
 
-/** Best first, at most eight. */
+/** Best first; of things at most eight. */
 export function gotoChoices(model: ClusterModel, text: string): readonly GotoChoice[] {
   const [first = '', ...others] = text.trimStart().split(/\s+/);
   const table = tableOf(first);
   if (table !== undefined && /\s/.test(text.trimStart()))
     return things(model, table, others.join(' '), `${NOUNS[table]} `);
+  const [, noun, filter] = /^\s*(app|job)s?\s+(\S.*)$/.exec(text) ?? [];
+  if (filter !== undefined) {
+    const screen = noun === 'app' ? 'apps' : 'jobs';
+    return [{ text, note: `${screen} that fit`, target: { kind: 'screen', screen, filter }, rank: 0 }];
+  }
   const screens = screensLike(first);
   if (screens.length > 0 || first === '') return screens;
   return TABLES.flatMap((name) => things(model, name, text.trim(), ''))
@@ -60,16 +66,14 @@ function tableOf(word: string): TableName | undefined {
 
 function screensLike(word: string): readonly GotoChoice[] {
   const wanted = word.toLowerCase();
-  return SCREENS.filter(({ name }) => name.startsWith(wanted) || singular(name) === wanted).map(({ name, title }) => ({
-    text: name,
-    note: `screen ${title}`,
-    target: { kind: 'screen', screen: name },
-    rank: name === wanted ? 0 : 1,
-  }));
-}
-
-function singular(name: ScreenName): string {
-  return name === 'overview' || name === 'events' ? name : NOUNS[name];
+  return [...SCREENS, JOBS_PAGE]
+    .filter(({ name }) => name.startsWith(wanted))
+    .map(({ name, title }) => ({
+      text: name,
+      note: `screen ${title}`,
+      target: { kind: 'screen', screen: name },
+      rank: name === wanted ? 0 : 1,
+    }));
 }
 
 function things(model: ClusterModel, table: TableName, reference: string, before: string): readonly GotoChoice[] {

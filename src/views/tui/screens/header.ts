@@ -2,7 +2,7 @@
 import { formatAge, formatClock, formatCount, formatCounted } from '../../../base/text/format.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { type Line, type Span, span, spread, widthOfLine } from './paint.js';
-import { SCREENS, type ScreenName } from './screen.js';
+import { JOBS_PAGE, placeOfScreen, SCREENS, type ScreenName } from './screen.js';
 
 const WIDE_FROM = 100;
 const MS_PER_SECOND = 1000;
@@ -33,18 +33,32 @@ export function breadcrumbLine(identity: Identity, path: readonly string[], colu
   return spread([span([clusterName(identity), ...path].join(' > '), 'accent')], chip, columns);
 }
 
-/** `[1]Overview 2 Agents ...      ? help`; where seven titles do not fit, only the current one: `1 2 3 4 [5]Tasks 6 7`. */
+/**
+ * `[1]Overview 2 Agents ...      ? help`. The hint goes first, since the last line has it too; where the titles do not fit, only the current one
+ * has its own: `1 2 3 4 [5]Tasks 6 7 8`.
+ */
 export function tabsLine(current: ScreenName, columns: number): Line {
   const gap = columns >= WIDE_FROM ? '  ' : ' ';
-  const tabs = SCREENS.flatMap(({ name, title }, index): Span[] => {
-    const before = span(index === 0 ? '' : gap);
-    if (name === current) return [before, span(`[${index + 1}]${title}`, 'accent')];
-    return [before, span(columns < TITLES_FROM ? `${index + 1}` : `${index + 1} ${title}`)];
-  });
-  return spread(tabs, '? help', columns);
+  const tabsWith = (hasTitles: boolean) =>
+    SCREENS.flatMap(({ title }, index): Span[] => {
+      const before = span(index === 0 ? '' : gap);
+      if (index !== placeOfScreen(current)) return [before, span(hasTitles ? `${index + 1} ${title}` : `${index + 1}`)];
+      return [before, span(`[${index + 1}]${current === JOBS_PAGE.name ? JOBS_PAGE.title : title}`, 'accent')];
+    });
+  const whole = tabsWith(true);
+  const tabs = widthOfLine(whole) <= columns ? whole : tabsWith(false);
+  return widthOfLine(tabs) + 2 + HELP.length <= columns ? spread(tabs, HELP, columns) : tabs;
 }
 
-const TITLES_FROM = 80;
+const HELP = '? help';
+
+/** `[Facts]  Log  Events` */
+export function pagesLine(names: readonly string[], current: string): Line {
+  return names.flatMap((name, index) => [
+    span(index === 0 ? '' : '  '),
+    name === current ? span(`[${name}]`, 'accent') : span(name),
+  ]);
+}
 
 /** One line that says all, where there is room for no more. */
 export function tinyLine(identity: Identity, nowMs: number): Line {

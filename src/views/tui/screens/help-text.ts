@@ -4,13 +4,13 @@ import { type Line, span } from './paint.js';
 import type { KeyHint, Screen } from './screen.js';
 
 const EVERYWHERE: readonly KeyHint[] = [
-  { key: '1-7 Tab', label: 'screens' },
+  { key: '1-8 Tab', label: 'screens' },
   { key: 'j k Up Down', label: 'move; PgUp PgDn, Ctrl-u Ctrl-d by pages' },
   { key: 'g G', label: 'first, last' },
   { key: 'Enter', label: 'open' },
   { key: 'Esc h', label: 'back (Esc first clears marks and filter)' },
   { key: '/', label: 'filter: words, state=RUNNING, cpu>2, age<5m, !not' },
-  { key: ':', label: 'go to: a screen, or for example task web.1, agent 17' },
+  { key: ':', label: 'go to: a screen, or for example task web.1, agent 17, jobs' },
   { key: 'w', label: 'why: waiting, starving, failed' },
   { key: 'i', label: 'ids in full' },
   { key: 'y', label: 'copy the command that shows the same' },

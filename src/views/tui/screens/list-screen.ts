@@ -8,7 +8,7 @@ import { listCommand, showCommand } from './commands.js';
 import type { Listed } from './list-cursor.js';
 import type { Line } from './paint.js';
 import { type ActionRow, killQuestion, teardownQuestion } from './questions.js';
-import { REVERSE, ROOMY_FROM, RowList } from './row-list.js';
+import { PROBLEMS_FIRST, PROBLEMS_THEN_NEWEST, REVERSE, ROOMY_FROM, RowList } from './row-list.js';
 import type {
   Area,
   BodyLine,
@@ -41,7 +41,7 @@ export class ListScreen<Name extends TableName> implements Screen {
       fields: fieldsOf(table),
       nameOf,
       scope,
-      problemWords: table === 'tasks' ? 'problem, newest' : undefined,
+      order: table === 'tasks' ? PROBLEMS_THEN_NEWEST : PROBLEMS_FIRST,
     });
   }
 

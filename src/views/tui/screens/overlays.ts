@@ -4,16 +4,19 @@
  */
 import type { Field } from '../../facts/field.js';
 import type { Order } from '../../model/cluster-model.js';
-import { padEndTo, widthOf } from '../../text/width.js';
+import { padEndTo, sanitize, widthOf } from '../../text/width.js';
+import type { ActionMenu } from './action-menu.js';
 import { type GotoChoice, gotoChoices } from './goto.js';
 import { LineEditor } from './line-editor.js';
 import { type Line, type Span, span } from './paint.js';
-import type { Area, FilterPort, KeyHint, KeyName, Question, ScreenWorld, SortPort, Subject } from './screen.js';
-import { wrapWords } from './wrap.js';
+import type { Area, FilterPort, Input, KeyHint, KeyName, Question, ScreenWorld, SortPort, Subject } from './screen.js';
+import { indented, wrapWords } from './wrap.js';
 
 export type Overlay =
   | { readonly kind: 'confirm'; readonly question: Question; readonly typed: TypedName | undefined }
   | { readonly kind: 'sort'; readonly menu: SortMenu }
+  | { readonly kind: 'actions'; readonly menu: ActionMenu }
+  | { readonly kind: 'input'; readonly editor: LineEditor; readonly input: Input; error: string }
   | { readonly kind: 'text'; readonly panel: TextPanel }
   | { readonly kind: 'filter'; readonly editor: LineEditor; readonly port: FilterPort }
   | { readonly kind: 'goto'; readonly prompt: GotoPrompt };
@@ -39,10 +42,15 @@ export function confirmLines(
     ...lines.flatMap((line) => wrapWords(line, Math.max(1, columns - 2))).map((line) => `  ${line}`),
     '',
     ...wrapWords(question, Math.max(1, columns - 10)).map((line): Line => [span(`! ${line}`, 'bad')]),
-    typed === undefined
-      ? [span('  [y/N] ', 'bad'), span(' ', 'reverse')]
-      : [span(`  type ${typed.name} to do it: `, 'bad'), ...typed.editor.spans()],
+    ...(typed === undefined ? [[span('  [y/N] ', 'bad'), span(' ', 'reverse')]] : typedLines(typed, columns)),
   ];
+}
+
+/** What is typed has a line of its own where the name would not fit twice. */
+function typedLines({ editor, name }: TypedName, columns: number): readonly Line[] {
+  const label = `type ${sanitize(name)} to do it: `;
+  if (2 + widthOf(label) + widthOf(name) < columns) return [[span(`  ${label}`, 'bad'), ...editor.spans()]];
+  return [...indented(label, columns).map((line) => [span(line, 'bad')]), ['  ', ...editor.spans()]];
 }
 
 /** Columns a list can be sorted by; choosing the one it is sorted by turns it round. */
@@ -68,7 +76,8 @@ export class SortMenu {
         const isCurrent = key === this.port.order.column;
         const direction = isCurrent ? directionWord(this.port.order) : '';
         const name = kind === 'problem' ? 'problem first' : heading;
-        const text = ` ${isChosen ? '>' : ' '}${padEndTo(name, 14)}  ${FIRST_OF[kind]}${direction}`;
+        const first = kind === 'problem' ? `worst, then ${this.port.thenBy}` : FIRST_OF[kind];
+        const text = ` ${isChosen ? '>' : ' '}${padEndTo(name, 14)}  ${first}${direction}`;
         return [span(padEndTo(text, columns), isChosen ? 'reverse' : isCurrent ? 'accent' : 'plain')];
       }),
     ];
@@ -95,8 +104,7 @@ export class SortMenu {
 }
 
 /** What stands first when a column is chosen. */
-const FIRST_OF: { readonly [K in Field<never>['kind']]: string } = {
-  problem: 'worst, then newest',
+const FIRST_OF: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: string } = {
   text: 'A to Z',
   number: 'largest first',
   size: 'largest first',
@@ -244,6 +252,17 @@ export function overlayHints(overlay: Overlay): readonly KeyHint[] {
       return [
         { key: 'Up Down', label: 'choose' },
         { key: 'Enter', label: 'sort, again: other direction' },
+        { key: 'Esc', label: 'leave' },
+      ];
+    case 'actions':
+      return [
+        { key: 'Up Down', label: 'move' },
+        { key: 'Enter or its letter', label: 'choose' },
+        { key: 'Esc', label: 'leave' },
+      ];
+    case 'input':
+      return [
+        { key: 'Enter', label: 'go on' },
         { key: 'Esc', label: 'leave' },
       ];
     case 'text':

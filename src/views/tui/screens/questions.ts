@@ -79,6 +79,6 @@ export function endedText(rows: readonly TaskRow[]): string {
   return `${sanitize(only.task.task_id.value)} has ended already: ${taskStateWord(only.task.state)}.`;
 }
 
-function clusterOf({ model }: ScreenWorld): string {
+export function clusterOf({ model }: ScreenWorld): string {
   return sanitize(model.cluster.name === '' ? 'this cluster' : model.cluster.name);
 }

@@ -13,7 +13,22 @@ import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, ScreenWorld,
 import { TablePainter } from './table-painter.js';
 import { indented } from './wrap.js';
 
-const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
+/** The order of a list until the user sorts, and what the status calls it. */
+export interface FirstOrder {
+  readonly column: string;
+  readonly words: string;
+  readonly reversed: string;
+  /** Among rows that are equally bad, for the menu; default: newest. */
+  readonly thenBy?: string;
+}
+
+export const PROBLEMS_FIRST: FirstOrder = { column: 'problem', words: 'problem first', reversed: 'problem last' };
+export const PROBLEMS_THEN_NEWEST: FirstOrder = { ...PROBLEMS_FIRST, words: 'problem, newest' };
+
+export function newestFirst(column: string): FirstOrder {
+  return { column, words: 'newest first', reversed: 'oldest first' };
+}
+
 /** Below, lines that are only there to breathe are left out. */
 export const ROOMY_FROM = 12;
 
@@ -28,10 +43,7 @@ export interface RowListOptions<R> {
   readonly nameOf: (row: R) => string;
   /** Always applied, and not shown as the user's: what this list is about. */
   readonly scope?: string | undefined;
-  /** Until the user sorts; default: problems first. */
-  readonly order?: Order;
-  /** What the status calls "problems first". */
-  readonly problemWords?: string | undefined;
+  readonly order: FirstOrder;
 }
 
 /** What a screen says around its rows. */
@@ -54,10 +66,10 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   private height = 1;
 
   constructor(
-    private readonly world: ScreenWorld,
+    protected readonly world: ScreenWorld,
     private readonly options: RowListOptions<R>,
   ) {
-    this.userOrder = options.order ?? PROBLEMS_FIRST;
+    this.userOrder = { column: options.order.column, descending: false };
     this.painter = new TablePainter<R>(options.fields.filter(isColumn), world.palette);
   }
 
@@ -86,6 +98,10 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
 
   get fields(): readonly Field<never>[] {
     return this.options.fields;
+  }
+
+  get thenBy(): string {
+    return this.options.order.thenBy ?? 'newest';
   }
 
   get order(): Order {
@@ -194,8 +210,9 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   /** `problem first`, `cpu down` */
   private orderText(): string {
     const { column, descending } = this.userOrder;
-    if (column !== 'problem') return `${column} ${descending ? 'down' : 'up'}`;
-    return descending ? 'problem last' : (this.options.problemWords ?? 'problem first');
+    const first = this.options.order;
+    if (column !== first.column) return `${column} ${descending ? 'down' : 'up'}`;
+    return descending ? first.reversed : first.words;
   }
 
   /** Empty: there is no row to show. */

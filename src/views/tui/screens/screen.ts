@@ -2,14 +2,16 @@
  * What a screen of `top` is to the rest of it: lines for its body, keys that work here and now, and what a key does. Screens
  * are told the time and the size, they know neither terminal nor network.
  */
+import type { OneService, ServicesNews, ServicesTopic } from '../../control/services-news.js';
 import type { Field } from '../../facts/field.js';
 import type { TableName } from '../../facts/rows.js';
 import type { ClusterModel, Order } from '../../model/cluster-model.js';
-import type { Theme, Wish } from '../ui.js';
+import type { ScreenName, Theme, Wish } from '../ui.js';
 import type { Line, Palette } from './paint.js';
 
-export type ScreenName = 'overview' | TableName | 'events';
+export type { ScreenName };
 
+/** By their keys, from 1. */
 export const SCREENS: readonly { readonly name: ScreenName; readonly title: string }[] = [
   { name: 'overview', title: 'Overview' },
   { name: 'agents', title: 'Agents' },
@@ -18,7 +20,16 @@ export const SCREENS: readonly { readonly name: ScreenName; readonly title: stri
   { name: 'tasks', title: 'Tasks' },
   { name: 'roles', title: 'Roles' },
   { name: 'events', title: 'Events' },
+  { name: 'apps', title: 'Apps' },
 ];
+
+/** The second page of the last screen. */
+export const JOBS_PAGE = { name: 'jobs', title: 'Jobs' } as const;
+
+/** Index in `SCREENS`. */
+export function placeOfScreen(screen: ScreenName): number {
+  return SCREENS.findIndex(({ name }) => name === (screen === 'jobs' ? 'apps' : screen));
+}
 
 /** What screens share: where facts come from and how they are painted. */
 export interface ScreenWorld {
@@ -52,13 +63,18 @@ export interface Subject {
 export type Effect =
   | { readonly kind: 'wish'; readonly wish: Wish }
   | { readonly kind: 'open'; readonly subject: Subject; readonly tab?: string }
+  | { readonly kind: 'open-service'; readonly topic: OneService; readonly page?: string }
   | { readonly kind: 'open-problems' }
-  | { readonly kind: 'go'; readonly screen: ScreenName; readonly filter?: string }
+  | { readonly kind: 'go'; readonly screen: ScreenName; readonly filter?: string | undefined }
   | { readonly kind: 'back' }
   /** One line in the status row. */
   | { readonly kind: 'say'; readonly text: string; readonly isBad?: boolean }
   | { readonly kind: 'why'; readonly subject: Subject }
   | { readonly kind: 'ids'; readonly subject: Subject }
+  /** Text that is read and left. */
+  | { readonly kind: 'show'; readonly title: string; readonly lines: readonly string[] }
+  | { readonly kind: 'actions'; readonly title: string; readonly actions: readonly Action[] }
+  | { readonly kind: 'input'; readonly input: Input }
   | { readonly kind: 'confirm'; readonly question: Question }
   | { readonly kind: 'sort' }
   | { readonly kind: 'edit-filter' };
@@ -70,7 +86,24 @@ export interface Question {
   readonly lines: readonly string[];
   /** `Kill 3 tasks on prod?` */
   readonly question: string;
+  /** What must be typed in the place of y. */
+  readonly typed?: string | undefined;
   readonly wishes: readonly Wish[];
+}
+
+/** One line of the menu of what may be done to a thing. */
+export interface Action {
+  readonly key: string;
+  readonly name: string;
+  readonly about: string;
+  readonly effect: Effect;
+}
+
+/** A value that is typed in the status row. */
+export interface Input {
+  readonly label: string;
+  /** What follows from it, or as a text what is wrong with it. */
+  readonly read: (text: string) => Effect | string;
 }
 
 /** Keys as screens see them: a character, `ctrl-x` or a name such as `page-down`. */
@@ -85,11 +118,16 @@ export interface FilterPort {
 
 export interface SortPort {
   readonly fields: readonly Field<never>[];
+  /** The order among rows that are equally bad, in words. */
+  readonly thenBy: string;
   readonly order: Order;
   setOrder(order: Order): void;
 }
 
 export interface Screen {
+  /** What services are asked for while it is shown; the same object for as long as it lives. */
+  readonly topic?: ServicesTopic;
+  onServices?(news: ServicesNews): void;
   /** The lines between tabs and status, at most `area.rows`. */
   body(area: Area): readonly BodyLine[];
   /** The line above the keys. */

@@ -161,7 +161,7 @@ function frameworkStates(totals: Totals): readonly Span[] {
   });
 }
 
-function stateCount(word: string, count: number, isBad: boolean): Span[] {
+export function stateCount(word: string, count: number, isBad: boolean): Span[] {
   return [isBad ? span(`  ! ${word} ${formatCount(count)}`, 'bad') : span(`  ${word} ${formatCount(count)}`)];
 }
 

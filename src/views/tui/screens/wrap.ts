@@ -1,5 +1,5 @@
 /** Prose into lines: broken between words, a longer word where it must be. Pure. */
-import { sanitize, widthOf } from '../../text/width.js';
+import { cutEnd, sanitize, widthOf } from '../../text/width.js';
 import { chunks } from './log-view.js';
 
 /** Lines of at most `width` cells; runs of two blanks between facts stay together with what follows. */
@@ -22,4 +22,12 @@ export function wrapWords(text: string, width: number): readonly string[] {
 /** The text two cells in; nothing for no text. */
 export function indented(text: string, width: number): readonly string[] {
   return text === '' ? [] : wrapWords(sanitize(text), Math.max(1, width - 2)).map((line) => `  ${line}`);
+}
+
+/** `indented`, in at most `count` lines: the last one is cut. */
+export function firstLines(text: string, width: number, count: number): readonly string[] {
+  const lines = indented(text, width);
+  if (lines.length <= count) return lines;
+  const rest = lines.slice(count - 1).map((line) => line.trimStart());
+  return [...lines.slice(0, count - 1), cutEnd(`  ${rest.join(' ')}`, width)];
 }

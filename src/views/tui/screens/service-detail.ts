@@ -1,0 +1,236 @@
+/**
+ * One app or job opened: facts, and below them its instances or runs, each of which leads to its task. The last picture stays when the thing
+ * is no more. What the two have of their own is in `app-screen.ts` and `job-screen.ts`.
+ */
+import { formatCount } from '../../../base/text/format.js';
+import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
+import type { AnyRow } from '../../model/table.js';
+import { sanitize } from '../../text/width.js';
+import { pagesLine } from './header.js';
+import type { Line } from './paint.js';
+import { FILTER, REVERSE, SORT } from './row-list.js';
+import type {
+  Action,
+  Area,
+  BodyLine,
+  Effect,
+  FilterPort,
+  KeyHint,
+  KeyName,
+  Screen,
+  ScreenWorld,
+  SortPort,
+  Subject,
+} from './screen.js';
+import { actionMenu } from './service-actions.js';
+import { openTask, type ServiceKind, showCommandOf } from './service-kinds.js';
+import { ServicesStanding } from './services-standing.js';
+import { openShell } from './task-shell.js';
+import type { FactContext } from './thing-facts.js';
+import type { ToldList } from './told-list.js';
+
+/** Facts leave at least this much to the list below. */
+const LEAST_BELOW = 6;
+export const NO_TASK = 'What is selected has no task.';
+
+export interface DetailPage {
+  readonly name: string;
+  /** Of its list. */
+  readonly title: string;
+  readonly empty: string;
+  readonly list: FilterPort &
+    SortPort &
+    Pick<ToldList<AnyRow>, 'body' | 'handleKey' | 'pause' | 'selected' | 'size' | 'status'>;
+}
+
+export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly row: R }> implements Screen {
+  readonly topic: ServicesTopic;
+  /** The first has the facts above its list. */
+  protected abstract readonly pages: readonly [DetailPage, ...DetailPage[]];
+  protected abstract readonly rowsHelp: readonly KeyHint[];
+  private readonly standing = new ServicesStanding();
+  protected found: Found | undefined;
+  private isGone = false;
+  private pageName = '';
+
+  constructor(
+    protected readonly world: ScreenWorld,
+    private readonly kind: ServiceKind<R>,
+    private readonly id: string,
+  ) {
+    this.topic = { kind: kind.noun, id };
+  }
+
+  protected abstract foundIn(news: ServicesNews): { readonly found: Found | undefined } | undefined;
+  protected abstract fillLists(found: Found): void;
+  protected abstract factLines(found: Found, context: FactContext): readonly Line[];
+  protected abstract idLines(found: Found): readonly string[];
+  /** Key of the task of the selected row; '': it has none. */
+  protected abstract selectedTask(): string;
+  protected abstract actions(found: Found): readonly Action[];
+  /** What `x` does to the selected row; it is known that something may be changed. */
+  protected abstract askToEnd(found: Found): readonly Effect[];
+
+  /** Without effect if it has no such page. */
+  turnTo(page: string): void {
+    this.pageName = page;
+  }
+
+  onServices(news: ServicesNews): void {
+    this.standing.take(news);
+    const told = this.foundIn(news);
+    if (told === undefined) return;
+    this.isGone = told.found === undefined;
+    this.found = told.found ?? this.found;
+    if (told.found !== undefined) this.fillLists(told.found);
+  }
+
+  crumbs(): readonly string[] {
+    return [this.kind.list, sanitize(this.id)];
+  }
+
+  tabs(): Line {
+    return pagesLine(
+      this.pages.map(({ name }) => name),
+      this.page.name,
+    );
+  }
+
+  body(area: Area): readonly BodyLine[] {
+    const { found, isGone, page, standing, world } = this;
+    const trouble = standing.lines(area.columns);
+    if (found === undefined)
+      return [...trouble, `  ${isGone ? `Nobody has ${this.id}, or you may not see it.` : standing.unknownText}`];
+    const context = {
+      now: world.model.masterTime(area.nowMs),
+      unicode: world.theme.unicode,
+      width: area.columns,
+      isGone,
+    };
+    const facts = page === this.pages[0] ? [...this.factLines(found, context), ''] : [];
+    const above = [...trouble, ...facts].slice(0, Math.max(1, area.rows - LEAST_BELOW));
+    const summary = () => `${page.title} ${formatCount(page.list.size)}`;
+    return [...above, ...page.list.body({ ...area, rows: area.rows - above.length }, { summary, empty: page.empty })];
+  }
+
+  status(): Line {
+    return this.found === undefined ? '' : this.page.list.status();
+  }
+
+  hints(): readonly KeyHint[] {
+    const acts = this.whyNotChange() === undefined ? [{ key: 'a', label: 'actions' }] : [];
+    return [
+      { key: 'Esc', label: 'back' },
+      ...acts,
+      ...this.rowHints(),
+      { key: 'Tab', label: 'next page' },
+      FILTER,
+      SORT,
+    ];
+  }
+
+  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+    if (key === 'tab' || key === ']') return this.turnPage(1);
+    if (key === 'shift-tab' || key === '[') return this.turnPage(-1);
+    if (this.found === undefined) return undefined;
+    return this.page.list.handleKey(key, area.nowMs) ?? this.thingKey(key, this.found, area);
+  }
+
+  subject(): Subject | undefined {
+    const key = this.selectedTask();
+    return key === '' ? undefined : { table: 'tasks', key };
+  }
+
+  command(): string {
+    return this.found === undefined ? `mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, this.found.row);
+  }
+
+  help(): readonly KeyHint[] {
+    return [
+      { key: 'Tab [ ]', label: `pages: ${this.pages.map(({ name }) => name).join(', ')}` },
+      { key: 'a', label: `what may be done to the ${this.kind.noun} (each asks first)` },
+      ...this.rowsHelp,
+      { key: 'e', label: 'a shell in its task' },
+      { key: 'i', label: 'ids and command in full' },
+      FILTER,
+      SORT,
+      REVERSE,
+    ];
+  }
+
+  filterPort(): FilterPort {
+    return this.page.list;
+  }
+
+  sortPort(): SortPort {
+    return this.page.list;
+  }
+
+  pause(isPaused: boolean): void {
+    for (const { list } of this.pages) list.pause(isPaused);
+  }
+
+  close(): readonly [] {
+    return [];
+  }
+
+  protected get page(): DetailPage {
+    return this.pages.find(({ name }) => name === this.pageName) ?? this.pages[0];
+  }
+
+  protected whyNotChange(): string | undefined {
+    if (this.isGone) return `${this.id} is no more.`;
+    return this.world.whyNotChange() ?? this.standing.whyNotChange();
+  }
+
+  /** `act`, or why nothing may be changed. */
+  protected ifAllowed(act: () => readonly Effect[]): readonly Effect[] {
+    const why = this.whyNotChange();
+    return why === undefined ? act() : [{ kind: 'say', text: why, isBad: true }];
+  }
+
+  protected rowHints(): readonly KeyHint[] {
+    if (this.selectedTask() === '') return [];
+    return [
+      { key: 'Enter', label: 'task' },
+      { key: 'l', label: 'log' },
+    ];
+  }
+
+  protected thingKey(key: KeyName, found: Found, area: Area): readonly Effect[] | undefined {
+    const { kind, world } = this;
+    const { row } = found;
+    switch (key) {
+      case 'enter':
+      case 'l':
+        return [openTask(world, this.selectedTask(), key === 'l' ? 'Log' : 'Facts', NO_TASK)];
+      case 'e': {
+        const task = world.model.tables.tasks.get(this.selectedTask());
+        return task === undefined ? [{ kind: 'say', text: NO_TASK }] : openShell(task, world);
+      }
+      case 'a':
+        return this.ifAllowed(() => [actionMenu(row.key, this.actions(found))]);
+      case 'x':
+        return this.ifAllowed(() => this.askToEnd(found));
+      case 'w': {
+        const note = this.page.list.selected?.row.note ?? '';
+        const lines = kind.why(
+          row,
+          world.model.masterTime(area.nowMs),
+          note === '' ? [] : [`What is selected: ${note}`],
+        );
+        return [{ kind: 'show', title: `Why: ${sanitize(row.key)}`, lines }];
+      }
+      case 'i':
+        return [{ kind: 'show', title: 'Ids in full', lines: this.idLines(found) }];
+      default:
+        return undefined;
+    }
+  }
+
+  private turnPage(step: number): readonly Effect[] {
+    const { pages } = this;
+    this.turnTo(pages[(pages.indexOf(this.page) + step + pages.length) % pages.length]?.name ?? '');
+    return [];
+  }
+}

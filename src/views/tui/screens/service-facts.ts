@@ -1,0 +1,91 @@
+/** What is known of one app or job, as lines: how it stands and why first, since the end is cut where there is little room. */
+import {
+  formatAge,
+  formatAgeOf,
+  formatCount,
+  formatScalar,
+  formatSize,
+  formatTimeAndAge,
+} from '../../../base/text/format.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
+import { headOfApp, readyText, titleOfJob, whenAskedText } from '../../facts/app-words.js';
+import { glyphOf } from '../../facts/glyphs.js';
+import type { Severity } from '../../facts/rows.js';
+import type { AppDetail, AppRow, JobDetail, JobRow } from '../../facts/service-rows.js';
+import { usageBar } from '../../text/bars.js';
+import { type Line, span, styleOf } from './paint.js';
+import type { FactContext } from './thing-facts.js';
+import { indented } from './wrap.js';
+
+const BAR_CELLS = 20;
+
+export function appFactLines(
+  { addresses, program, role, rollout, row }: AppDetail,
+  context: FactContext,
+): readonly Line[] {
+  const { now, unicode, width } = context;
+  const { changedAt, cpus, memMb, note, severity, wanted } = row;
+  const progress = (done: number) =>
+    `  ${usageBar(wanted === 0 ? 1 : done / wanted, BAR_CELLS, unicode)}  ${formatCount(done)} of ${formatCount(wanted)} done`;
+  return [
+    headline(`${headOfApp(row).title}: ${readyText(row)}`, row.key, severity, context),
+    ...indented(note, width),
+    ...(rollout === null ? [] : [progress(rollout.done)]),
+    ...indented(failureText(row, now), width),
+    `  runs ${program}`,
+    `  each has ${formatScalar(cpus)} CPU, ${formatSize(memMb)}  role ${role}  changed ${formatTimeAndAge(changedAt, now)}`,
+    ...(addresses.length === 0 ? [] : [`  addresses ${addresses.join(' ')}`]),
+  ];
+}
+
+export function jobFactLines({ program, role, row }: JobDetail, context: FactContext): readonly Line[] {
+  const { now, width } = context;
+  return [
+    headline(titleOfJob(row), row.key, row.severity, context),
+    ...indented(nextText(row, now), width),
+    ...indented(row.schedule === '' ? '' : `schedule ${row.schedule}`, width),
+    `  runs ${program}`,
+    `  role ${role}`,
+  ];
+}
+
+function headline(text: string, name: string, severity: Severity, { isGone }: FactContext): Line {
+  if (isGone) return [span(`? ${name} is no more; this is how it was last seen`, 'unknown')];
+  return [span(`${glyphOf(severity)} ${text}`, styleOf(severity))];
+}
+
+/** '': there was none. */
+function failureText({ failure }: AppRow, now: number): string {
+  return failure === null ? '' : `Last failure ${formatAgeOf(failure.at, now)} ago: ${failure.text}`;
+}
+
+function nextText(row: JobRow, now: number): string {
+  return row.nextAt === null ? whenAskedText(row) : `It runs again in ${formatAge(row.nextAt - now)}.`;
+}
+
+/** What is under way or why it waits, and what went wrong last; '': nothing. */
+export function appNote(row: AppRow, now: number): string {
+  return `${row.note} ${failureText(row, now)}`.trim();
+}
+
+/** The answer to `w`. */
+export function whyApp(row: AppRow, now: number, more: readonly string[] = []): readonly string[] {
+  const lines = [`${headOfApp(row).title}: ${readyText(row)}.`, row.note, failureText(row, now), ...more];
+  return [
+    ...lines.filter((line) => line !== ''),
+    '',
+    `More: ${shellCommand(['mesoctl', 'why', 'app', row.key.slice(1)])}`,
+  ];
+}
+
+export function whyJob(row: JobRow, now: number, more: readonly string[] = []): readonly string[] {
+  const { key, last } = row;
+  const since = last === null ? '' : `, ${formatAgeOf(last.at, now)} ago${last.note === '' ? '' : `: ${last.note}`}`;
+  return [
+    `${titleOfJob(row)}${since}`,
+    nextText(row, now),
+    ...more,
+    '',
+    `More: ${shellCommand(['mesoctl', 'why', 'job', key])}`,
+  ];
+}

@@ -1,0 +1,172 @@
+/** All apps, or all jobs: the two pages of the eighth screen. Below the rows stands in full what the selected one has to say. */
+import { formatCount } from '../../../base/text/format.js';
+import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
+import { rankOf } from '../../facts/health.js';
+import type { Severity } from '../../facts/rows.js';
+import type { AnyRow } from '../../model/table.js';
+import { sanitize } from '../../text/width.js';
+import { pagesLine } from './header.js';
+import { type Line, type Span, span, spread, styleOf } from './paint.js';
+import { FILTER, PROBLEMS_FIRST, REVERSE, ROOMY_FROM, SORT } from './row-list.js';
+import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, Screen, ScreenWorld, SortPort } from './screen.js';
+import { actionMenu } from './service-actions.js';
+import { type ServiceKind, showCommandOf } from './service-kinds.js';
+import { ServicesStanding } from './services-standing.js';
+import { fitStates, stateCount } from './table-specs.js';
+import { ToldList } from './told-list.js';
+import { firstLines } from './wrap.js';
+
+const NOTE_LINES = 2;
+const LEAD_FROM = 64;
+const OPEN: KeyHint = { key: 'Enter', label: 'open' };
+const ROW_KEYS: ReadonlySet<KeyName> = new Set(['enter', 'a', 'x', 'l', 'w', 'i']);
+
+export class ServicesScreen<R extends AnyRow> implements Screen {
+  readonly topic: ServicesTopic;
+  private readonly list: ToldList<R>;
+  private readonly standing = new ServicesStanding();
+  /** Of all rows: made when news come, not for each frame. */
+  private totals: { readonly lead: string; readonly states: readonly Span[] } = { lead: '', states: [] };
+
+  constructor(
+    private readonly world: ScreenWorld,
+    private readonly kind: ServiceKind<R>,
+  ) {
+    this.topic = { kind: kind.list };
+    this.list = new ToldList(world, {
+      fields: kind.fields,
+      nameOf: ({ key }) => key,
+      order: { ...PROBLEMS_FIRST, thenBy: 'by name' },
+    });
+  }
+
+  onServices(news: ServicesNews): void {
+    this.standing.take(news);
+    const told = this.kind.rowsIn(news);
+    if (told === undefined) return;
+    this.list.take(told);
+    const rows = [...this.list.rows];
+    const lead = rows.length === 0 ? undefined : this.kind.lead?.(rows);
+    this.totals = { lead: lead ?? '', states: stateCounts(rows, this.kind.stateOf) };
+  }
+
+  body(area: Area): readonly BodyLine[] {
+    const { columns } = area;
+    const { kind, list, standing, totals } = this;
+    const isRoomy = area.rows >= ROOMY_FROM;
+    const pages = spread(pagesLine(['Apps', 'Jobs'], kind.title), columns < LEAD_FROM ? '' : totals.lead, columns);
+    const above = [...(isRoomy ? [pages] : []), ...standing.lines(columns)];
+    if (!standing.isKnown) return [...above, '', `  ${standing.unknownText}`];
+    const rows = area.rows - above.length - (isRoomy ? NOTE_LINES : 0);
+    const title = `${kind.title} ${formatCount(list.size)}`;
+    const summary = (room: number) => [title, ...fitStates(totals.states, room - title.length)];
+    const lines = list.body({ ...area, rows }, { summary, empty: kind.empty });
+    if (!isRoomy) return [...above, ...lines];
+    return [...above, ...lines, ...Array.from({ length: rows - lines.length }, () => ''), ...this.noteLines(area)];
+  }
+
+  status(): Line {
+    return this.standing.isKnown ? this.list.status() : '';
+  }
+
+  hints(): readonly KeyHint[] {
+    const acts = this.whyNotChange() === undefined ? [{ key: 'a', label: 'actions' }] : [];
+    const other = { key: '8', label: this.other };
+    return this.standing.isKnown
+      ? [FILTER, SORT, OPEN, ...acts, other, { key: 'w', label: 'why' }, { key: 'l', label: 'log' }]
+      : [other];
+  }
+
+  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+    if (key === '8' || key === '[' || key === ']') return [{ kind: 'go', screen: this.other }];
+    const effects = this.list.handleKey(key, area.nowMs);
+    if (effects !== undefined || !ROW_KEYS.has(key)) return effects;
+    const { selected } = this.list;
+    if (selected === undefined) return [{ kind: 'say', text: 'There is nothing to do it with.' }];
+    if (!this.list.has(selected.key)) return [{ kind: 'say', text: `${selected.key} is no more.` }];
+    return [this.rowKey(key, selected.row, this.world.model.masterTime(area.nowMs))];
+  }
+
+  subject(): undefined {
+    return undefined;
+  }
+
+  command(): string {
+    const { selected } = this.list;
+    return selected === undefined ? `mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, selected.row);
+  }
+
+  help(): readonly KeyHint[] {
+    const { log, noun } = this.kind;
+    return [
+      { key: '8 [ ]', label: this.other },
+      FILTER,
+      SORT,
+      REVERSE,
+      OPEN,
+      { key: 'a', label: `what may be done to the ${noun} (each asks first)` },
+      { key: 'x', label: `delete the ${noun} (asks first)` },
+      log,
+    ];
+  }
+
+  filterPort(): FilterPort {
+    return this.list;
+  }
+
+  sortPort(): SortPort {
+    return this.list;
+  }
+
+  pause(isPaused: boolean): void {
+    this.list.pause(isPaused);
+  }
+
+  close(): readonly [] {
+    return [];
+  }
+
+  private get other(): 'apps' | 'jobs' {
+    return this.kind.list === 'apps' ? 'jobs' : 'apps';
+  }
+
+  private whyNotChange(): string | undefined {
+    return this.world.whyNotChange() ?? this.standing.whyNotChange();
+  }
+
+  private noteLines({ columns, nowMs }: Area): readonly Line[] {
+    const row = this.list.selected?.row;
+    if (row === undefined) return [];
+    const note = this.kind.noteOf(row, this.world.model.masterTime(nowMs));
+    return firstLines(note, columns, NOTE_LINES).map((line) => [span(line, styleOf(row.severity))]);
+  }
+
+  private rowKey(key: KeyName, row: R, now: number): Effect {
+    const { kind, world } = this;
+    if (key === 'enter') return { kind: 'open-service', topic: { kind: kind.noun, id: row.key } };
+    if (key === 'l') return kind.openLog(row, world);
+    if (key === 'w') return { kind: 'show', title: `Why: ${sanitize(row.key)}`, lines: kind.why(row, now) };
+    if (key === 'i') return { kind: 'show', title: 'Ids in full', lines: [`${kind.noun}        ${row.key}`] };
+    const why = this.whyNotChange();
+    if (why !== undefined) return { kind: 'say', text: why, isBad: true };
+    const actions = kind.actions(row, world);
+    return (
+      (key === 'x' ? actions.find((action) => action.key === 'd')?.effect : undefined) ?? actionMenu(row.key, actions)
+    );
+  }
+}
+
+/** `  running 12  waiting 1  ! failing 2`: the worst last, as on the other screens. */
+function stateCounts<R extends AnyRow>(rows: readonly R[], stateOf: (row: R) => string | undefined): readonly Span[] {
+  const counts = new Map<string, { readonly severity: Severity; count: number }>();
+  for (const row of rows) {
+    const state = stateOf(row);
+    if (state === undefined) continue;
+    const known = counts.get(state);
+    if (known === undefined) counts.set(state, { severity: row.severity, count: 1 });
+    else known.count += 1;
+  }
+  return [...counts]
+    .sort(([a, ofA], [b, ofB]) => rankOf(ofB.severity) - rankOf(ofA.severity) || (a < b ? -1 : 1))
+    .flatMap(([state, { count, severity }]) => stateCount(state, count, severity === 'bad'));
+}

@@ -1,0 +1,53 @@
+/** Whether services answer, as a screen of apps or jobs says it. What they said before stays on the screen, and nothing is changed meanwhile. */
+
+import type { ServicesNews } from '../../control/services-news.js';
+import { NO_SERVICES, START_SERVICES } from '../../facts/app-words.js';
+import { sanitize } from '../../text/width.js';
+import { type Line, span } from './paint.js';
+import { wrapWords } from './wrap.js';
+
+const MOST_LINES = 3;
+
+export class ServicesStanding {
+  private trouble = '';
+  private isSlow = false;
+  private hasAnswer = false;
+
+  /** They have told what there is, at some time. */
+  get isKnown(): boolean {
+    return this.hasAnswer;
+  }
+
+  /** What stands in the place of rows until they have. */
+  get unknownText(): string {
+    return this.trouble === '' && !this.isSlow ? 'Asking the services.' : '';
+  }
+
+  take(news: ServicesNews): void {
+    this.isSlow = news.kind === 'slow';
+    if (this.isSlow) return;
+    if (news.kind === 'failed') this.trouble = `The services could not be asked: ${sanitize(news.reason)}`;
+    else if (news.kind === 'none')
+      this.trouble = this.hasAnswer ? 'Nothing runs apps in this cluster now.' : `${NO_SERVICES}\n${START_SERVICES}`;
+    else {
+      this.trouble = '';
+      this.hasAnswer = true;
+    }
+  }
+
+  /** Why nothing may be changed now; undefined: it may. */
+  whyNotChange(): string | undefined {
+    return this.trouble === '' ? undefined : 'Not while the services do not answer. r asks them now.';
+  }
+
+  /** None while all is well. */
+  lines(columns: number): readonly Line[] {
+    if (this.trouble === '') return this.isSlow ? [[span('~ The services take long to answer.', 'waiting')]] : [];
+    const lines = this.trouble
+      .split('\n')
+      .flatMap((text) => wrapWords(text, Math.max(1, columns - 2)))
+      .slice(0, MOST_LINES);
+    const all = this.hasAnswer ? [...lines, 'Below is what they said last.'] : lines;
+    return all.map((line, index) => [span(`${index === 0 ? '?' : ' '} ${line}`, 'unknown')]);
+  }
+}

@@ -1,0 +1,56 @@
+/** Rows that services tell of, as a list: sorted, filtered and moved in as those of the model. */
+import type { RowNews } from '../../control/services-news.js';
+import { sameValue } from '../../model/same-value.js';
+import { type AnyRow, RowTable } from '../../model/table.js';
+import { type ListWords, RowList, type RowListOptions } from './row-list.js';
+import type { Area, BodyLine, ScreenWorld } from './screen.js';
+
+export class ToldList<R extends AnyRow> extends RowList<R> {
+  private readonly table: RowTable<R>;
+  private readonly clock: { now: number };
+  private readonly all = new Map<string, R>();
+  private generation = 0;
+
+  constructor(world: ScreenWorld, options: Omit<RowListOptions<R>, 'table'>) {
+    const clock = { now: 0 };
+    const table = new RowTable(options.fields, clock);
+    super(world, { ...options, table });
+    this.clock = clock;
+    this.table = table;
+  }
+
+  /** Whatever the filter is. */
+  get rows(): Iterable<R> {
+    return this.all.values();
+  }
+
+  get size(): number {
+    return this.all.size;
+  }
+
+  has(key: string): boolean {
+    return this.all.has(key);
+  }
+
+  /** A row that says what it said before stays the same object: it is neither sorted nor painted again. */
+  take({ gone, rows }: RowNews<R>): void {
+    const { all, table } = this;
+    this.generation += 1;
+    for (const row of rows) {
+      const before = all.get(row.key);
+      const kept = before !== undefined && sameValue(before, row) ? before : row;
+      all.set(row.key, kept);
+      table.put(kept, this.generation);
+    }
+    for (const key of gone === 'others' ? table.notOf(this.generation) : gone) {
+      all.delete(key);
+      table.remove(key);
+    }
+  }
+
+  override body(area: Area, words: ListWords): readonly BodyLine[] {
+    this.clock.now = this.world.model.masterTime(area.nowMs);
+    this.table.tick();
+    return super.body(area, words);
+  }
+}

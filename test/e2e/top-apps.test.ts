@@ -1,0 +1,54 @@
+/** `mesoctl top` with real services: an app appears, is scaled, leads to the log of an instance, and is deleted. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { mesoctlPath } from '../harness/process.mjs';
+import { endAllPrograms, PtyProgram } from '../harness/pty.js';
+import { mesoctl } from './cli-process.js';
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ agents: 1, master: { args: ['--services'] } });
+});
+
+afterAll(async () => {
+  await endAllPrograms();
+  await cluster?.stop();
+});
+
+test('an app appears, is scaled, shows what an instance writes, and is deleted', async () => {
+  const master = ['--master', cluster.master.address];
+  const top = new PtyProgram({ command: process.execPath, args: [mesoctlPath, 'top', ...master, '--screen', 'apps'] });
+  await top.waitForText('No apps yet');
+  const run = await mesoctl([
+    'app',
+    'run',
+    'hello',
+    '--detach',
+    ...master,
+    '--',
+    'echo 6 times 7 is $((6*7)); sleep 1000',
+  ]);
+  expect(run).toMatchObject({ status: 0 });
+  await top.waitFor('the app', (screen) => /\/hello +RUNNING +1\/1/.test(screen) && screen.includes('a actions'));
+
+  top.type('as2\r');
+  await top.waitForText('From 1 instance to 2.');
+  top.type('y');
+  await top.waitFor('two instances', (screen) => /\/hello +RUNNING +2\/2/.test(screen));
+
+  // Services and the master tell of a task each by themselves.
+  top.type('5');
+  await top.waitFor('their tasks', (screen) => /Tasks 2 +running 2/.test(screen));
+  top.type('8\r');
+  await top.waitForText('Instances 2');
+  top.type('l');
+  await top.waitFor('the log', (screen) => screen.includes('[Log]') && screen.includes('6 times 7 is 42'));
+
+  top.type('8');
+  await top.waitFor('the list', (screen) => screen.includes('[8]Apps') && screen.includes('a actions'));
+  top.type('x');
+  await top.waitForText('type hello to do it');
+  top.type('hello\r');
+  await top.waitForText('Apps 0');
+}, 120_000);

@@ -1,0 +1,128 @@
+/** Drives `top` on a cluster with apps and jobs: what it wishes to follow is answered at once. */
+import { vi } from 'vitest';
+import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
+import {
+  newsOfApp,
+  newsOfApps,
+  newsOfJob,
+  newsOfJobs,
+  type ServicesNews,
+  type ServicesTopic,
+} from '../../../src/views/control/services-news.js';
+import { createClusterModel } from '../../../src/views/model/cluster-model.js';
+import type { UiOptions, Wish } from '../../../src/views/tui/ui.js';
+import type * as api from '../../../src/wire/gen/mesoctl-api.js';
+import { type FakeServices, fillServices } from '../../harness/fake-services.js';
+import { Driver } from './driver.js';
+import { infoOf, NOW_MS } from './mockup-cluster.js';
+
+export const FRAMEWORK = 'F-services';
+
+export class ServicesDriver extends Driver {
+  readonly apps = new Map<string, AppReport>();
+  readonly jobs = new Map<string, JobReport>();
+  /** What is told in the place of answers. */
+  trouble: ServicesNews | undefined;
+  /** What is followed now. */
+  topic: ServicesTopic | undefined;
+
+  constructor(options: Partial<UiOptions> = {}) {
+    super(createClusterModel(), options);
+    vi.setSystemTime(NOW_MS);
+    fillServices(this as unknown as FakeServices);
+    vi.useRealTimers();
+    const time = NOW_MS / 1000;
+    this.model.apply(
+      { type: 'SUBSCRIBED', time, subscribed: { info: infoOf(), heartbeat_interval_seconds: 1 } },
+      NOW_MS,
+    );
+    this.model.apply({ type: 'SNAPSHOT', time, snapshot: { tasks: this.#tasks() } }, NOW_MS);
+    this.model.apply({ type: 'SNAPSHOT_END', time }, NOW_MS);
+  }
+
+  override press(keys: string): this {
+    for (const name of keys.split(' ')) {
+      const from = this.wishes.length;
+      super.press(name);
+      for (const wish of this.wishes.slice(from)) {
+        if (wish.kind === 'stop-services') this.topic = undefined;
+        if (wish.kind !== 'follow-services') continue;
+        this.topic = wish.topic;
+        this.tell();
+      }
+    }
+    return this;
+  }
+
+  /** How it is now. */
+  tell(): this {
+    if (this.topic !== undefined) this.ui.onServices(this.trouble ?? this.#newsOf(this.topic));
+    this.frame();
+    return this;
+  }
+
+  takeChanges(): readonly Wish[] {
+    return this.takeWishes().filter(
+      ({ kind }) => kind === 'change-app' || kind === 'change-job' || kind === 'kill-task',
+    );
+  }
+
+  /** In every place where text is somebody else's. */
+  sayEverywhere(text: string): this {
+    for (const app of [...this.apps.values()]) {
+      const id = `${app.id}${text}`;
+      this.apps.delete(app.id);
+      this.apps.set(id, {
+        ...app,
+        id,
+        spec: { ...app.spec, cmd: text, role: text },
+        addresses: [text],
+        versions: app.versions.map(({ version }) => ({ version, by: { principal: text, message: text } })),
+        lastFailure: app.lastFailure && { ...app.lastFailure, host: text, message: text },
+        rollout: app.rollout && { ...app.rollout, reason: text },
+        instances: app.instances?.map((one) => ({
+          ...one,
+          id: `${text}${one.id}`,
+          place: one.place && { ...one.place, host: text },
+        })),
+      });
+    }
+    for (const job of [...this.jobs.values()]) {
+      const id = `${job.spec.id}${text}`;
+      const schedules = job.spec.schedules.map((schedule) => ({ ...schedule, timezone: text }));
+      this.jobs.delete(job.spec.id);
+      this.jobs.set(id, {
+        ...job,
+        spec: { ...job.spec, id, schedules, run: { ...job.spec.run, cmd: text } },
+        runs: job.runs.map((run) => ({ ...run, id: text, exitStatus: undefined, message: text })),
+      });
+    }
+    return this;
+  }
+
+  #newsOf(topic: ServicesTopic): ServicesNews {
+    if ('id' in topic)
+      return topic.kind === 'app'
+        ? newsOfApp(this.apps.get(topic.id), FRAMEWORK)
+        : newsOfJob(this.jobs.get(topic.id), FRAMEWORK);
+    return topic.kind === 'apps'
+      ? newsOfApps([...this.apps.values()], 'others', FRAMEWORK)
+      : newsOfJobs([...this.jobs.values()], 'others', FRAMEWORK);
+  }
+
+  #tasks(): api.Task[] {
+    const apps = [...this.apps.values()];
+    const live = apps.flatMap(({ instances = [] }) => instances);
+    const ended = [
+      ...apps.flatMap(({ lastFailure }) => lastFailure ?? []),
+      ...[...this.jobs.values()].flatMap(({ runs }) => runs),
+    ];
+    const taskOf = ({ taskId }: { readonly taskId: string }, state: 'TASK_RUNNING' | 'TASK_FAILED'): api.Task => ({
+      framework_id: { value: FRAMEWORK },
+      task_id: { value: taskId },
+      state,
+      since: NOW_MS / 1000 - 20,
+    });
+    return [...live.map((one) => taskOf(one, 'TASK_RUNNING')), ...ended.map((one) => taskOf(one, 'TASK_FAILED'))];
+  }
+}

@@ -1,0 +1,196 @@
+/** When services are asked for what: by their events, seldom without, and not at all afterwards. Time is the test's. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { MesoError } from '../../../../src/base/error.js';
+import { pause } from '../../../../src/client/back-off.js';
+import type { ServicesEvent } from '../../../../src/services/client/services-client.js';
+import { ServicesFeed } from '../../../../src/views/control/services-feed.js';
+import type { ServicesNews, ServicesTopic } from '../../../../src/views/control/services-news.js';
+import { reportOf } from '../../apps/fixtures.js';
+
+const APP = reportOf({});
+let over: AbortController;
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  over = new AbortController();
+});
+
+afterEach(() => {
+  over.abort();
+  vi.useRealTimers();
+});
+
+class Scheduler {
+  readonly ids = new Set(['/a', '/b']);
+  readonly asked: string[] = [];
+  readonly news: ServicesNews[] = [];
+  isThere = true;
+  listTakesMs = 0;
+  failure: Error | undefined;
+  streamFailure: Error | undefined;
+  openStreams = 0;
+  readonly #waiting: (ServicesEvent | 'end')[] = [];
+  #wake = () => {};
+
+  async follow(topic: ServicesTopic): Promise<this> {
+    const clock = { unixMs: () => Date.now(), pause };
+    const reach = async () => (this.isThere ? this : undefined);
+    void new ServicesFeed({ topic, reach, clock, onNews: (news) => this.news.push(news), signal: over.signal }).run();
+    await vi.advanceTimersByTimeAsync(0);
+    return this;
+  }
+
+  /** What is asked in that time. */
+  async askedIn(ms: number): Promise<readonly string[]> {
+    await vi.advanceTimersByTimeAsync(ms);
+    return this.asked.splice(0);
+  }
+
+  tell(...bodies: readonly (ServicesEvent['body'] | 'end')[]): void {
+    this.#waiting.push(...bodies.map((body) => (body === 'end' ? body : { type: 'any', body })));
+    this.#wake();
+  }
+
+  frameworkId = async () => 'F';
+
+  async apps() {
+    this.#count('apps');
+    if (this.listTakesMs > 0) await pause(this.listTakesMs);
+    return [...this.ids].map((id) => ({ ...APP, id }));
+  }
+
+  async app(id: string) {
+    this.#count(id);
+    return this.ids.has(id) ? { ...APP, id } : undefined;
+  }
+
+  async jobs() {
+    this.#count('jobs');
+    return [];
+  }
+
+  async job(id: string) {
+    this.#count(id);
+    return undefined;
+  }
+
+  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
+    this.asked.push('events');
+    if (this.streamFailure !== undefined) throw this.streamFailure;
+    this.openStreams += 1;
+    onOpen();
+    signal.addEventListener('abort', () => this.#wake());
+    while (!signal.aborted) {
+      const event = this.#waiting.shift();
+      if (event === 'end') break;
+      if (event !== undefined) yield event;
+      else
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+    this.openStreams -= 1;
+  }
+
+  #count(what: string): void {
+    this.asked.push(what);
+    if (this.failure !== undefined) throw this.failure;
+  }
+}
+
+test('the stream is opened first, and a quiet list is asked for each five seconds', async () => {
+  const scheduler = await new Scheduler().follow({ kind: 'apps' });
+  expect(await scheduler.askedIn(4_900)).toEqual(['events', 'apps']);
+  expect(scheduler.news).toMatchObject([{ kind: 'apps', rows: [{ key: '/a' }, { key: '/b' }], gone: 'others' }]);
+  expect(await scheduler.askedIn(10_000)).toEqual(['apps', 'apps']);
+});
+
+test.each([
+  { appId: '/b' },
+  { runSpecId: '/b' },
+  { appDefinition: { id: '/b' } },
+  { plan: { steps: [{ actions: [{ app: '/b' }] }] } },
+])('after %j only that app is asked for', async (body) => {
+  const scheduler = await new Scheduler().follow({ kind: 'apps' });
+  await scheduler.askedIn(0);
+  scheduler.ids.delete('/b');
+  scheduler.tell({ jobId: 'report' }, { remoteAddress: '::1' }, body);
+  expect(await scheduler.askedIn(1_000)).toEqual(['/b']);
+  expect(scheduler.news.at(-1)).toEqual({ kind: 'apps', rows: [], gone: ['/b'] });
+});
+
+test('the list of jobs hears of runs only', async () => {
+  const scheduler = await new Scheduler().follow({ kind: 'jobs' });
+  scheduler.tell({ appId: '/a' }, { jobId: 'report' });
+  expect(await scheduler.askedIn(1_000)).toEqual(['events', 'jobs', 'report']);
+});
+
+test('an opened app is asked for four times a second in a flood of its events, and not for those of others', async () => {
+  const scheduler = await new Scheduler().follow({ kind: 'app', id: '/a' });
+  scheduler.tell({ appId: '/b' });
+  expect(await scheduler.askedIn(1_000)).toEqual(['events', '/a']);
+  for (let ms = 0; ms < 999; ms += 1) {
+    scheduler.tell({ appId: '/a' });
+    await vi.advanceTimersByTimeAsync(1);
+  }
+  expect(await scheduler.askedIn(0)).toHaveLength(4);
+});
+
+test('10,000 apps that take half a second are asked for seldom: one by one, and all only when very many have changed', async () => {
+  const scheduler = new Scheduler();
+  for (let index = 0; index < 10_000; index++) scheduler.ids.add(`/${index}`);
+  scheduler.listTakesMs = 500;
+  await scheduler.follow({ kind: 'apps' });
+  expect(await scheduler.askedIn(1_000)).toEqual(['events', 'apps']);
+  const changed = (count: number) => Array.from({ length: count }, (_, index) => ({ appId: `/${index}` }));
+  scheduler.tell(...changed(100));
+  expect(await scheduler.askedIn(1_000)).toHaveLength(100);
+  scheduler.tell(...changed(5_000));
+  expect(await scheduler.askedIn(3_000)).not.toContain('apps');
+  expect(await scheduler.askedIn(1_000)).toEqual(['apps']);
+  expect(await scheduler.askedIn(45_000)).toEqual([]);
+});
+
+test('an account that gets no events is served by asking each two seconds, and tries for them once', async () => {
+  const scheduler = new Scheduler();
+  scheduler.streamFailure = new MesoError('NOT_ALLOWED', 'Events are of all apps', { details: { status: 403 } });
+  await scheduler.follow({ kind: 'apps' });
+  expect(await scheduler.askedIn(4_000)).toEqual(['events', 'apps', 'apps', 'apps']);
+  expect(scheduler.news.map(({ kind }) => kind)).toEqual(['apps', 'apps', 'apps']);
+});
+
+test('a stream that ends is opened again, and all is asked for: nobody tells what happened meanwhile', async () => {
+  const scheduler = await new Scheduler().follow({ kind: 'apps' });
+  await scheduler.askedIn(3_000);
+  scheduler.tell('end');
+  expect(await scheduler.askedIn(0)).toEqual(['events', 'apps']);
+});
+
+test('it tells that there are none, that they refuse, that they take long, and goes on by itself', async () => {
+  const scheduler = new Scheduler();
+  scheduler.isThere = false;
+  await scheduler.follow({ kind: 'apps' });
+  scheduler.isThere = true;
+  scheduler.failure = new MesoError('NOT_ALLOWED', 'no', { details: { status: 403 } });
+  await vi.advanceTimersByTimeAsync(2_000);
+  scheduler.failure = undefined;
+  scheduler.listTakesMs = 3_000;
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(scheduler.news).toMatchObject([
+    { kind: 'none' },
+    { kind: 'failed', reason: expect.stringContaining('your account may not') },
+    { kind: 'slow' },
+    { kind: 'apps' },
+  ]);
+  expect(scheduler.openStreams).toBe(1);
+});
+
+test('afterwards nothing is asked, told, open or waiting', async () => {
+  const scheduler = new Scheduler();
+  scheduler.listTakesMs = 3_000;
+  await scheduler.follow({ kind: 'apps' });
+  await scheduler.askedIn(0);
+  over.abort();
+  expect(await scheduler.askedIn(60_000)).toEqual([]);
+  expect([scheduler.news, scheduler.openStreams, vi.getTimerCount()]).toEqual([[], 0, 0]);
+});
