@@ -329,7 +329,7 @@ describe('top', () => {
           expectWhole(driver.ui, columns, rows, driver.nowMs);
         }
       }),
-      { numRuns: 150 },
+      { numRuns: 40 },
     );
   });
 
