@@ -52,13 +52,13 @@ async function importAll(...args: readonly string[]): Promise<ReadonlyMap<string
 const idsOf = (items: ReadonlyMap<string, Item>, fate: string) =>
   [...items].flatMap(([id, item]) => (item.fate === fate ? [id] : [])).sort();
 
-const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/kept', 'app /volumes/secret', 'pod /pod'];
+const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/secret', 'pod /pod'];
 
 describe('app import', () => {
   test('only tells with --dry-run: what comes, what cannot run and why, what it needs', async () => {
     const items = await importAll('--dry-run');
     expect(idsOf(items, 'impossible')).toEqual(IMPOSSIBLE);
-    expect(items.get('app /volumes/kept')?.text).toContain('persistent volumes');
+    expect(items.get('app /volumes/kept')?.notes).toEqual([expect.stringContaining('its data does not move')]);
     expect(items.get('app /team/secret')?.text).toContain('secrets');
     expect(items.get('app /old')?.notes).toEqual([expect.stringContaining('"user: root"'), 'left out: storeUrls']);
     expect(items.get('app /net/own')?.notes).toEqual([
@@ -75,8 +75,8 @@ describe('app import', () => {
   test('creates them as they were, and the second time nothing', async () => {
     const { stderr, stdout } = await mesoctl(['app', 'import', login()], env);
     expect(stdout).toContain('app host: new, 1 instance.\n');
-    expect(stdout).toContain('app volumes/kept: cannot run here: ');
-    expect(stderr).toMatch(/^\d+ definitions taken over, 5 cannot run here\. See: mesoctl app list\./);
+    expect(stdout).toContain('app volumes/csi: cannot run here: ');
+    expect(stderr).toMatch(/^\d+ definitions taken over, 4 cannot run here\. See: mesoctl app list\./);
     expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
     const shown = (await (await ask(api, '/v2/apps/net/bridge')).json()) as { readonly app: object };

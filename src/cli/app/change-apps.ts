@@ -1,9 +1,11 @@
 /** `app scale`, `restart`, `rollback`, `delete`, and what steers a change: changes of apps that are there, and the wait for their end. */
+
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import type { Deployed, RolloutStep } from '../../services/client/services-client.js';
 import { refuseLocked } from '../../services/client/services-error.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
@@ -132,7 +134,7 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
   });
 }
 
-/** One that was named in full is meant. */
+/** One that was named in full is meant, unless data goes with it. */
 function mayDelete(
   reports: readonly AppReport[],
   names: readonly string[],
@@ -143,10 +145,14 @@ function mayDelete(
   const isMeant =
     reports.length === 1 &&
     first !== undefined &&
+    !hasPersistentVolumes(first.spec) &&
     names.every((name) => [first.id, nameOfApp(first.id)].includes(name));
   if (isMeant && asking.context?.confirm !== 'name') return Promise.resolve(true);
   const options: ConfirmOptions = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
-  const items = reports.map(({ id, wanted }) => `${nameOfApp(id)}, ${formatCounted(wanted, 'instance')}`);
+  const items = reports.map(({ id, spec, wanted }) => {
+    const data = hasPersistentVolumes(spec) ? ', and all data in its persistent volumes' : '';
+    return `${nameOfApp(id)}, ${formatCounted(wanted, 'instance')}${data}`;
+  });
   return confirm({ text: `Delete ${formatCounted(reports.length, 'app')}?`, items, hasDryRun: false }, options, asking);
 }
 

@@ -2,17 +2,20 @@
  * Why no agent takes an app, with numbers. The master knows it of a task of that size; what only the app's own rules forbid, as two instances on one agent,
  * the scheduler has counted.
  */
+
 import { formatCounted } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
 import type { Reject, Wait } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { engineText } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { rejectText } from '../../views/facts/app.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { describeWhy } from '../launch/no-fit.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { taskQuestion } from '../why/why-request.js';
+import { explainVolumes } from './app-volumes.js';
 
 export async function askForApp(
   { cluster }: Pick<ServicesSession, 'cluster'>,
@@ -34,7 +37,7 @@ export async function askForApp(
 
 /** `3 agents have too few cpus, the largest 32.` */
 export async function explainWait(session: ServicesSession, report: AppReport, signal: AbortSignal): Promise<string> {
-  const answer = await askForApp(session, report, signal);
+  const answer = explainVolumes(report) ?? (await askForApp(session, report, signal));
   const [reason, ...others] = answer.reasons ?? [];
   const [shortage, ...more] = reason?.shortages ?? [];
   if (reason?.code !== 'TOO_SMALL' || others.length > 0 || shortage === undefined || more.length > 0)
@@ -53,10 +56,11 @@ function questionOf(spec: AppSpec): extension.Call_Why {
   const where = spec.constraints.flatMap(([field, operator, value = '']) =>
     operator === 'IS' || operator === 'LIKE' ? [`${field.replace(/^@/, '')}${SIGNS[operator]}${value}`] : [],
   );
+  const volumes = persistentVolumesOf(spec).reduce((sum, { persistent }) => sum + persistent.size, 0);
   return taskQuestion({
     cpus: String(spec.cpus),
     mem: String(spec.mem),
-    disk: String(spec.disk),
+    disk: String(spec.disk + volumes),
     gpus: String(spec.gpus),
     ports: String(ports),
     role: spec.role,

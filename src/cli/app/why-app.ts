@@ -1,4 +1,5 @@
 /** `why app`: what keeps an app from being as it is wanted: room, failures, checks; and what to do first. */
+
 import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -7,6 +8,7 @@ import { type ServicesSession, type ServicesSessionFlags, withServices } from '.
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
+import { explainVolumes } from './app-volumes.js';
 import { askForApp } from './explain-wait.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
@@ -41,6 +43,8 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
 
 async function explainApp(report: AppReport, session: ServicesSession, signal: AbortSignal): Promise<WhyAnswer> {
   const { id, wait } = report;
+  const ofVolumes = explainVolumes(report);
+  if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0) return explainState(report);
   const answer = await askForApp(session, report, signal);
   const what = `${formatCounted(wait.count, 'instance')} of ${nameOfApp(id)} ${wait.count === 1 ? 'waits' : 'wait'} for an agent`;

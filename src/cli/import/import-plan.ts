@@ -1,8 +1,10 @@
 /** What becomes of each definition of another scheduler here: taken over, left as it is, or not possible and why. Pure. */
+
 import { isSame } from '../../services/core/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { engineText } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { readApp } from '../../services/spec/read-app.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
 import { readJob } from '../../services/spec/read-job.js';
@@ -69,6 +71,7 @@ function needsOf({ container, networks }: AppSpec): readonly string[] {
   return [
     ...(engine === undefined ? [] : [`its ${engine}`]),
     ...(names.length === 0 ? [] : [`needs agents with the network ${names.join(' and ')}`]),
+    ...(hasPersistentVolumes({ container }) ? ['its data does not move: its persistent volumes begin empty here'] : []),
   ];
 }
 

@@ -7,7 +7,7 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 export default class AppDelete extends BaseCommand {
   static override summary = 'Delete apps with all their instances and versions, and wait until they have ended.';
   static override description =
-    'One app that is named in full is deleted at once; several, or one by a part of its id, are listed and asked about.';
+    'One app that is named in full is deleted at once; several, one by a part of its id, or one with persistent\nvolumes, whose data goes with it, are listed and asked about.';
   static override examples = ['mesoctl app delete hello', 'mesoctl app delete shop/web shop/db --yes'];
   static override usage = 'APP... [flags]';
   static override helpExtras = {

@@ -147,6 +147,12 @@ export class ServicesClient {
     return this.#change({ path: `/v2/apps${pathOf(id)}?force=true`, method: 'DELETE' }, signal);
   }
 
+  /** Ends the instance, and deletes its persistent volumes. */
+  async wipe(id: string, instanceId: string, signal: AbortSignal): Promise<void> {
+    const path = `/v2/apps${pathOf(id)}/tasks/${encodeURIComponent(instanceId)}?wipe=true`;
+    await this.#ask({ path, method: 'DELETE' }, signal);
+  }
+
   async jobs(signal: AbortSignal): Promise<readonly JobReport[]> {
     const { jobs } = (await this.#ask({ path: '/mesoctl/v1/jobs' }, signal)) as { readonly jobs: readonly JobReport[] };
     return jobs;

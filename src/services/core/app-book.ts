@@ -12,6 +12,8 @@ export class AppBook {
   readonly census = new Census();
   readonly delays = new Delays();
   readonly offers = new OfferCounts();
+  /** Agents that could not make its volumes a moment ago. */
+  readonly shunned = new Set<string>();
   app: App;
   /** Newest first, without today's. */
   older: readonly App[] = [];

@@ -1,10 +1,12 @@
 /** Everything that the core knows, and what others may read of it. */
+
 import { AppBook } from './app-book.js';
 import { appIdOf } from './instance-id.js';
 import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
 import type { AgentFacts } from './protocol.js';
+import { obstacleAt, ReservationBook } from './reservation-book.js';
 import { ServicePorts } from './service-ports.js';
-import type { ServicesView, Wait } from './view.js';
+import type { SeenReservation, ServicesView, Wait } from './view.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
 
@@ -15,13 +17,17 @@ export class Books implements ServicesView {
   readonly groups = new Map<string, Group>();
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
+  readonly reservations = new ReservationBook();
   readonly agents = new Map<string, AgentFacts>();
   /** Of the master that leads. */
   region: string | undefined;
+  /** Of the framework. */
+  principal: string | undefined;
   /** Instances between ACCEPT and RUNNING. */
   underWay = 0;
   /** Of the running step. */
   monotonicMs = 0;
+  unixMs = 0;
   readonly #books = new Map<string, AppBook>();
   #areRolesNew = false;
   readonly #roles = new Map<string, number>();
@@ -59,7 +65,7 @@ export class Books implements ServicesView {
     this.#books.delete(appId);
   }
 
-  /** Of all apps and jobs. */
+  /** Of all apps, jobs and reservations. */
   get roles(): Iterable<string> {
     return this.#roles.keys();
   }
@@ -106,6 +112,12 @@ export class Books implements ServicesView {
     return this.#books.get(appId)?.lastFailure;
   }
 
+  reservationsOf(appId: string): readonly SeenReservation[] {
+    return this.reservations
+      .of(appId)
+      .map((one) => ({ ...one, obstacle: obstacleAt(this.agents.get(one.place.agentId), this.unixMs) }));
+  }
+
   waitOf(appId: string): Wait | undefined {
     const book = this.#books.get(appId);
     if (book === undefined) return undefined;
@@ -124,7 +136,7 @@ export class Books implements ServicesView {
     return this.#books.get(appId)?.revision ?? 0;
   }
 
-  /** Of an app or a job. */
+  /** Of an app, a job or a reservation. */
   countRole(role: string, change: 1 | -1): void {
     const before = this.#roles.get(role) ?? 0;
     const count = before + change;

@@ -2,6 +2,7 @@
  * Requests that change what is wanted. All of one request is one deployment, or nothing of it happens: whatever can be refused is refused before
  * the first record is touched.
  */
+
 import { isRejection } from '../../base/rejection.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { type AppOutcome, changeApp } from './change-app.js';
@@ -10,6 +11,7 @@ import { Dependencies } from './dependencies.js';
 import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
 import type { App, ChangeNote, Group } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
+import { reservationClash } from './residents.js';
 import { tell } from './tell.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
@@ -27,7 +29,9 @@ export function changeApps(context: Context, change: AppsChange, by: ChangeNote)
   const { books } = context;
   if (change.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
-  const clash = change.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
+  const clash = change.apps
+    .map((app) => clashOf(context, app) ?? reservationClash(books, app))
+    .find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
   const locks = new Set(change.apps.flatMap(({ id }) => books.lockOf(id) ?? []));
   if (locks.size > 0 && !change.force) return { type: 'locked', deployments: [...locks] };

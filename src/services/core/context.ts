@@ -1,4 +1,5 @@
 /** What every part of the core works with. One per core; `now` is that of the running step. Parts are functions over this. */
+
 import type { Instant } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
 import type { Rejection } from '../../base/rejection.js';
@@ -16,6 +17,7 @@ import { Outbox } from './outbox.js';
 import { Placing } from './placing.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { RestingPorts } from './resting-ports.js';
+import { VolumeKeeper } from './volume-keeper.js';
 import { Works } from './works.js';
 
 export interface ServicesCoreOptions {
@@ -44,6 +46,7 @@ export class Context {
   readonly changed = new Set<string>();
   readonly kills = new Kills();
   readonly placing = new Placing();
+  readonly volumes = new VolumeKeeper();
   readonly restingPorts = new RestingPorts();
   /** Deployments that may be able to go on. */
   readonly checked = new Set<string>();
@@ -79,6 +82,7 @@ export class Context {
   set now(now: Instant) {
     this.#now = now;
     this.books.monotonicMs = now.monotonicMs;
+    this.books.unixMs = now.unixMs;
   }
 
   after(delayMs: number, run: () => void): TimerHandle {

@@ -1,22 +1,27 @@
 /** What waits for offers now, for the pass that places it. */
+
 import type { Demand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { hasPersistentVolumes } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
+import type { Books } from './books.js';
 import type { Standing, Standings } from './census.js';
-import { type Group, type Instance, type Place, taskIdOf } from './model.js';
+import { type Instance, type Place, taskIdOf } from './model.js';
+import { isKept } from './reservation-book.js';
+import { homesOf } from './residents.js';
 import type { Wish } from './role-demand.js';
 
 const PLACED: readonly Standing[] = ['coming', 'up', 'ready', 'unheard', 'silent', 'leaving'];
 
 export interface DemandOptions {
-  readonly groups: ReadonlyMap<string, Group>;
+  readonly books: Books;
   readonly monotonicMs: number;
   /** Of those who wait, for each configuration. */
   readonly most: number;
 }
 
-export function demandsOf(book: AppBook, { groups, monotonicMs, most }: DemandOptions): readonly Demand[] {
-  return wantedOf(book, monotonicMs).map(({ spec, version }) => {
+export function demandsOf(book: AppBook, { books, monotonicMs, most }: DemandOptions): readonly Demand[] {
+  const demands = wantedOf(book, monotonicMs).map(({ spec, version }): Demand => {
     const standings = book.census.of(version);
     return {
       id: spec.id,
@@ -25,9 +30,32 @@ export function demandsOf(book: AppBook, { groups, monotonicMs, most }: DemandOp
       waiting: waitingOf(standings.waiting, most),
       placed: placesOf(standings),
       underWay: standings.coming.size,
-      enforcesRole: groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
+      enforcesRole: books.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
+      ...(hasPersistentVolumes(spec) ? ofResidents(books, book, standings.waiting) : {}),
     };
   });
+  return hasPersistentVolumes(book.app.spec) ? withOneMaker(demands) : demands;
+}
+
+/** Only the newest makes volumes: in one pass none counts where the others go, and a constraint that is broken so stays broken. */
+function withOneMaker(demands: readonly Demand[]): readonly Demand[] {
+  const versions = demands.filter(({ waiting }) => waiting.length > 0).map(({ version }) => version);
+  const newest = versions.sort().at(-1);
+  return demands.map((demand) => (demand.version === newest ? demand : { ...demand, waiting: [] }));
+}
+
+/** All of them: who waits for an agent that is away must not hide the others. */
+function ofResidents(books: Books, book: AppBook, instances: ReadonlyMap<string, Instance>): Partial<Demand> {
+  const tasks = waitingOf(instances, instances.size);
+  return {
+    waiting: tasks.filter(({ instanceId }) => books.reservations.get(instanceId) === undefined),
+    returning: tasks.flatMap((task) => {
+      const reservation = books.reservations.get(task.instanceId);
+      return reservation !== undefined && isKept(reservation) ? [{ ...task, home: reservation.place }] : [];
+    }),
+    placed: homesOf(books, book),
+    shunned: book.shunned,
+  };
 }
 
 export function wishOf(book: AppBook, monotonicMs: number): Wish {

@@ -8,6 +8,7 @@
 import type { AppOutcome } from './change-app.js';
 import type { Context } from './context.js';
 import type { Deployment, DeploymentAction } from './model.js';
+import { release } from './reservations.js';
 import { beginRollout, hasEnded, setRollout } from './rollouts.js';
 import { tell, tellDeployment } from './tell.js';
 
@@ -114,6 +115,7 @@ function endDeployment(context: Context, deployment: Deployment): void {
 /** Of an app whose last instance has gone. */
 export function removeApp(context: Context, appId: string): void {
   const { books, outbox } = context;
+  for (const reservation of books.reservations.of(appId)) release(context, reservation);
   books.removeApp(appId);
   outbox.remove({ kind: 'app', id: appId });
   outbox.remove({ kind: 'versions', id: appId });

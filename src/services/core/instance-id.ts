@@ -13,6 +13,10 @@ export function appIdOf(instanceId: string): string {
   return `/${instanceId.slice(0, instanceId.lastIndexOf(MARK)).replaceAll('_', '/')}`;
 }
 
+export function uuidOf(instanceId: string): string {
+  return instanceId.slice(instanceId.lastIndexOf(MARK) + MARK.length);
+}
+
 export interface TaskName {
   readonly instanceId: string;
   readonly incarnation: number;

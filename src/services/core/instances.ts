@@ -10,7 +10,7 @@ import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
 import type { Context } from './context.js';
 import { instanceIdOf } from './instance-id.js';
-import { type Instance, type Place, taskIdOf, taskIdsOf } from './model.js';
+import { type Instance, type Place, type Reservation, taskIdOf, taskIdsOf } from './model.js';
 import { endProbes } from './probes.js';
 import { tellInstance } from './tell.js';
 
@@ -35,15 +35,16 @@ function isUnderWay(instance: Instance | undefined): number {
   return instance?.phase === 'placed' || instance?.phase === 'starting' ? 1 : 0;
 }
 
-export function addWaiting(context: Context, book: AppBook, version: string): void {
+/** `home`: it goes on where the last instance with these volumes has ended. */
+export function addWaiting(context: Context, book: AppBook, version: string, home?: Reservation): void {
   const { id: appId } = book.app.spec;
   const isReplacement = book.losses > 0 || undefined;
   if (book.losses > 0) book.losses--;
   book.waits++;
   put(context, book, {
-    id: instanceIdOf(appId, context.options.uuid()),
+    id: home?.instanceId ?? instanceIdOf(appId, context.options.uuid()),
     appId,
-    incarnation: 1,
+    incarnation: (home?.incarnation ?? 0) + 1,
     version,
     phase: 'waiting',
     phaseSince: context.now.unixMs,

@@ -95,6 +95,38 @@ export interface Place {
   readonly volumes?: readonly { readonly containerPath: string; readonly id: string }[] | undefined;
 }
 
+export type ReservationState =
+  /** Stored, and nobody knows yet whether its agent has made the volumes. */
+  | 'creating'
+  | 'created'
+  /** Its volumes were never made; what was reserved for them is given back. */
+  | 'failed'
+  /** Its agent is gone. Should the disk come back in another one, it is spare. */
+  | 'lost'
+  /** By `wipe`, or with its app: its data is to be deleted. */
+  | 'released';
+
+/**
+ * What is reserved on an agent for one instance, with its persistent volumes. A record of its own: it stays when the instance is forgotten, so no
+ * end of a task can cost data, and the next instance with that id has it again.
+ */
+export interface Reservation {
+  readonly instanceId: string;
+  readonly appId: string;
+  readonly role: string;
+  readonly state: ReservationState;
+  /** Its app was scaled down: it is kept for when it grows again. */
+  readonly isSpare?: boolean | undefined;
+  readonly createdAt: number;
+  /** Both of its last task. */
+  readonly incarnation: number;
+  readonly place: Place;
+  /** Why it has failed. */
+  readonly reason?: string | undefined;
+  /** One that has failed or is released is forgotten then. */
+  readonly until?: number | undefined;
+}
+
 export interface TaskFacts {
   readonly state: TaskState;
   readonly stagedAt?: number | undefined;

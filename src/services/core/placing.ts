@@ -4,6 +4,7 @@
  *
  * Invariant: an offer is accepted or declined once, and never after a new connection.
  */
+
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Demand, PassResult, PlacedTask } from '../placement/placement.js';
 import type { Context } from './context.js';
@@ -11,6 +12,7 @@ import { demandsOf, wishOf } from './demand.js';
 import { appIdOf, parseTaskId } from './instance-id.js';
 import { placeIn } from './instances.js';
 import { taskIdOf } from './model.js';
+import { reserveFor } from './reservations.js';
 import { RoleDemand, type Wish } from './role-demand.js';
 
 /** Of a pass, in one step. */
@@ -27,6 +29,7 @@ const REFUSE_SECONDS = 120;
 const KEEP_MS = 5_000;
 /** Who waits, among apps. */
 const JOBS = 'jobs';
+const VOLUMES = 'volumes';
 
 const NOTHING: Wish = { roles: [], key: '' };
 
@@ -56,7 +59,7 @@ export class Placing {
   #pass: Pass | undefined;
   /** How much was under way when offers were kept because of that; 0: none were. */
   #keptAt = 0;
-  #jobWishes = 0;
+  #wishes = 0;
   /** All offers are to be compared again. */
   #hasNewcomers = false;
 
@@ -87,7 +90,12 @@ export class Placing {
 
   jobsChanged({ options, now }: Context): void {
     const roles = new Set(options.jobs?.demands(now).map(({ spec }) => spec.role));
-    this.#changed(JOBS, { roles: [...roles], key: String(++this.#jobWishes) });
+    this.#changed(JOBS, { roles: [...roles], key: String(++this.#wishes) });
+  }
+
+  /** `roles`: of reservations that are to be freed, or are looked for. */
+  volumesChanged(roles: readonly string[]): void {
+    this.#changed(VOLUMES, { roles, key: String(++this.#wishes) });
   }
 
   #changed(who: string, wish: Wish): void {
@@ -147,6 +155,7 @@ export class Placing {
       underWay: underWayOf(context),
       mostUnderWay: MOST_UNDER_WAY,
       region: books.region,
+      reserver: { frameworkId: books.framework.id ?? '', principal: books.principal },
     });
     return { work, demands, compared: offers.length };
   }
@@ -180,7 +189,7 @@ export class Placing {
   #demands({ books, options, now }: Context): readonly Demand[] {
     const demands: Demand[] = [];
     const most = Math.max(LEAST_OF_EACH, Math.ceil((2 * MOST_UNDER_WAY) / this.#demand.count));
-    const wanted = { groups: books.groups, monotonicMs: now.monotonicMs, most };
+    const wanted = { books, monotonicMs: now.monotonicMs, most };
     for (const who of this.#demand.waiting) {
       const book = books.book(who);
       if (book !== undefined) demands.push(...demandsOf(book, wanted));
@@ -197,6 +206,7 @@ export class Placing {
       const instance = book?.instances.get(placed.instanceId);
       if (book === undefined || instance === undefined) ofJobs.push(placed);
       else placeIn(context, book, instance, placed.place);
+      if (instance !== undefined && placed.place.volumes !== undefined) reserveFor(context, instance, placed.place);
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
     const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
@@ -224,11 +234,12 @@ export class Placing {
   }
 }
 
-/** One for all tasks of apps and jobs, and one for each instance of a pod. */
+/** One for all tasks of apps and jobs, and one for each instance of a pod; after what makes their volumes. */
 function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
   const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
   const groups = tasks.flatMap(({ group }) => group ?? []);
   return [
+    ...tasks.flatMap(({ operations = [] }) => operations),
     ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),
     ...groups.map((launch_group) => ({ type: 'LAUNCH_GROUP', launch_group }) as const),
   ];
@@ -238,10 +249,12 @@ function underWayOf({ books, options }: Context): number {
   return books.underWay + (options.jobs?.underWay ?? 0);
 }
 
-function isStillWanted({ books, options }: Context, { instanceId, taskId }: PlacedTask): boolean {
+function isStillWanted({ books, options }: Context, { instanceId, taskId, version }: PlacedTask): boolean {
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
   const instance = books.instance(instanceId);
-  return instance?.phase === 'waiting' && taskIdOf(instance) === taskId;
+  return (
+    instance?.phase === 'waiting' && taskIdOf(instance) === taskId && (version ?? instance.version) === instance.version
+  );
 }
 
 function countOffers({ books, options, now }: Context, { demands, compared }: Pass, result: PassResult): void {

@@ -6,7 +6,7 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
-import type { App, ChangeNote, Deployment, Group, Instance, Rollout } from './model.js';
+import type { App, ChangeNote, Deployment, Group, Instance, Reservation, Rollout } from './model.js';
 
 /* ---------------------------------------------------------------- what is kept */
 
@@ -19,11 +19,12 @@ export type StoredRecord =
   | { readonly kind: 'group'; readonly group: Group }
   /** Of an instance only what a takeover needs is stored: all but health, readiness and the task's facts. */
   | { readonly kind: 'instance'; readonly instance: Instance }
+  | { readonly kind: 'reservation'; readonly reservation: Reservation }
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
   | JobRecord;
 
 export type RecordName =
-  | { readonly kind: 'app' | 'versions' | 'group' | 'deployment' | 'job' | 'runs'; readonly id: string }
+  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment' | 'job' | 'runs'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
@@ -36,6 +37,8 @@ export type ServicesEvent =
   | {
       readonly kind: 'connected';
       readonly frameworkId: string;
+      /** Of the framework: what it reserves has to name it. */
+      readonly principal?: string | undefined;
       /** Of the master: apps that name none stay there. */
       readonly region?: string | undefined;
     }
@@ -44,6 +47,7 @@ export type ServicesEvent =
   | { readonly kind: 'rescinded'; readonly offerId: string }
   | { readonly kind: 'inverse-offers'; readonly offers: readonly mesos.InverseOffer[] }
   | { readonly kind: 'status'; readonly status: mesos.TaskStatus }
+  | { readonly kind: 'operation'; readonly status: mesos.OperationStatus }
   /** An ACCEPT did not reach the master (`refused`), or nobody knows whether it did. */
   | {
       readonly kind: 'not-accepted';
@@ -66,6 +70,8 @@ export interface AgentFacts {
   readonly id: string;
   readonly host: string;
   readonly isDraining: boolean;
+  /** It is not connected with the master. */
+  readonly isAway?: boolean | undefined;
   /** Of its next maintenance, Unix ms. */
   readonly unavailableAt?: number | undefined;
   readonly attributes: readonly mesos.Attribute[];
@@ -156,6 +162,7 @@ export type ServicesEffect =
     }
   /** Each status, once what it changed is safe. */
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }
+  | { readonly type: 'afterPersist'; readonly kind: 'acknowledge-operation'; readonly status: mesos.OperationStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: Answer }
   | { readonly type: 'afterPersist'; readonly kind: 'tell'; readonly event: Told }
   | {
@@ -170,6 +177,11 @@ export type ServicesEffect =
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
   /** None: of all tasks that the master knows. */
   | { readonly type: 'now'; readonly kind: 'reconcile'; readonly tasks: readonly TaskToReconcile[] }
+  | {
+      readonly type: 'now';
+      readonly kind: 'reconcile-operations';
+      readonly operations: readonly OperationToReconcile[];
+    }
   /** All probes of an instance from now on; none: it is left alone. */
   | { readonly type: 'now'; readonly kind: 'probe'; readonly target: ProbeTarget }
   | {
@@ -184,6 +196,11 @@ export type ServicesEffect =
 export interface TaskToReconcile {
   readonly taskId: string;
   readonly agentId?: string | undefined;
+}
+
+export interface OperationToReconcile {
+  readonly id: string;
+  readonly agentId: string;
 }
 
 export interface ProbeTarget {

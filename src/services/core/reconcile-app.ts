@@ -5,7 +5,9 @@
  * Invariants: while instances are replaced it ends ready ones only as long as `minimumHealthCapacity` of what is wanted stays ready; nobody is
  * ended of whom nothing has been heard since a takeover, unless none is wanted.
  */
+
 import type { AppSpec } from '../spec/app-spec.js';
+import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { type Census, countLive, type Standing, type Standings } from './census.js';
 import type { App, Instance, Rollout } from './model.js';
 import { byAge, chooseVictims, firstOf } from './victims.js';
@@ -54,8 +56,10 @@ export function isCanaryPhase({ state, isPromoted }: Rollout): boolean {
   return state === 'awaiting' || (state === 'rolling' && isPromoted === false);
 }
 
-export function leastReady({ instances, upgradeStrategy }: AppSpec): number {
-  return Math.ceil(withoutDust(instances * upgradeStrategy.minimumHealthCapacity));
+/** A new task needs the volumes of an old one: there one has to go first. */
+export function leastReady(spec: AppSpec): number {
+  const least = Math.ceil(withoutDust(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
+  return hasPersistentVolumes(spec) ? Math.min(least, Math.max(0, spec.instances - 1)) : least;
 }
 
 /** One more than allowed where else nothing could move. */

@@ -12,6 +12,8 @@ export function nameOf(record: NamedRecord): Exclude<RecordName, { readonly kind
       return { kind: 'versions', id: record.appId };
     case 'group':
       return { kind: 'group', id: record.group.id };
+    case 'reservation':
+      return { kind: 'reservation', id: record.reservation.instanceId };
     case 'deployment':
       return { kind: 'deployment', id: record.deployment.id };
     case 'job':

@@ -1,11 +1,13 @@
 /** One request, one answer; it leaves when what it changed is stored. */
+
 import { unreachable } from '../../base/assert.js';
 import { changeApps } from './changes.js';
 import type { Context } from './context.js';
 import { cancelDeployment } from './deployments.js';
 import { stop } from './instances.js';
-import type { ChangeNote, Instance } from './model.js';
+import type { ChangeNote, Instance, Reservation } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
+import { release } from './reservations.js';
 import { setRollout, turnBack } from './rollouts.js';
 
 export function answerTo(context: Context, change: Change, by: ChangeNote): Answer {
@@ -28,16 +30,20 @@ export function answerTo(context: Context, change: Change, by: ChangeNote): Answ
 function killInstances(context: Context, change: Extract<Change, { readonly type: 'kill' }>, by: ChangeNote): Answer {
   const { books } = context;
   const instances: Instance[] = [];
+  const wiped: Reservation[] = [];
   for (const id of new Set(change.instances)) {
     const instance = books.instance(id);
-    if (instance === undefined) return { type: 'unknown', what: id };
-    instances.push(instance);
+    const reservation = change.wipe ? books.reservations.get(id) : undefined;
+    if (instance === undefined && reservation === undefined) return { type: 'unknown', what: id };
+    if (instance !== undefined) instances.push(instance);
+    if (reservation !== undefined) wiped.push(reservation);
   }
   let answer: Answer = { type: 'done' };
   if (change.scale) {
     answer = changeApps(context, { type: 'apps', apps: withFewer(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
   }
+  for (const reservation of wiped) release(context, reservation);
   for (const { id, appId } of instances) {
     const [book, instance] = [books.book(appId), books.instance(id)];
     if (book !== undefined && instance !== undefined) stop(context, book, instance, 0);

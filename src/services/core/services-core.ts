@@ -2,6 +2,7 @@
  * The decision machine of the services: events in, effects out (base/core.ts). A step takes its events in order, then runs due timers, looks at
  * the apps that changed and compares offers with who waits, each within its budget; what is left over asks for another step at once.
  */
+
 import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
@@ -10,6 +11,7 @@ import { Context, type ServicesCoreOptions } from './context.js';
 import { handleProbe } from './health.js';
 import { changeAgents } from './leaving.js';
 import { handleNotAccepted } from './not-accepted.js';
+import { handleOperation } from './operation-updates.js';
 import type { ServicesEffect, ServicesEvent } from './protocol.js';
 import { answerTo } from './requests.js';
 import { settle } from './settle.js';
@@ -51,6 +53,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     context.restingPorts.forgetUntil(now.monotonicMs);
     const hasWork = context.works.run();
     const hasApps = settle(context, this.#stepBudget);
+    context.volumes.run(context);
     const hasOffers = context.placing.run(context);
     context.kills.send(context);
     this.#tellRoles();
@@ -82,7 +85,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
 
   #handle(event: ServicesEvent): void {
     const context = this.#context;
-    const { books, placing, outbox, options, jobsHost } = context;
+    const { books, placing, outbox, options, jobsHost, volumes } = context;
     assert(books.isLoaded || event.kind === 'loaded' || event.kind === 'tick', 'what is stored comes first');
     switch (event.kind) {
       case 'loaded':
@@ -90,12 +93,14 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'connected':
         handleConnected(context, event.frameworkId, event.region);
+        books.principal = event.principal;
+        volumes.connected(context);
         break;
       case 'disconnected':
         handleDisconnected(context);
         break;
       case 'offers':
-        placing.offered(context, event.offers);
+        placing.offered(context, volumes.offered(context, event.offers));
         break;
       case 'rescinded':
         placing.rescinded(event.offerId);
@@ -110,10 +115,14 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'status':
         handleStatus(context, event.status);
         break;
+      case 'operation':
+        handleOperation(context, event.status);
+        break;
       case 'not-accepted':
         handleNotAccepted(context, event);
         break;
       case 'agents':
+        volumes.agentsChange(context, event);
         changeAgents(context, event);
         break;
       case 'probed':

@@ -2,10 +2,13 @@
  * Looks at every app of which something has changed, and carries out what its reconciler decides; then at the rollouts and deployments that may
  * go on. Ends when nothing is left to decide, or the step has done enough.
  */
+import { hasPersistentVolumes } from '../spec/app-traits.js';
+import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import { checkDeployment, failDeployment, removeApp } from './deployments.js';
 import { addWaiting, drainMsOf, forget, stop } from './instances.js';
-import { reconcileApp } from './reconcile-app.js';
+import { type Decision, reconcileApp } from './reconcile-app.js';
+import { addResidents, tidyResidents } from './residents.js';
 import { advanceRollout } from './rollouts.js';
 
 /** Of one app: launches, and ends. What concerns fewer is decided at once. */
@@ -32,18 +35,25 @@ function lookAt(context: Context, appId: string): number {
     context.placing.appChanged(context, appId);
     return 0;
   }
+  const isResident = hasPersistentVolumes(book.app.spec);
+  if (isResident) tidyResidents(context, book);
   const { launch, end } = reconcileApp(book, MOST_AT_ONCE);
   for (const { instance, why } of end) {
     if (instance.phase === 'waiting') forget(context, book, instance, 'Killed');
     else stop(context, book, instance, why === 'deleted' ? 0 : drainMsOf(book));
   }
-  for (const { version, count } of launch) for (let i = 0; i < count; i++) addWaiting(context, book, version);
+  const added = isResident ? addResidents(context, book, launch) : addAll(context, book, launch);
   if (book.app.isDeleting && book.instances.size === 0) removeApp(context, appId);
   else advanceRollout(context, book);
-  const done = end.length + launch.reduce((sum, { count }) => sum + count, 0);
+  const done = end.length + added;
   if (done === 0) book.losses = 0;
   context.placing.appChanged(context, appId);
   return done;
+}
+
+function addAll(context: Context, book: AppBook, launch: Decision['launch']): number {
+  for (const { version, count } of launch) for (let i = 0; i < count; i++) addWaiting(context, book, version);
+  return launch.reduce((sum, { count }) => sum + count, 0);
 }
 
 function checkDeployments(context: Context): void {

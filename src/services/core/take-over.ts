@@ -10,6 +10,7 @@ import type { Context } from './context.js';
 import { drainMsOf, killLater } from './instances.js';
 import { type HealthResult, type Instance, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
+import { loadReservation } from './reservations.js';
 import { beginRollout } from './rollouts.js';
 import { tell } from './tell.js';
 
@@ -36,6 +37,9 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
         break;
       case 'instance':
         loadInstance(context, record.instance);
+        break;
+      case 'reservation':
+        loadReservation(context, record.reservation);
         break;
       case 'deployment':
         books.addDeployment(record.deployment);

@@ -1,5 +1,5 @@
 /** What others may read of the core between its steps. Everything is a record of `model.ts`: kept, compared by `===`, never changed. */
-import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
+import type { App, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {
   /** False until the store is read: nothing below says anything. */
@@ -16,10 +16,17 @@ export interface ServicesView {
   /** Of an app that changes, or whose last change failed. */
   rolloutOf(appId: string): Rollout | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
+  /** Of an app with persistent volumes; also those that no instance has. */
+  reservationsOf(appId: string): readonly SeenReservation[];
   /** undefined: none of its instances waits. */
   waitOf(appId: string): Wait | undefined;
   /** Grows with each change of anything that belongs to the app: what was made of it may be kept until then. */
   revisionOf(appId: string): number;
+}
+
+export interface SeenReservation extends Reservation {
+  /** Why no task can start on its agent now. */
+  readonly obstacle?: 'absent' | 'away' | 'draining' | 'maintenance' | undefined;
 }
 
 export interface Wait {

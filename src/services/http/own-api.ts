@@ -87,7 +87,9 @@ function showApp({ rights, services }: ApiRequest, id: string): Reply {
     ...instance,
     taskId: taskIdOf(instance),
   }));
-  return json({ ...reportOf(view, app, deploymentsByApp(view).get(id)), instances } satisfies AppReport);
+  // Those of an app that had this id before may be of another role.
+  const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
+  return json({ ...reportOf(view, app, deploymentsByApp(view).get(id)), instances, reservations } satisfies AppReport);
 }
 
 /** It may have had a role that the caller does not see. */

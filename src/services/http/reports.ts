@@ -1,13 +1,13 @@
 /** Answers of our own API below `/mesoctl/v1`, as JSON; what `mesoctl app` and `mesoctl job`, `top` and the web UI show is made of them. */
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
-import type { Wait } from '../core/view.js';
+import type { SeenReservation, Wait } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
 /** The first that holds. */
 export type AppState = 'deleting' | 'deploying' | 'failing' | 'waiting' | 'suspended' | 'degraded' | 'running';
 
-/** GET /mesoctl/v1/apps: `{apps: AppReport[]}`, without `instances`. GET /mesoctl/v1/apps/ID: one, with them. */
+/** GET /mesoctl/v1/apps: `{apps: AppReport[]}`, without `instances` and `reservations`. GET /mesoctl/v1/apps/ID: one, with them. */
 export interface AppReport {
   readonly id: string;
   readonly state: AppState;
@@ -24,6 +24,7 @@ export interface AppReport {
   readonly lastFailure?: TaskFailure | undefined;
   readonly wait?: Wait | undefined;
   readonly instances?: readonly (Instance & { readonly taskId: string })[] | undefined;
+  readonly reservations?: readonly SeenReservation[] | undefined;
 }
 
 /**

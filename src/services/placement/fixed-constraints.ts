@@ -17,11 +17,13 @@ export function isFixed([, operator, value = '']: Constraint): boolean {
   return operator === 'LIKE' || operator === 'UNLIKE' || operator === 'IS' || (operator === 'CLUSTER' && value !== '');
 }
 
-/** What an agent does not have is unlike anything, and else nothing. */
 export function isMet(constraint: Constraint, spot: Spot): boolean {
-  const [field, operator] = constraint;
-  const value = fieldValue(spot, field);
-  if (value === undefined) return operator === 'UNLIKE';
+  return isMetBy(constraint, fieldValue(spot, constraint[0]));
+}
+
+/** What is not there is unlike anything, and else nothing. */
+export function isMetBy(constraint: Constraint, value: string | undefined): boolean {
+  if (value === undefined) return constraint[1] === 'UNLIKE';
   let judge = judges.get(constraint);
   if (judge === undefined) {
     judge = keeping(judgeOf(constraint));

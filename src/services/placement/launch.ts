@@ -1,9 +1,11 @@
 /** Takes from an offer what an instance needs, and makes its task. */
+
 import { present } from '../../base/assert.js';
 import type { Place } from '../core/model.js';
 import type { Contender } from './contender.js';
 import type { Values } from './counted-constraints.js';
 import { portNeedsOf } from './host-ports.js';
+import { withNewVolumes } from './new-volumes.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PassInput, PlacedTask } from './placement.js';
 import { shapeOf } from './shape.js';
@@ -13,7 +15,7 @@ import { taskInfo } from './task-info.js';
 /** It is known to fit. */
 export function launch({ demand, next }: Contender, offer: OpenOffer, values: Values, input: PassInput): PlacedTask {
   const { at, isRestingPort, random } = input;
-  const { accepted, amounts } = shapeOf(demand.spec);
+  const { accepted, amounts, volumes } = shapeOf(demand.spec);
   const { agentId, hasEngine, id: offerId, room, spot } = offer;
   const waiting = present(next, 'only who waits has a turn');
   const needs = portNeedsOf(demand.spec);
@@ -36,5 +38,7 @@ export function launch({ demand, next }: Contender, offer: OpenOffer, values: Va
   const order = { demand, waiting, place, hasEngine, resources: [...scalars, ...taken.resources], random };
   const group = demand.spec.pod && taskGroup(order, demand.spec.pod);
   const task = group?.task_group.tasks?.[0] ?? taskInfo(order);
-  return { demandId: demand.id, instanceId, taskId, offerId, place, task, group };
+  const placed = { demandId: demand.id, instanceId, taskId, offerId, place, task, group };
+  if (volumes.length === 0) return placed;
+  return withNewVolumes(placed, demand.spec, offer, present(input.reserver, 'who wants volumes says who reserves'));
 }

@@ -2,8 +2,10 @@
  * One pass: who waits gets places, offer by offer, in the order of their turns. An offer takes a fair part of all in each round, so work
  * spreads; rounds end when nothing more fits. What a pass leaves over fits into none of its offers, unless too much is under way.
  */
+
 import { Contender } from './contender.js';
 import { valuesAt } from './field-value.js';
+import { Homecoming } from './homecoming.js';
 import { KnownValues } from './known-values.js';
 import { launch } from './launch.js';
 import { type OpenOffer, openOffer, use } from './open-offer.js';
@@ -31,6 +33,7 @@ class Pass {
   readonly #contenders: Contender[] = [];
   readonly #lines = new TurnQueue<ShapeLine>();
   readonly #placed: PlacedTask[] = [];
+  #homecoming: Homecoming | undefined;
   /** Into which something may still go. */
   #open: readonly OpenOffer[] = [];
   /** What the smallest shape needs. */
@@ -53,6 +56,7 @@ class Pass {
       this.#offers.push(openOffer(offer, this.#input));
       yield;
     }
+    yield* this.#bringHome();
     this.#open = [
       ...this.#offers.filter(({ isLastChoice }) => !isLastChoice),
       ...this.#offers.filter(({ isLastChoice }) => isLastChoice),
@@ -69,6 +73,18 @@ class Pass {
     }
     for (const line of lines.values()) this.#lines.add(line);
     this.#least = leastOf([...lines.values()].map(({ shape }) => shape));
+  }
+
+  *#bringHome(): Generator<undefined, void, undefined> {
+    for (const demand of this.#input.demands)
+      for (const returning of demand.returning ?? []) {
+        this.#homecoming ??= new Homecoming(this.#offers, this.#input);
+        const placed = this.#homecoming.place(demand, returning);
+        if (placed === undefined) continue;
+        this.#placed.push(placed);
+        this.#underWay++;
+        yield;
+      }
   }
 
   #enter(demand: Demand, lines: Map<string, ShapeLine>, known: KnownValues): void {
@@ -139,7 +155,8 @@ class Pass {
     }
   }
 
-  #suits(contender: Contender, { spot }: OpenOffer): boolean {
+  #suits(contender: Contender, { agentId, spot }: OpenOffer): boolean {
+    if (contender.demand.shunned?.has(agentId) === true) return false;
     if (this.#waitingApps > 1 && contender.underWay >= this.#input.mostUnderWay / 2) {
       this.#hasHeldBack = true;
       return false;
@@ -168,7 +185,7 @@ class Pass {
     const kept = new Set(isHeld ? this.#open : []);
     const unused = this.#offers.filter((offer) => offer.taken === 0 && !kept.has(offer));
     const survey = new RejectSurvey(this.#offers, this.#input.region);
-    const rejects = new Map<string, ReturnType<RejectSurvey['of']>>();
+    const rejects = new Map(this.#homecoming?.rejects);
     for (const contender of this.#contenders) {
       if (contender.left === 0) continue;
       rejects.set(contender.demand.id, survey.of(contender));

@@ -1,9 +1,12 @@
 /** An offer during a pass: what is left of it, and what its agent is like. */
+
 import { type AcceptedResources, milliOf, OfferRoom } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AgentFacts } from '../core/protocol.js';
+import { DiskRoom } from './disk-room.js';
 import { type Spot, spotOf } from './field-value.js';
 import type { PassInput } from './placement.js';
+import { isOfOneInstance } from './reserved-resources.js';
 
 export interface OpenOffer {
   readonly offer: mesos.Offer;
@@ -12,6 +15,7 @@ export interface OpenOffer {
   readonly role: string;
   readonly spot: Spot;
   readonly room: OfferRoom;
+  readonly disks: DiskRoom;
   /** What of it may be used at all, before anybody did. */
   readonly kinds: AcceptedResources;
   /** Its agent goes away, or may at any moment. */
@@ -29,13 +33,11 @@ export interface OpenOffer {
 const LEAVING_MS = 10 * 60_000;
 const LEAVING_SOON_MS = 24 * 60 * 60_000;
 const NS_PER_MS = 1e6;
-/** Marathon keeps volumes of its apps by it. */
-const OWNER_LABEL = 'marathon_task_id';
 
 /** What an ended task leaves behind may come as an offer by itself. */
 const FEW_PORTS = 8;
 
-type Content = Pick<OpenOffer, 'hasGpus' | 'kinds' | 'room' | 'spot'>;
+type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'room' | 'spot'>;
 
 /** An offer that waits for who comes next is read once; not when something was taken of it. */
 const contents = new WeakMap<mesos.Offer, Content>();
@@ -70,6 +72,7 @@ function readOffer(offer: mesos.Offer): Content {
   const room = new OfferRoom(resources);
   const content: Content = {
     room,
+    disks: new DiskRoom(resources, room),
     spot: spotOf(offer),
     kinds: { reserved: hasAny(room, 'reserved'), unreserved: hasAny(room, 'unreserved') },
     hasGpus: resources.some((resource) => resource.name === 'gpus' && milliOf(resource) > 0),
@@ -88,10 +91,6 @@ function nextAbsence(
   const beginsAt = Number(unavailability.start.nanoseconds) / NS_PER_MS;
   const endsAt = beginsAt + Number(unavailability.duration?.nanoseconds ?? Number.POSITIVE_INFINITY) / NS_PER_MS;
   return endsAt <= at ? known : Math.min(known, beginsAt);
-}
-
-function isOfOneInstance({ reservations = [] }: mesos.Resource): boolean {
-  return reservations.some(({ labels }) => labels?.labels?.some(({ key }) => key === OWNER_LABEL));
 }
 
 function hasOnly(room: OfferRoom, isResting: (port: number) => boolean): boolean {

@@ -1,10 +1,12 @@
 /** Which waiting instance goes into which offer: what the core asks of this folder. Pure. */
+
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Place } from '../core/model.js';
 import type { AgentFacts } from '../core/protocol.js';
 import type { Reject } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import type { Reserver } from './reserved-resources.js';
 
 /** Instances of one app, or runs of a job, that wait for the same. */
 export interface Demand {
@@ -17,6 +19,10 @@ export interface Demand {
   readonly enforcesRole?: boolean | undefined;
   /** Oldest first. */
   readonly waiting: readonly WaitingTask[];
+  /** Beside those: they have persistent volumes, and wait for these alone. */
+  readonly returning?: readonly ReturningTask[] | undefined;
+  /** Agents that get none of `waiting`. */
+  readonly shunned?: ReadonlySet<string> | undefined;
   /** Of those that are placed and count for constraints: all of this configuration that are not ending. */
   readonly placed: readonly Place[];
   /** Between ACCEPT and RUNNING. */
@@ -31,6 +37,11 @@ export interface WaitingTask {
   readonly isReplacement: boolean;
   /** For tasks that are none of an app: the environment that names them. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface ReturningTask extends WaitingTask {
+  /** Of the last task with its volumes. */
+  readonly home: Place;
 }
 
 export interface PassInput {
@@ -49,6 +60,8 @@ export interface PassInput {
   readonly underWay?: number | undefined;
   /** How many may be between ACCEPT and RUNNING; half of them of one app while others wait. */
   readonly mostUnderWay: number;
+  /** Needed where new persistent volumes are wanted. */
+  readonly reserver?: Reserver | undefined;
 }
 
 export interface PlacedTask {
@@ -58,6 +71,10 @@ export interface PlacedTask {
   readonly offerId: string;
   readonly place: Place;
   readonly task: mesos.TaskInfo;
+  /** Before its launch: they reserve, and make its volumes. */
+  readonly operations?: readonly mesos.Offer_Operation[] | undefined;
+  /** Of one that returns to its volumes: by now an instance of another configuration may have its id. */
+  readonly version?: string | undefined;
   /** Of a pod: all its tasks, of which `task` is the first. */
   readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }

@@ -2,9 +2,11 @@
  * What instances of many apps need alike: an offer that is too small for one is too small for all of them, so ten thousand that wait are some
  * hundred comparisons an offer.
  */
+
 import type { AcceptedResources } from '../../client/offer-room.js';
 import type { RejectReason } from '../core/view.js';
-import type { AppSpec, Constraint } from '../spec/app-spec.js';
+import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
+import { persistentVolumesOf } from '../spec/app-traits.js';
 import { onlyOfEngine } from './engine-needs.js';
 import { isFixed, isMet } from './fixed-constraints.js';
 import { portNeedsOf } from './host-ports.js';
@@ -24,6 +26,8 @@ export interface Shape {
   readonly role: string;
   readonly accepted: AcceptedResources;
   readonly amounts: Amounts;
+  /** To be made, beside `amounts.disk`. */
+  readonly volumes: readonly PersistentVolume[];
   readonly anyPorts: number;
   readonly namedPorts: readonly number[];
   readonly fixed: readonly Constraint[];
@@ -49,10 +53,12 @@ export function shapeOf(spec: AppSpec): Shape {
 function makeShape(spec: AppSpec): Shape {
   const ports = portNeedsOf(spec).filter((need) => need !== null);
   const roles = spec.acceptedResourceRoles;
+  const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
   const shape = {
     role: spec.role,
     accepted: {
-      reserved: roles?.some((role) => role !== '*') ?? true,
+      // What is reserved for a role cannot be reserved for it again.
+      reserved: volumes.length === 0 && (roles?.some((role) => role !== '*') ?? true),
       unreserved: roles?.includes('*') ?? true,
     },
     amounts: {
@@ -61,6 +67,7 @@ function makeShape(spec: AppSpec): Shape {
       disk: Math.round(spec.disk * MILLI),
       gpus: Math.round(spec.gpus * MILLI),
     },
+    volumes,
     anyPorts: ports.filter((port) => port === undefined).length,
     namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
     fixed: spec.constraints.filter(isFixed),
@@ -90,7 +97,7 @@ export function fits(shape: Shape, offer: OpenOffer, region: string | undefined)
 
 /** The first in Marathon's order; undefined: it fits. */
 export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | undefined): RejectReason | undefined {
-  const { accepted, amounts, fixed, namedPorts } = shape;
+  const { accepted, amounts, fixed, namedPorts, volumes } = shape;
   const { kinds, room, spot } = offer;
   const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
   if (offer.role !== shape.role || !isAccepted) return 'UnfulfilledRole';
@@ -103,6 +110,7 @@ export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | u
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';
   if (amounts.mem > free.mem) return 'InsufficientMemory';
   if (amounts.disk > free.disk) return 'InsufficientDisk';
+  if (volumes.length > 0 && !offer.disks.holds(volumes, amounts.disk)) return 'InsufficientDisk';
   if (amounts.gpus > free.gpus) return 'InsufficientGpus';
   if (shape.anyPorts + namedPorts.length > free.ports) return 'InsufficientPorts';
   if (namedPorts.length > 0 && !namedPorts.every((port) => room.hasPort(port, accepted))) return 'InsufficientPorts';

@@ -24,7 +24,8 @@ export function containerOf(
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
   if (container === undefined && isOnHostNetwork(spec) && tty !== true) return undefined;
-  const volumes = (container?.volumes ?? []).map(volumeOf);
+  // Persistent ones are among its resources.
+  const volumes = (container?.volumes ?? []).filter((volume) => !('persistent' in volume)).map(volumeOf);
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(tty === true ? { tty_info: {} } : {}),

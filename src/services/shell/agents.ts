@@ -22,6 +22,7 @@ export interface AgentsOptions {
 
 /** An operator wants them empty, or to get nothing more. */
 const LEFT_ALONE: ReadonlySet<extension.Agent_State> = new Set(['DRAINING', 'DRAINED', 'DEACTIVATED']);
+const AWAY: ReadonlySet<extension.Agent_State> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED']);
 const SCHEDULE_INTERVAL_MS = 15_000;
 
 interface Known {
@@ -123,6 +124,7 @@ export class Agents {
       id: agent_id.value,
       host: hostname ?? ip,
       isDraining: LEFT_ALONE.has(state),
+      isAway: AWAY.has(state) || undefined,
       unavailableAt: this.#unavailableAt(agent),
       attributes,
       hasEngine: containerizers.includes('docker'),

@@ -18,7 +18,7 @@ import type { ShellEffect } from './event-loop.js';
 export interface FrameworkOptions {
   /** How masters are reached. */
   readonly client: Pick<SchedulerClientOptions, 'access' | 'lease' | 'masters'>;
-  readonly operator: Pick<OperatorClient, 'getFrameworks'>;
+  readonly operator: Pick<OperatorClient, 'callExtension' | 'getFrameworks'>;
   /** Of tasks that name none. */
   readonly user: string;
   /** Where we are. */
@@ -37,9 +37,11 @@ export type FrameworkEffect = Extract<
       | 'accept'
       | 'accept-inverse'
       | 'acknowledge'
+      | 'acknowledge-operation'
       | 'decline'
       | 'kill'
       | 'reconcile'
+      | 'reconcile-operations'
       | 'revive'
       | 'roles'
       | 'suppress';
@@ -56,6 +58,8 @@ const RETRY_MS = 1_000;
 export class Framework {
   readonly #options: FrameworkOptions;
   #id: string | undefined;
+  /** The masters give the framework that of our login. */
+  #principal: string | undefined;
   #roles: readonly string[] = ['*'];
   readonly #suppressed = new Set<string>();
   #client: SchedulerClient | undefined;
@@ -70,6 +74,7 @@ export class Framework {
   async run(id: string | undefined): Promise<void> {
     const { logger, signal } = this.#options;
     this.#id = id;
+    if (this.#options.client.access !== undefined) this.#principal = await this.#whoAmI();
     while (!signal.aborted) {
       try {
         await this.#follow(this.#open());
@@ -144,7 +149,7 @@ export class Framework {
       );
     const told = eventOf(event);
     if (told === undefined) return;
-    post(told);
+    post(told.kind === 'connected' ? { ...told, principal: this.#principal } : told);
     if (told.kind !== 'connected') return;
     this.#id = told.frameworkId;
     logger.info({ frameworkId: told.frameworkId }, 'services are connected with the masters');
@@ -181,15 +186,28 @@ export class Framework {
     });
   }
 
-  /** Asks until somebody knows. */
   async #isKnown(id: string): Promise<boolean> {
     const { operator, signal } = this.#options;
+    const { frameworks = [], recovered_frameworks: recovered = [] } = await this.#insist(() =>
+      operator.getFrameworks({ signal }),
+    );
+    return [...frameworks.map(({ framework_info }) => framework_info), ...recovered].some(
+      (one) => one.id?.value === id,
+    );
+  }
+
+  async #whoAmI(): Promise<string | undefined> {
+    const { operator, signal } = this.#options;
+    const { whoami } = await this.#insist(() => operator.callExtension({ type: 'WHOAMI' }, { signal }));
+    return whoami?.principal;
+  }
+
+  /** Asks until somebody knows. */
+  async #insist<T>(ask: () => Promise<T>): Promise<T> {
+    const { signal } = this.#options;
     for (;;) {
       try {
-        const { frameworks = [], recovered_frameworks: recovered = [] } = await operator.getFrameworks({ signal });
-        return [...frameworks.map(({ framework_info }) => framework_info), ...recovered].some(
-          (one) => one.id?.value === id,
-        );
+        return await ask();
       } catch {
         signal.throwIfAborted();
         await pause(RETRY_MS, signal);
@@ -216,6 +234,8 @@ function eventOf(event: SchedulerEvent): ServicesEvent | undefined {
       return { kind: 'inverse-offers', offers: event.inverseOffers };
     case 'UPDATE':
       return { kind: 'status', status: event.status };
+    case 'UPDATE_OPERATION_STATUS':
+      return { kind: 'operation', status: event.status };
     default:
       return undefined;
   }
@@ -239,6 +259,12 @@ function call(
     }
     case 'acknowledge':
       return client.acknowledge(effect.status);
+    case 'acknowledge-operation':
+      return client.acknowledgeOperation(effect.status);
+    case 'reconcile-operations':
+      return client.reconcileOperations(
+        effect.operations.map(({ agentId, id }) => ({ operation_id: { value: id }, agent_id: { value: agentId } })),
+      );
     case 'decline':
       return client.decline(idsOf(effect.offerIds), { refuse_seconds: effect.refuseSeconds });
     case 'accept-inverse':

@@ -1,4 +1,5 @@
 /** The rules that a whole definition is held against; all that is broken is told at once. Pure. */
+
 import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
 import { faultOfAppId, faultOfGroupId } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
@@ -7,6 +8,7 @@ import { SINGLE_INSTANCE } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
 import { containerFaults } from './container-rules.js';
 import { healthFaults, informativeCheckFaults, networkFaults, portFaults, readinessFaults } from './network-rules.js';
+import { residentFaults } from './resident-rules.js';
 import type { Fault } from './spec-errors.js';
 
 const MAX_INSTANCES = 100_000;
@@ -22,6 +24,7 @@ export function faultsOfApp(app: AppSpec, roles: readonly string[]): readonly Fa
     ...networkFaults(app),
     ...portFaults(app),
     ...containerFaults(app),
+    ...residentFaults(app),
     ...healthFaults(app),
     ...informativeCheckFaults(app),
     ...readinessFaults(app),

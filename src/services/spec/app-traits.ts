@@ -1,5 +1,5 @@
 /** What follows from a definition, and much depends on. Pure. */
-import type { AppContainer, AppSpec } from './app-spec.js';
+import type { AppContainer, AppSpec, AppVolume } from './app-spec.js';
 
 /** Its ports are those of the agent. */
 export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {
@@ -9,4 +9,10 @@ export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolea
 /** Its data stays on an agent, and so do its tasks. */
 export function hasPersistentVolumes({ container }: { readonly container?: AppContainer | undefined }): boolean {
   return container?.volumes.some((volume) => 'persistent' in volume) ?? false;
+}
+
+export function persistentVolumesOf({
+  container,
+}: Pick<AppSpec, 'container'>): readonly Extract<AppVolume, { readonly persistent: unknown }>[] {
+  return container?.volumes.filter((volume) => 'persistent' in volume) ?? [];
 }

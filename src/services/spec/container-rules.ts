@@ -35,9 +35,6 @@ function* mesosImageFaults(docker: NonNullable<AppContainer['docker']>): Iterabl
 
 function* volumeFaults(volume: AppVolume, at: Place): Iterable<Fault> {
   if ('persistent' in volume) {
-    yield { at, why: 'this version does not run apps with persistent volumes' };
-    if (/\//.test(volume.containerPath) || ['.', '..'].includes(volume.containerPath))
-      yield { at: [...at, 'containerPath'], why: 'it is a name in the sandbox of the task, without "/"' };
     if (volume.mode !== 'RW') yield { at: [...at, 'mode'], why: 'a persistent volume is RW' };
     yield* persistentFaults(volume.persistent, [...at, 'persistent']);
   } else if ('external' in volume) {

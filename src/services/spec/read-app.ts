@@ -2,14 +2,16 @@
  * An app as JSON to the one form that everything else works with: old keys, what is left out, parts that change an app that is there, and all
  * rules. Pure.
  */
+
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { absoluteId, segmentsOf } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import { type AppJson, sent } from './app-shape.js';
 import type { AppSpec } from './app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork } from './app-traits.js';
+import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { withNewKeys } from './old-keys.js';
+import { RESIDENT_ROLE, residentChangeFaults } from './resident-rules.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
 
@@ -36,14 +38,16 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const id = options.id ?? read.id ?? existing?.id;
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'it is missing' }]);
   const { app, faults } = withNewKeys(read);
-  const { role, roles } = rolesFor(absoluteId(id, base), existing, enforceRole);
   const whole = isPartial && existing !== undefined ? { ...keptFor(app, existing), ...app } : app;
+  const usual = rolesFor(absoluteId(id, base), existing, enforceRole);
+  const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined);
+  const { role, roles } = isResident === true ? rolesOfResident(usual, whole, existing) : usual;
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
   const spec: AppSpec = {
     ...complete,
     rollout: rolloutOf(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
   };
-  const all = [...faults, ...faultsOfApp(spec, roles), ...changeFaults(spec, existing)];
+  const all = [...faults, ...faultsOfApp(spec, roles), ...(existing ? residentChangeFaults(spec, existing) : [])];
   return all.length === 0 ? spec : new SpecErrors('rule', all);
 }
 
@@ -90,12 +94,13 @@ export function rolesFor(
   return { role, roles: [...new Set(roles)] };
 }
 
-/** The data of an app with persistent volumes is where it is, as it is. */
-function changeFaults(spec: AppSpec, existing: AppSpec | undefined): Fault[] {
-  if (existing === undefined || !hasPersistentVolumes(existing)) return [];
-  const kept = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts'] as const;
-  const changed: Fault['at'][] = kept.filter((key) => spec[key] !== existing[key]).map((key) => [key]);
-  if (JSON.stringify(spec.container?.volumes) !== JSON.stringify(existing.container?.volumes))
-    changed.push(['container', 'volumes']);
-  return changed.map((at) => ({ at, why: 'it cannot change while the app has persistent volumes' }));
+/** It needs one to reserve for, and keeps it. Unless its group decides it may name any: that of another Marathon is whatever its flags said. */
+function rolesOfResident(
+  usual: ReturnType<typeof rolesFor>,
+  { role: named }: AppJson,
+  existing: AppSpec | undefined,
+): ReturnType<typeof rolesFor> {
+  const role =
+    [existing?.role, usual.role].find((name) => name !== undefined && name !== DEFAULT_ROLE) ?? RESIDENT_ROLE;
+  return { role, roles: usual.role === DEFAULT_ROLE ? [named ?? role] : usual.roles };
 }

@@ -104,6 +104,7 @@ export class KeptRecords {
         return;
       case 'app':
       case 'group':
+      case 'reservation':
       case 'job':
       case 'run':
         out.set(keyOf(nameOf(record)), encodeValue(record));

@@ -2,6 +2,7 @@
  * A master with its agents, as a scheduler sees them: offers, tasks, updates that are sent again until they are acknowledged, reconciliation.
  * It decides nothing by itself; whoever drives it says which task does what and which agent goes.
  */
+import type { OperationToReconcile } from '../../../src/services/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 
@@ -28,6 +29,7 @@ export interface Scheduler {
   status(status: mesos.TaskStatus): void;
   offers(offers: mesos.Offer[]): void;
   rescinded(offerId: string): void;
+  operation(status: mesos.OperationStatus): void;
 }
 
 export class FakeCluster {
@@ -178,6 +180,11 @@ export class FakeCluster {
       });
     }
   }
+
+  /** These three matter where agents have disks: `reserving-cluster.ts`. */
+  setRoles(_roles: readonly string[]): void {}
+  acknowledgeOperation(_status: mesos.OperationStatus): void {}
+  reconcileOperations(_operations: readonly OperationToReconcile[]): void {}
 
   /** The master has waited long enough for it; its tasks run on. */
   loseAgent(id: string, standing: 'unreachable' | 'gone'): void {

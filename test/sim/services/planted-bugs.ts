@@ -8,6 +8,17 @@ export interface PlantedBug {
   readonly change: SourceChange;
 }
 
+/** The core, and what it imports. */
+const FOLDERS = [
+  'base',
+  'wire',
+  'wire/validation',
+  'offers/resources',
+  'services/core',
+  'services/placement',
+  'services/spec',
+];
+
 const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
   name,
   change: { file, from, to },
@@ -64,7 +75,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
 /** The core with that bug; `remove` deletes what was written for it. */
 export async function plant({ change }: PlantedBug): Promise<{ readonly Core: typeof ServicesCore; remove(): void }> {
   const file = `services/core/${change.file}`;
-  const { load, remove } = plantIn(['base', 'wire', 'services/core'], { ...change, file });
+  const { load, remove } = plantIn(FOLDERS, { ...change, file });
   const { ServicesCore: Core } = (await load('services/core/services-core.js')) as {
     readonly ServicesCore: typeof ServicesCore;
   };

@@ -23,6 +23,7 @@ const MAX_STEPS = 10_000;
 
 export interface WorldOptions {
   readonly seed?: number;
+  readonly cluster?: FakeCluster;
   /** Of each process; undefined: it has no jobs. */
   readonly jobs?: () => JobsPart;
   readonly core?: Partial<ServicesCoreOptions>;
@@ -45,7 +46,7 @@ export interface WorldOptions {
 class Crash extends Error {}
 
 export class World {
-  readonly cluster = new FakeCluster();
+  readonly cluster: FakeCluster;
   readonly stored = new Map<string, StoredRecord>();
   readonly answers = new Map<number, Answer>();
   readonly jobAnswers = new Map<number, JobAnswer>();
@@ -61,6 +62,7 @@ export class World {
 
   constructor(options: WorldOptions = {}) {
     this.#options = options;
+    this.cluster = options.cluster ?? new FakeCluster();
     this.core = this.#begin();
     this.connect(true);
   }
@@ -148,6 +150,7 @@ export class World {
         status: (status) => this.post({ kind: 'status', status }),
         offers: (offers) => this.post({ kind: 'offers', offers }),
         rescinded: (offerId) => this.post({ kind: 'rescinded', offerId }),
+        operation: (status) => this.post({ kind: 'operation', status }),
       },
       isNewProcess,
     );
@@ -214,6 +217,15 @@ export class World {
       case 'acknowledge':
         cluster.acknowledge(effect.status);
         break;
+      case 'acknowledge-operation':
+        cluster.acknowledgeOperation(effect.status);
+        break;
+      case 'reconcile-operations':
+        cluster.reconcileOperations(effect.operations);
+        break;
+      case 'roles':
+        cluster.setRoles(effect.roles);
+        break;
       case 'answer':
         this.answers.set(effect.id, effect.answer);
         break;
@@ -244,6 +256,8 @@ function keyOf(record: StoredRecord): string {
       return `app ${record.app.spec.id}`;
     case 'instance':
       return `instance ${record.instance.id}`;
+    case 'reservation':
+      return `reservation ${record.reservation.instanceId}`;
     case 'group':
       return `group ${record.group.id}`;
     case 'deployment':

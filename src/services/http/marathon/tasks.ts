@@ -122,10 +122,21 @@ async function kill(
   );
 }
 
-function runningOf({ services }: ApiRequest, app: App): Found[] {
-  return Array.from(services.view.instancesOf(app.spec.id).values(), (instance) => ({ app, instance })).filter(
-    ({ instance }) => instance.place !== undefined && instance.phase !== 'waiting' && instance.phase !== 'stopping',
+/** For `wipe` also those that have volumes and no task, as their last one was. */
+function runningOf(request: ApiRequest, app: App): Found[] {
+  const { view } = request.services;
+  const running = [...view.instancesOf(app.spec.id).values()].filter(
+    ({ phase, place }) => place !== undefined && phase !== 'waiting' && phase !== 'stopping',
   );
+  const ids = new Set(running.map(({ id }) => id));
+  const reservations = request.flag('wipe') ? view.reservationsOf(app.spec.id) : [];
+  const resting = reservations
+    .filter(({ instanceId, state }) => state !== 'released' && !ids.has(instanceId))
+    .map(({ appId, incarnation, instanceId: id, place }): Instance => {
+      const ended = { phase: 'stopping', phaseSince: place.launchedAt, health: [], isReady: false } as const;
+      return { id, appId, incarnation, version: app.lastConfigChangeAt, place, ...ended };
+    });
+  return [...running, ...resting].map((instance) => ({ app, instance }));
 }
 
 function appOfTask(request: ApiRequest, taskId: string): App | undefined {

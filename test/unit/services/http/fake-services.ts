@@ -10,7 +10,7 @@ import type {
   TaskFailure,
 } from '../../../../src/services/core/model.js';
 import type { Answer, Change, Told } from '../../../../src/services/core/protocol.js';
-import type { ServicesView, Wait } from '../../../../src/services/core/view.js';
+import type { SeenReservation, ServicesView, Wait } from '../../../../src/services/core/view.js';
 import type { Job, JobAnswer, JobChange, Run } from '../../../../src/services/jobs/protocol.js';
 import type { Services } from '../../../../src/services/shell/services.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
@@ -26,6 +26,7 @@ export class FakeServices implements Services {
   readonly versions = new Map<string, App[]>();
   readonly failures = new Map<string, TaskFailure>();
   readonly waits = new Map<string, Wait>();
+  readonly reservations: SeenReservation[] = [];
   readonly rollouts = new Map<string, Rollout>();
   readonly revisions = new Map<string, number>();
   readonly runs = new Map<string, Run[]>();
@@ -55,6 +56,7 @@ export class FakeServices implements Services {
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lastFailureOf: (id) => this.failures.get(id),
+      reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
       revisionOf: (id) => this.revisions.get(id) ?? 0,
     };

@@ -72,3 +72,15 @@ it('lowers what is wanted with the kill where it is told to scale', async () => 
   const unknown = await port.ask('DELETE', '/v2/apps/shop/web/tasks/nothing');
   expect([unknown.status, unknown.json.message]).toEqual([404, "Task 'nothing' does not exist"]);
 });
+
+it('wipes volumes that no task has, and kills nothing else for them', async () => {
+  const { port } = await withTwoTasks();
+  const instanceId = 'shop_web.instance-spare';
+  const place = { agentId: 'S2', host: 'a2', values: {}, ports: [], launchedAt: 0 };
+  const ids = { instanceId, appId: WEB.id, role: 'db' };
+  port.services.reservations.push({ ...ids, state: 'created', isSpare: true, createdAt: 0, incarnation: 3, place });
+  expect((await port.ask('DELETE', `/v2/apps/shop/web/tasks/${instanceId}`)).status).toBe(404);
+  const { json } = await port.ask('DELETE', `/v2/apps/shop/web/tasks/${instanceId}?wipe=true`);
+  expect(json.task).toMatchObject({ id: `${instanceId}._app.3`, host: 'a2' });
+  expect(port.services.asked.map(({ change }) => change)).toMatchObject([{ instances: [instanceId], wipe: true }]);
+});

@@ -201,7 +201,6 @@ test('what is not of its kind is told with its path, as a fault of JSON', () => 
 
 const image = { docker: { image: 'nginx' } };
 const own = { networks: [{ mode: 'container/bridge' }] };
-const disk = { containerPath: 'data', persistent: { size: 10 } };
 
 const volumes = (external: object) => {
   return { container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', external }] } };
@@ -230,7 +229,6 @@ describe('rules', () => {
     ['a name twice', { portDefinitions: [{ name: 'a' }, { name: 'a' }] }, '/portDefinitions: two ports'],
     ['Docker without image', { container: {} }, '/container: '],
     ['a volume of nothing', { container: { ...image, volumes: [{ containerPath: '/a' }] } }, '/container/volumes(0): '],
-    ['persistent volumes', { container: { type: 'MESOS', volumes: [disk] } }, '/container/volumes(0): this version'],
     ['volumes of CSI', volumes({ provider: 'csi', name: 'v' }), '/container/volumes(0)/external/provider: '],
     ['a volume without driver', volumes({ provider: 'dvdi', name: 'v' }), '/container/volumes(0)/external/options: '],
     ['unknown limits of Linux', { container: { type: 'MESOS', linuxInfo: { x: 1 } } }, '/container/linuxInfo/x: '],

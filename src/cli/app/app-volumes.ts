@@ -1,0 +1,72 @@
+/** What `app show` and `why app` say of persistent volumes: where they are, and who waits for which. Pure. */
+import { formatCounted, formatSize } from '../../base/text/format.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import type { WhyAnswer } from '../why/why-answer.js';
+import { nameOfApp, uuidOf } from './app-name.js';
+
+type Reservation = NonNullable<AppReport['reservations']>[number];
+type Obstacle = NonNullable<Reservation['obstacle']>;
+
+const OBSTACLES: Readonly<Record<Obstacle, { readonly text: string; readonly step: string }>> = {
+  absent: { text: 'is not in the cluster', step: 'Start an agent with that work directory.' },
+  away: { text: 'is out of reach', step: 'Bring that agent back.' },
+  draining: { text: 'is drained or deactivated', step: 'Reactivate that agent.' },
+  maintenance: { text: 'is in maintenance, or about to be', step: 'Wait for the end of its maintenance.' },
+};
+
+export function labelOf({ instanceId }: Pick<Reservation, 'instanceId'>): string {
+  return uuidOf(instanceId).slice(0, 8);
+}
+
+/** `data 1G, log 100M` */
+export function volumesText({ spec }: Pick<AppReport, 'spec'>): string {
+  const volumes = persistentVolumesOf(spec);
+  return volumes.map(({ containerPath, persistent }) => `${containerPath} ${formatSize(persistent.size)}`).join(', ');
+}
+
+/** Of instances that can run nowhere else, and do not run there; those whose agent is in the way first. */
+function awaitedOf({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
+  const idle = instances.filter(({ phase }) => phase === 'waiting' || phase === 'unreachable');
+  const ids = new Set(idle.map(({ id }) => id));
+  return reservations
+    .filter(({ instanceId }) => ids.has(instanceId))
+    .sort((a, b) => Number(a.obstacle === undefined) - Number(b.obstacle === undefined));
+}
+
+/** undefined: it is not volumes that it waits for. */
+export function explainVolumes(report: AppReport): WhyAnswer | undefined {
+  const name = nameOfApp(report.id);
+  const [first, ...others] = awaitedOf(report);
+  // After a failure it waits for the end of its back-off, not for its agent.
+  if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
+    return explainFailure(report);
+  const { obstacle, place } = first;
+  const { text, step } = obstacle === undefined ? NOT_OFFERED : OBSTACLES[obstacle];
+  const more =
+    others.length === 0
+      ? ''
+      : ` So ${others.length === 1 ? 'does' : 'do'} ${formatCounted(others.length, 'other instance')}.`;
+  return {
+    summary: `Instance ${labelOf(first)} of ${name} waits for its volumes on ${place.host}, which ${text}.${more}`,
+    first_step: `${step} If its data is lost, wipe the instance: another one begins with empty volumes.`,
+    commands: [
+      ...(obstacle === 'absent'
+        ? []
+        : [`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
+      `mesoctl app wipe ${name}/${labelOf(first)}`,
+    ],
+  };
+}
+
+const NOT_OFFERED = { text: 'has not offered them yet', step: 'See whether that agent still has its reservation.' };
+
+function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport): WhyAnswer | undefined {
+  const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));
+  if (wait === undefined || failed === undefined) return undefined;
+  return {
+    summary: `The volumes of ${nameOfApp(id)} could not be made on ${failed.place.host}: ${failed.reason}.`,
+    first_step: 'Mend that: it is tried again, on other agents too.',
+    commands: [`mesoctl agent show ${failed.place.host}`],
+  };
+}

@@ -1,0 +1,55 @@
+/** `app wipe`: deletes the persistent volumes of one instance. It cannot be undone, so the name of the app has to be typed. */
+import { MesoError } from '../../base/error.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { withinTimeout } from '../cluster/session.js';
+import { confirmByName } from '../confirm.js';
+import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
+import { findApp, nameOfApp, uuidOf } from './app-name.js';
+import { labelOf, volumesText } from './app-volumes.js';
+
+export interface WipeFlags extends ServicesSessionFlags {
+  readonly confirm?: string | undefined;
+  readonly 'no-input': boolean;
+  readonly json: boolean;
+}
+
+/** `target`: APP/INSTANCE. Returns the exit status. */
+export function wipeInstance(target: string, flags: WipeFlags): Promise<number> {
+  const [, app, beginning] = /^(.+)\/([^/]+)$/.exec(target) ?? [];
+  if (app === undefined || beginning === undefined)
+    throw new MesoError('BAD_INPUT', `"${target}" names no instance: write APP/INSTANCE`, {
+      suggestions: [`mesoctl app show ${target}`],
+    });
+  return withServices(flags, async ({ cluster, console, services }) => {
+    const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
+      const found = findApp(await services.apps(signal), app);
+      return (await services.app(found.id, signal)) ?? found;
+    });
+    const { instanceId, place } = findVolumes(report, beginning);
+    const name = nameOfApp(report.id);
+    const shown = `${name}/${labelOf({ instanceId })}`;
+    const question = { text: `Delete the data of ${shown}?`, items: [`${volumesText(report)} on ${place.host}`] };
+    const options = { confirm: flags.confirm, noInput: flags['no-input'] };
+    if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
+    await withinTimeout(cluster.timeoutMs, 'the answer', (signal) => services.wipe(report.id, instanceId, signal));
+    console.say(`${shown} is wiped: its data goes as soon as ${place.host} offers it. See: mesoctl app show ${name}`);
+    if (flags.json) await console.print(`${JSON.stringify({ id: report.id, instance: instanceId })}\n`);
+    return 0;
+  });
+}
+
+/** Throws NOT_FOUND, AMBIGUOUS. */
+function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
+  const name = nameOfApp(id);
+  const suggestions = [`mesoctl app show ${name}`];
+  const [first, ...others] = reservations.filter(
+    ({ instanceId, state }) => state !== 'released' && uuidOf(instanceId).startsWith(beginning),
+  );
+  if (first === undefined)
+    throw new MesoError('NOT_FOUND', `${name} has no instance ${beginning} with persistent volumes`, { suggestions });
+  if (others.length > 0)
+    throw new MesoError('AMBIGUOUS', `${others.length + 1} instances of ${name} begin with ${beginning}`, {
+      suggestions,
+    });
+  return first;
+}

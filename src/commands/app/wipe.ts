@@ -1,0 +1,32 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { finalFlags } from '../../cli/client-flags.js';
+import { Args } from '../../cli/oclif.js';
+import { servicesFlags } from '../../cli/services/services-flags.js';
+
+/** Deletes the data of one instance. */
+export default class AppWipe extends BaseCommand {
+  static override summary = 'End an instance of an app and delete its persistent volumes.';
+  static override description =
+    'Another instance begins with empty volumes, wherever there is room; of spare volumes only the data goes.';
+  static override examples = ['mesoctl app wipe db/7f3a', 'mesoctl app wipe shop/db/7f3a --confirm shop/db'];
+  static override usage = 'APP/INSTANCE [flags]';
+  static override helpExtras = {
+    next: 'mesoctl app show APP',
+    exits: '1 another name was typed · 2 a question and nobody to ask · 3 no such instance, or several · 5 no services',
+  };
+  static override changes = true as const;
+  static override baseFlags = servicesFlags;
+  static override args = {
+    instance: Args.string({
+      description: 'the app, "/", and the beginning of an instance in app show',
+      required: true,
+    }),
+  };
+  static override flags = { confirm: finalFlags.confirm, 'no-input': finalFlags['no-input'] };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(AppWipe);
+    const { wipeInstance } = await import('../../cli/app/wipe-instance.js');
+    process.exitCode = await wipeInstance(args.instance, flags);
+  }
+}

@@ -1,0 +1,68 @@
+/** All reservations, also those whose app is no more. Records are replaced, never changed. */
+import { uuidOf } from './instance-id.js';
+import { LEAVES_WITHIN_MS } from './leaving.js';
+import type { Reservation } from './model.js';
+import type { AgentFacts } from './protocol.js';
+import type { SeenReservation } from './view.js';
+
+const NONE: ReadonlyMap<string, Reservation> = new Map();
+
+/** It is an app's: an instance has it, or will. */
+export function isKept({ state }: Reservation): boolean {
+  return state === 'creating' || state === 'created';
+}
+
+/** Offers are wanted, to give back what is reserved. */
+export function isUnwanted({ state }: Reservation): boolean {
+  return state === 'failed' || state === 'released';
+}
+
+/** `agent` undefined: the master does not list it. */
+export function obstacleAt(agent: AgentFacts | undefined, unixMs: number): SeenReservation['obstacle'] {
+  if (agent === undefined) return 'absent';
+  if (agent.isAway === true) return 'away';
+  if (agent.isDraining) return 'draining';
+  return agent.unavailableAt !== undefined && agent.unavailableAt - LEAVES_WITHIN_MS <= unixMs
+    ? 'maintenance'
+    : undefined;
+}
+
+export class ReservationBook {
+  /** By the uuid of the instance: the ids of operations have no room for more. */
+  readonly #all = new Map<string, Reservation>();
+  readonly #byApp = new Map<string, Map<string, Reservation>>();
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  all(): Iterable<Reservation> {
+    return this.#all.values();
+  }
+
+  get(instanceId: string): Reservation | undefined {
+    const found = this.#all.get(uuidOf(instanceId));
+    return found?.instanceId === instanceId ? found : undefined;
+  }
+
+  byUuid(uuid: string): Reservation | undefined {
+    return this.#all.get(uuid);
+  }
+
+  of(appId: string): readonly Reservation[] {
+    return [...(this.#byApp.get(appId) ?? NONE).values()];
+  }
+
+  set(reservation: Reservation): void {
+    const { appId, instanceId } = reservation;
+    this.#all.set(uuidOf(instanceId), reservation);
+    this.#byApp.set(appId, (this.#byApp.get(appId) ?? new Map<string, Reservation>()).set(instanceId, reservation));
+  }
+
+  delete({ appId, instanceId }: Reservation): void {
+    this.#all.delete(uuidOf(instanceId));
+    const ofApp = this.#byApp.get(appId);
+    ofApp?.delete(instanceId);
+    if (ofApp?.size === 0) this.#byApp.delete(appId);
+  }
+}

@@ -1,0 +1,81 @@
+/** The disks of an offer while new volumes take from them. A volume lies on one disk; of a MOUNT disk it takes all. */
+import { present } from '../../base/assert.js';
+import { isReservedResource, milliOf, type OfferRoom } from '../../client/offer-room.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { PersistentVolume } from '../spec/app-spec.js';
+import { isMetBy } from './fixed-constraints.js';
+
+const MILLI = 1000;
+const UNRESERVED = { reserved: false, unreserved: true };
+
+/** Beside that of the agent's work directory, which the room of the offer has. */
+interface Disk {
+  readonly resource: mesos.Resource;
+  readonly source: mesos.Resource_DiskInfo_Source;
+  milli: number;
+}
+
+interface Part {
+  readonly disk: Disk;
+  readonly milli: number;
+}
+
+export class DiskRoom {
+  readonly #room: OfferRoom;
+  /** Smallest first: large ones are left for who needs them. */
+  readonly #disks: readonly Disk[];
+
+  constructor(offered: readonly mesos.Resource[], room: OfferRoom) {
+    this.#room = room;
+    this.#disks = offered
+      .flatMap((resource) => {
+        const source = resource.disk?.source;
+        const isFree = source !== undefined && !isReservedResource(resource) && resource.revocable === undefined;
+        return isFree ? [{ resource, source, milli: milliOf(resource) }] : [];
+      })
+      .sort((a, b) => a.milli - b.milli);
+  }
+
+  /** `sandbox`: thousandths of the root disk that the task needs beside them. */
+  holds(volumes: readonly PersistentVolume[], sandbox: number): boolean {
+    const ofRoot = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size * MILLI : 0), sandbox);
+    return ofRoot <= this.#room.free(UNRESERVED).disk && this.#choose(volumes) !== undefined;
+  }
+
+  /** The disk for each of them, in their order. It is known to hold them. */
+  take(volumes: readonly PersistentVolume[]): readonly mesos.Resource[] {
+    const parts = present(this.#choose(volumes), 'volumes that fit can be taken');
+    return volumes.map(({ size }, i) => {
+      const part = parts.get(i);
+      if (part === undefined)
+        return present(this.#room.takeScalars({ disk: size * MILLI }, UNRESERVED)?.[0], 'the root disk holds it');
+      part.disk.milli -= part.milli;
+      return { ...part.disk.resource, scalar: { value: part.milli / MILLI } };
+    });
+  }
+
+  /** By their places in `volumes`, without those of the root disk. Who is hardest to please chooses first. */
+  #choose(volumes: readonly PersistentVolume[]): ReadonlyMap<number, Part> | undefined {
+    const left = new Map(this.#disks.map((disk) => [disk, disk.milli]));
+    const parts = new Map<number, Part>();
+    const turns = [...volumes.entries()]
+      .filter(([, { type }]) => type !== 'root')
+      .sort(([, a], [, b]) => b.constraints.length - a.constraints.length || b.size - a.size);
+    for (const [i, volume] of turns) {
+      const found = [...left].find(([{ source }, milli]) => suits(volume, source, milli));
+      if (found === undefined) return undefined;
+      const [disk, free] = found;
+      const milli = volume.type === 'mount' ? free : volume.size * MILLI;
+      left.set(disk, free - milli);
+      parts.set(i, { disk, milli });
+    }
+    return parts;
+  }
+}
+
+function suits(volume: PersistentVolume, source: mesos.Resource_DiskInfo_Source, milli: number): boolean {
+  const { constraints, maxSize = Number.POSITIVE_INFINITY, profileName, size, type } = volume;
+  if (source.type !== type.toUpperCase() || source.profile !== profileName) return false;
+  if (milli < size * MILLI || milli > maxSize * MILLI) return false;
+  return constraints.every((constraint) => isMetBy(constraint, (source.mount ?? source.path)?.root));
+}

@@ -1,0 +1,65 @@
+/**
+ * Instances that have volumes go where these are offered, before anybody else has a turn: nobody else can use what is reserved for them.
+ * Constraints are not asked: data does not move.
+ */
+import { OfferRoom } from '../../client/offer-room.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { Place } from '../core/model.js';
+import type { Reject } from '../core/view.js';
+import { valuesAt } from './field-value.js';
+import { type OpenOffer, use } from './open-offer.js';
+import type { Demand, PassInput, PlacedTask, ReturningTask } from './placement.js';
+import { isVolume, reservedIn } from './reserved-resources.js';
+import { shapeOf } from './shape.js';
+import { taskInfo } from './task-info.js';
+
+interface Home {
+  readonly offer: OpenOffer;
+  readonly resources: mesos.Resource[];
+}
+
+export class Homecoming {
+  /** By demand, of those of which somebody has not come home. */
+  readonly rejects = new Map<string, readonly Reject[]>();
+  readonly #input: PassInput;
+  /** By the ids of agent and instance. */
+  readonly #homes = new Map<string, Home>();
+
+  constructor(offers: readonly OpenOffer[], input: PassInput) {
+    this.#input = input;
+    for (const offer of offers)
+      for (const [instanceId, { resources }] of reservedIn(offer.offer))
+        this.#homes.set(`${offer.agentId} ${instanceId}`, { offer, resources });
+  }
+
+  /** undefined: it waits on. */
+  place(demand: Demand, returning: ReturningTask): PlacedTask | undefined {
+    const { at, offers, random } = this.#input;
+    const { instanceId, taskId, home: before } = returning;
+    const home = this.#homes.get(`${before.agentId} ${instanceId}`);
+    if (home === undefined || home.offer.isLeaving || !isWhole(home, demand, before)) {
+      const reason = home?.offer.isLeaving === true ? 'AgentMaintenance' : 'NoCorrespondingReservationFound';
+      this.rejects.set(demand.id, [{ reason, declined: offers.length, processed: offers.length }]);
+      return undefined;
+    }
+    const { offer, resources } = home;
+    const { hasEngine, id: offerId, spot } = offer;
+    const { host, region, zone } = spot;
+    const fields = demand.spec.constraints.map(([field]) => field);
+    const place: Place = { ...before, host, region, zone, values: valuesAt(spot, fields), launchedAt: at };
+    use(offer);
+    const task = taskInfo({ demand, waiting: returning, place, hasEngine, resources, random });
+    return { demandId: demand.id, instanceId, taskId, offerId, place, task, version: demand.version };
+  }
+}
+
+/** A task never starts without one of its volumes: it would take the empty directory for its data. */
+function isWhole({ resources }: Home, { spec }: Demand, { ports, volumes = [] }: Place): boolean {
+  const ids = new Set(resources.filter(isVolume).map(({ disk }) => disk?.persistence?.id));
+  const room = new OfferRoom(resources);
+  return (
+    volumes.every(({ id }) => ids.has(id)) &&
+    ports.every((port) => port === null || room.hasPort(port)) &&
+    room.takeScalars(shapeOf(spec).amounts) !== undefined
+  );
+}

@@ -1,0 +1,79 @@
+/** Apps with persistent volumes: what they may ask for, and what stays as it is once something is reserved for them. Pure. */
+import { validateId } from '../../wire/validation/ids.js';
+import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
+import { taskPrefixOf } from './app-id.js';
+import type { AppSpec } from './app-spec.js';
+import { hasPersistentVolumes, isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
+import type { Fault } from './spec-errors.js';
+
+/** Of those that name none: nothing can be reserved for `*`. The name of the framework. */
+export const RESIDENT_ROLE = 'marathon';
+
+/** Each has a key of its own in the store. */
+const MAX_INSTANCES = 1_000;
+/** Files of every sandbox. */
+const TAKEN: ReadonlySet<string> = new Set(['.', '..', 'stdout', 'stderr']);
+const ANY_UUID = '0'.repeat(36);
+
+/** "shop_db#data#UUID", as Marathon names volumes. */
+export function volumeIdOf(appId: string, containerPath: string, uuid: string): string {
+  return `${taskPrefixOf(appId)}#${containerPath}#${uuid}`;
+}
+
+export function* residentFaults(app: AppSpec): Iterable<Fault> {
+  if (!hasPersistentVolumes(app)) return;
+  const { container, id, instances, role, rollout } = app;
+  if (role === DEFAULT_ROLE)
+    yield { at: ['role'], why: `nothing can be reserved for "*": name another one, or none for "${RESIDENT_ROLE}"` };
+  if (instances > MAX_INSTANCES)
+    yield { at: ['instances'], why: `with persistent volumes it must be ${MAX_INSTANCES} or less` };
+  if ((rollout?.canary ?? 0) > 0)
+    yield { at: ['rollout', 'canary'], why: 'with persistent volumes there is none: it would have no data' };
+  const volumes = container?.volumes ?? [];
+  for (const [i, volume] of volumes.entries()) {
+    if (!('persistent' in volume)) continue;
+    const isTwice = volumes.some((other) => other !== volume && other.containerPath === volume.containerPath);
+    const why = isTwice ? 'another volume is there, too' : faultOfPath(id, volume.containerPath);
+    if (why !== undefined) yield { at: ['container', 'volumes', i, 'containerPath'], why };
+  }
+}
+
+function faultOfPath(appId: string, path: string): string | undefined {
+  if (/[/#]/.test(path) || TAKEN.has(path))
+    return 'it is a new name in the sandbox of the task, without "/" and "#"; a volume with that name as "hostPath" shows it elsewhere';
+  return validateId(volumeIdOf(appId, path, ANY_UUID), 'with the id of the app it names a directory, and')?.message;
+}
+
+/** What is reserved is as large as it is, for its role; and an app is one with persistent volumes from its beginning to its end, or never. */
+export function residentChangeFaults(spec: AppSpec, before: AppSpec): readonly Fault[] {
+  if (!hasPersistentVolumes(before)) {
+    const why = 'persistent volumes cannot be added to an app: delete it first, or take another id';
+    return hasPersistentVolumes(spec) ? [{ at: ['container', 'volumes'], why }] : [];
+  }
+  const kept = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts', 'role'] as const;
+  const changed: Fault['at'][] = kept.filter((key) => spec[key] !== before[key]).map((key) => [key]);
+  if (volumesText(spec) !== volumesText(before)) changed.push(['container', 'volumes']);
+  if (!hasSamePorts(spec, before))
+    changed.push(isOnHostNetwork(spec) ? ['portDefinitions'] : ['container', 'portMappings']);
+  return changed.map((at) => ({ at, why: 'it cannot change while the app has persistent volumes' }));
+}
+
+function volumesText(spec: AppSpec): string {
+  const texts = persistentVolumesOf(spec).map(({ containerPath, persistent }) => {
+    const { constraints, maxSize, profileName, size, type } = persistent;
+    return JSON.stringify([containerPath, type, size, maxSize, profileName, constraints]);
+  });
+  return texts.sort().join();
+}
+
+/** On the agent. A service port that is left open stays what it was. */
+function hasSamePorts(spec: AppSpec, before: AppSpec): boolean {
+  const [now, then] = [hostPortsOf(spec), hostPortsOf(before)];
+  return now.length === then.length && now.every((port, i) => port === then[i] || (port === 0 && spec.requirePorts));
+}
+
+/** 0: any; undefined: that mapping has none. */
+function hostPortsOf(spec: AppSpec): readonly (number | undefined)[] {
+  if (isOnHostNetwork(spec)) return spec.portDefinitions.map(({ port }) => (spec.requirePorts ? port : 0));
+  return (spec.container?.portMappings ?? []).map(({ hostPort }) => hostPort);
+}

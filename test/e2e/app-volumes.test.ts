@@ -1,0 +1,99 @@
+// An app with a persistent volume beside a real master and real agents: its data stays while its tasks come and go, and goes with it.
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { OperatorClient } from '../../src/client/operator-client.js';
+import type { AppReport } from '../../src/services/http/reports.js';
+import type { Daemon } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
+import { mesoctl } from './cli-process.js';
+import { ask, type ServicesCluster, servicesPid, startServicesCluster } from './services-fixture.js';
+
+const DB = {
+  id: '/db',
+  cmd: 'echo $MESOS_TASK_ID >> data/tasks && exec sleep 1000',
+  cpus: 0.01,
+  mem: 32,
+  container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }] },
+};
+
+let cluster: ServicesCluster | undefined;
+let operator: OperatorClient | undefined;
+afterEach(async () => {
+  operator?.close();
+  await cluster?.stop();
+});
+
+const volumesOf = ({ workDir }: Daemon) => join(workDir, 'volumes/roles/marathon');
+
+/** What tasks have written, by volume. */
+function dataOn(agent: Daemon): Record<string, readonly string[]> {
+  const linesIn = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []);
+  const ids = existsSync(volumesOf(agent)) ? readdirSync(volumesOf(agent)) : [];
+  return Object.fromEntries(ids.map((id) => [id, linesIn(join(volumesOf(agent), id, 'tasks'))]));
+}
+
+async function hasReservations(): Promise<boolean> {
+  const agents = (await operator?.getAgents()) ?? [];
+  const resources = agents.flatMap(({ total_resources = [] }) => total_resources);
+  return resources.some(({ reservations = [] }) => reservations.length > 0);
+}
+
+test('a volume is made where it can be, outlasts tasks and the scheduler, and is freed by wipe and delete', async () => {
+  cluster = await startServicesCluster();
+  operator = new OperatorClient({ masters: [{ host: cluster.master.ip, port: cluster.master.port }] });
+  const {
+    master,
+    apis: [api = ''],
+    agents: [broken],
+  } = cluster;
+  if (broken === undefined) throw new Error('there is no agent');
+  const env = { MESOCTL_MASTER: master.address };
+  const report = async () => (await (await ask(api, '/mesoctl/v1/apps/db')).json()) as AppReport;
+
+  // A file where its directory would be: CREATE fails.
+  mkdirSync(dirname(volumesOf(broken)), { recursive: true });
+  writeFileSync(volumesOf(broken), '');
+  await ask(api, '/v2/apps', DB);
+  const failed = await until('a CREATE that has failed', async () =>
+    (await report()).reservations?.find(({ reason }) => reason),
+  );
+  expect(failed.reason).toContain('cannot be created');
+  await until('its reservation is freed', async () => !(await hasReservations()));
+
+  const agent = await cluster.addAgent();
+  const written = (count: number) =>
+    until(`${count} tasks have written`, () =>
+      Object.entries(dataOn(agent)).find(([, lines]) => lines.length >= count),
+    );
+  const [volume, [first = '']] = await written(1);
+  const instance = first.replace(/\._app\.1$/, '');
+  expect(volume).toBe(instance.replace('.instance-', '#data#'));
+
+  await ask(api, `/v2/apps/db/tasks/${first}`, undefined, 'DELETE');
+  await written(2);
+
+  await ask(api, '/v2/apps/db?force=true', { instances: 0 }, 'PUT');
+  await until('its volume is spare', async () => (await report()).instances?.length === 0);
+  const scheduler = await until('the process of services', () => servicesPid(master));
+  process.kill(scheduler, 'SIGKILL');
+  await until('another process', () => ![undefined, scheduler].includes(servicesPid(master)));
+  await ask(api, '/v2/apps/db?force=true', { instances: 1, env: { VERSION: '2' } }, 'PUT');
+  await written(3);
+  expect(dataOn(agent)).toEqual({ [volume]: [1, 2, 3].map((task) => `${instance}._app.${task}`) });
+
+  const wiped = await mesoctl(['app', 'wipe', `db/${volume.slice('db#data#'.length)}`, '--confirm', 'db'], env);
+  expect(wiped.status, wiped.stderr).toBe(0);
+  await until('another volume in its place', () => {
+    const data = dataOn(agent);
+    return !(volume in data) && Object.values(data).flat().length > 0;
+  });
+
+  const unasked = await mesoctl(['app', 'delete', 'db'], env);
+  expect([unasked.status, unasked.stderr]).toEqual([2, expect.stringContaining('nothing was done')]);
+  await ask(api, '/v2/apps/db', undefined, 'DELETE');
+  await until(
+    'neither volume nor reservation',
+    async () => Object.keys(dataOn(agent)).length === 0 && !(await hasReservations()),
+  );
+}, 180_000);

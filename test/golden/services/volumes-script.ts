@@ -1,0 +1,219 @@
+/**
+ * Words for apps with persistent volumes. Several commands of a line, with ";" between them, happen in one step.
+ *
+ *   agents a1 a2
+ *   app /db instances=2 version=2 mem=128 unique     creates or changes it, by force; "again": new tasks
+ *   delete /db   undo                                the deployment that runs is taken back
+ *   stop i1   wipe i1
+ *   run   fail i1                                    all tasks get to RUNNING; one fails
+ *   slow   end i1                                    tasks that are killed end only when they are told to
+ *   lose                                             the next ACCEPT never arrives, and nobody knows
+ *   broken a1   mended a1                            whether it can make and destroy volumes
+ *   silent a1   back a1   gone a1   down a1          down: shut down, as for maintenance
+ *   disk a1 a3   copy a1 a3                          that of a1, or a copy of it, is in a new agent
+ *   drain a1   leaves a1 20m   stays a1
+ *   crash   forget i1                                the store loses its records, and another process takes over
+ *   foreign a1                                       another Marathon has a volume there
+ *   wait 30s   show /db   disks
+ *
+ * Instances are numbered as they were made; a volume has the name of its instance.
+ */
+import { present } from '../../../src/base/assert.js';
+import { isRejection } from '../../../src/base/rejection.js';
+import { parseDuration } from '../../../src/base/text/duration.js';
+import { applyOperation } from '../../../src/offers/resources/operations.js';
+import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { taskIdOf } from '../../../src/services/core/model.js';
+import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
+import { reserve } from '../../../src/services/placement/reserved-resources.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
+import { ResidentWorld, residentSpec } from '../../sim/services/resident-world.js';
+import type { GoldenScript } from '../replay.js';
+
+const A_MOMENT_MS = 10;
+const FOREIGN = 'foreign.instance-0';
+
+export class VolumesScript implements GoldenScript {
+  readonly #world = new ResidentWorld({ onEffect: (effect) => this.#see(effect), fateOfAccept: () => this.#fate() });
+  readonly #instances: string[] = [];
+  #trace: string[] = [];
+  #loses = false;
+
+  run(line: string): readonly string[] {
+    this.#trace = [];
+    const asked = line.split(';').flatMap((command) => {
+      const [verb = '', ...words] = command.trim().split(' ');
+      const change = this.#changeOf(verb, words);
+      if (change === undefined) this.#happen(verb, words);
+      return change === undefined ? [] : [this.#world.ask(change)];
+    });
+    this.#world.advance(A_MOMENT_MS);
+    const answers = asked.map((id) => this.#world.answers.get(id));
+    return [...answers.flatMap((it) => (it?.type === 'refused' ? `refused: ${it.message}` : [])), ...this.#trace];
+  }
+
+  #changeOf(verb: string, [id = '', ...words]: readonly string[]): Change | undefined {
+    const { apps, deployments } = this.#world.core.view;
+    const app = apps.get(id);
+    const change = (spec: AppSpec | null): Change => {
+      const restarts = words.includes('again');
+      return { type: 'apps', apps: [{ id, spec, basedOn: app?.version ?? null, restarts }], force: true };
+    };
+    if (verb === 'app') return change(words.reduce(withWord, app?.spec ?? residentSpec(id)));
+    if (verb === 'delete') return change(null);
+    if (verb === 'undo') return { type: 'cancel', deploymentId: [...deployments.keys()][0] ?? '', force: false };
+    if (verb !== 'stop' && verb !== 'wipe') return undefined;
+    return { type: 'kill', instances: [this.#idOf(id)], scale: false, wipe: verb === 'wipe', force: false };
+  }
+
+  #happen(verb: string, words: readonly string[]): void {
+    const world = this.#world;
+    const { cluster } = world;
+    const [first = '', second = ''] = words;
+    const happenings: Readonly<Record<string, () => unknown>> = {
+      agents: () => words.map((name) => world.addAgent(name)),
+      run: () =>
+        [...cluster.tasks.values()].map(
+          ({ id, state }) => state === 'TASK_STAGING' && cluster.update(id, 'TASK_RUNNING'),
+        ),
+      fail: () => cluster.update(this.#taskOf(first), 'TASK_FAILED'),
+      end: () => cluster.update(this.#taskOf(first), 'TASK_KILLED'),
+      slow: () => Object.assign(cluster, { dying: new Set() }),
+      lose: () => this.#loseNext(),
+      broken: () => cluster.broken.add(first),
+      mended: () => cluster.broken.delete(first),
+      silent: () => cluster.loseAgent(first, 'unreachable'),
+      back: () => cluster.returnAgent(first),
+      gone: () => world.markGone(first),
+      down: () => world.shutDown(first),
+      disk: () => world.moveDisk(first, second),
+      copy: () => world.copyDisk(first, second),
+      drain: () => this.#drain(first),
+      leaves: () => world.tellOf(first, { unavailableAt: world.unixMs + msOf(second) }),
+      stays: () => [cluster.returnAgent(first), world.tellOf(first)],
+      crash: () => world.restart(),
+      forget: () => this.#forget(this.#idOf(first)),
+      foreign: () => this.#addForeign(first),
+      wait: () => world.advance(msOf(first)),
+      show: () => this.#show(first),
+      disks: () => this.#showDisks(),
+    };
+    present(happenings[verb], `unknown command: ${verb}`)();
+  }
+
+  #loseNext(): void {
+    this.#loses = true;
+  }
+
+  #fate(): 'arrives' | 'lost' {
+    const fate = this.#loses ? 'lost' : 'arrives';
+    this.#loses = false;
+    return fate;
+  }
+
+  #drain(name: string): void {
+    const { cluster } = this.#world;
+    present(cluster.agents.get(name), name).standing = 'draining';
+    this.#world.tellOf(name, { isDraining: true });
+    for (const task of [...cluster.tasks.values()])
+      if (task.agentId === name) cluster.update(task.id, 'TASK_KILLED', { reason: 'REASON_AGENT_DRAINING' });
+  }
+
+  #forget(id: string): void {
+    for (const kind of ['instance', 'reservation']) this.#world.stored.delete(`${kind} ${id}`);
+    this.#world.restart();
+  }
+
+  #addForeign(name: string): void {
+    const { totals } = this.#world.cluster;
+    const disk = { persistence: { id: 'foreign#data#0' }, volume: { container_path: 'data', mode: 'RW' } } as const;
+    const volumes = resourcesOf('disk:10')
+      .toWire()
+      .map((resource) => ({ ...resource, disk }));
+    for (const operation of reserve(volumes, { frameworkId: 'other', instanceId: FOREIGN, role: ROLE }).operations) {
+      const total = applyOperation(present(totals.get(name), name), operation);
+      if (isRejection(total)) throw new Error(total.message);
+      totals.set(name, total);
+    }
+  }
+
+  /* -------------------------------------------------------------- names */
+
+  #idOf(name: string): string {
+    return present(this.#instances[Number(name.slice(1)) - 1], `no instance ${name}`);
+  }
+
+  #taskOf(name: string): string {
+    const { view } = this.#world.core;
+    const [instance] = [...view.apps.keys()].flatMap((app) => view.instancesOf(app).get(this.#idOf(name)) ?? []);
+    return taskIdOf(present(instance, `no instance ${name}`));
+  }
+
+  #nameOf(id: string): string {
+    if (id === FOREIGN) return 'another Marathon';
+    const at = this.#instances.indexOf(id);
+    return `i${at === -1 ? this.#instances.push(id) : at + 1}`;
+  }
+
+  #ownerOf({ reservation, reservations }: mesos.Resource): string {
+    const labels = (reservations?.[0] ?? reservation)?.labels?.labels;
+    return this.#nameOf(labels?.find(({ key }) => key === 'marathon_task_id')?.value ?? '');
+  }
+
+  #taskName(taskId: string): string {
+    const { incarnation, instanceId } = present(parseTaskId(taskId), taskId);
+    return `${this.#nameOf(instanceId)}${incarnation === 1 ? '' : ` (task ${incarnation})`}`;
+  }
+
+  /* -------------------------------------------------------------- the trace */
+
+  #show(appId: string): void {
+    const { view } = this.#world.core;
+    for (const { instanceId, isSpare, obstacle, place, state } of view.reservationsOf(appId)) {
+      const phase = view.instancesOf(appId).get(instanceId)?.phase ?? (isSpare === true ? 'spare' : undefined);
+      const words = [`${state} on ${place.host}`, phase, obstacle && `its agent: ${obstacle}`];
+      this.#trace.push(`${this.#nameOf(instanceId)}: ${words.filter(Boolean).join(', ')}`);
+    }
+  }
+
+  #showDisks(): void {
+    for (const [agent, total] of this.#world.cluster.totals) {
+      const reserved = total.reserved().toWire();
+      const owners = [...new Set(reserved.map((resource) => this.#ownerOf(resource)))].sort();
+      const volumes = new Set(reserved.filter(({ disk }) => disk !== undefined).map((it) => this.#ownerOf(it)));
+      const words = owners.map((owner) => (volumes.has(owner) ? owner : `${owner} without a volume`));
+      this.#trace.push(`${agent} has ${words.join(', ') || 'nothing'}`);
+    }
+  }
+
+  #see(effect: ServicesEffect): void {
+    if (effect.type === 'persist') return;
+    if (effect.kind === 'accept') this.#trace.push(effect.operations.map((one) => this.#describe(one)).join(', '));
+    else if (effect.kind === 'kill') this.#trace.push(`kill ${this.#taskName(effect.taskId)}`);
+    else if (effect.kind === 'log' && effect.level === 'warn') this.#trace.push(`warns: ${effect.message}`);
+    else if (effect.kind === 'tell' && effect.event.type === 'deployment_success') this.#trace.push('deployed');
+  }
+
+  #describe({ create, destroy, launch, reserve: reserving, type, unreserve }: mesos.Offer_Operation): string {
+    const tasks = launch?.task_infos ?? [];
+    if (tasks[0] !== undefined)
+      return `launch ${tasks.map(({ task_id }) => this.#taskName(task_id.value)).join(' ')} on ${tasks[0].agent_id.value}`;
+    const [first] = reserving?.resources ?? unreserve?.resources ?? create?.volumes ?? destroy?.volumes ?? [];
+    return `${type?.toLowerCase()} ${this.#ownerOf(present(first, 'an operation has resources'))}`;
+  }
+}
+
+function msOf(text: string): number {
+  const ms = parseDuration(text);
+  if (isRejection(ms)) throw new Error(ms.message);
+  return ms;
+}
+
+function withWord(spec: AppSpec, word: string): AppSpec {
+  const [key = '', value] = word.split('=');
+  if (key === 'unique') return { ...spec, constraints: [['hostname', 'UNIQUE']] };
+  if (key === 'version') return { ...spec, env: { VERSION: value ?? '' } };
+  return value === undefined ? spec : { ...spec, [key]: Number(value) };
+}

@@ -1,0 +1,181 @@
+/**
+ * A cluster whose agents have disks: reservations and volumes by the arithmetic of the real masters, and the ends of operations sent again until
+ * they are acknowledged. All is offered for one role.
+ */
+import { present } from '../../../src/base/assert.js';
+import { isRejection } from '../../../src/base/rejection.js';
+import { applyOperation } from '../../../src/offers/resources/operations.js';
+import { Resources } from '../../../src/offers/resources/resources.js';
+import type { OperationToReconcile } from '../../../src/services/core/protocol.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { isTerminal } from '../../../src/wire/task-state.js';
+import { FakeCluster, type Scheduler } from './cluster.js';
+
+export const ROLE = 'db';
+
+export function resourcesOf(text: string): Resources {
+  const resources = Resources.parse(text);
+  if (isRejection(resources)) throw new Error(resources.message);
+  return resources;
+}
+
+export function volumeIdsIn(resources: readonly mesos.Resource[] = []): readonly string[] {
+  return resources.flatMap(({ disk }) => disk?.persistence?.id ?? []);
+}
+
+export class ReservingCluster extends FakeCluster {
+  /** By agent. */
+  readonly totals = new Map<string, Resources>();
+  /** Agents that can make no volume, and destroy none. */
+  readonly broken = new Set<string>();
+  /** By volume: the tasks that were launched with it. */
+  readonly users = new Map<string, string[]>();
+  /** Of the framework. */
+  roles: readonly string[] = [];
+  #isSuppressed = false;
+  #serial = 0;
+  readonly #used = new Map<string, Resources>();
+  readonly #offered = new Map<string, { readonly agentId: string; readonly resources: Resources }>();
+  readonly #filters = new Map<string, { readonly resources: Resources; readonly until: number }>();
+  /** Not acknowledged yet, by their ids. */
+  readonly #ends = new Map<string, mesos.OperationStatus>();
+
+  override addAgent(id: string, cpus: number, attributes: Readonly<Record<string, string>> = {}): void {
+    super.addAgent(id, cpus, attributes);
+    this.totals.set(id, resourcesOf(`cpus:${cpus};mem:4096;disk:1000;ports:[31000-31099]`));
+  }
+
+  override connect(scheduler: Scheduler, isNewProcess: boolean): void {
+    this.#offered.clear();
+    this.#filters.clear();
+    if (isNewProcess) this.#isSuppressed = false;
+    super.connect(scheduler, isNewProcess);
+    this.#tellEnds();
+  }
+
+  override returnAgent(id: string): void {
+    super.returnAgent(id);
+    this.#tellEnds();
+  }
+
+  override loseAgent(id: string, standing: 'unreachable' | 'gone'): void {
+    for (const [offerId, { agentId }] of this.#offered)
+      if (agentId === id && this.#offered.delete(offerId)) this.scheduler?.rescinded(offerId);
+    super.loseAgent(id, standing);
+  }
+
+  override suppress(): void {
+    this.#isSuppressed = true;
+  }
+
+  override revive(): void {
+    this.#isSuppressed = false;
+    this.#filters.clear();
+  }
+
+  override setRoles(roles: readonly string[]): void {
+    this.roles = roles;
+  }
+
+  override offer(): void {
+    if (this.scheduler === undefined || this.#isSuppressed || !this.roles.includes(ROLE)) return;
+    const offers = [...this.agents.values()].flatMap(({ attributes, id: agentId, standing }): mesos.Offer[] => {
+      if (standing !== 'registered' || [...this.#offered.values()].some((out) => out.agentId === agentId)) return [];
+      const resources = this.#freeOn(agentId);
+      const filter = this.#filters.get(agentId);
+      const isRefused = filter !== undefined && filter.until > this.unixMs && filter.resources.contains(resources);
+      if (resources.isEmpty || isRefused) return [];
+      const id = `o${++this.#serial}`;
+      this.#offered.set(id, { agentId, resources });
+      const ids = { id: { value: id }, framework_id: { value: 'services' }, agent_id: { value: agentId } };
+      const wire = resources.allocatedTo(ROLE).toPreRefinement();
+      return [{ ...ids, hostname: agentId, attributes, allocation_info: { role: ROLE }, resources: wire }];
+    });
+    if (offers.length > 0) this.scheduler.offers(offers);
+  }
+
+  override decline(offerId: string, refuseSeconds: number): void {
+    const offer = this.#offered.get(offerId);
+    if (offer === undefined) return;
+    this.#offered.delete(offerId);
+    this.#filters.set(offer.agentId, { resources: offer.resources, until: this.unixMs + refuseSeconds * 1000 });
+  }
+
+  override accept([offerId = '']: readonly string[], operations: readonly mesos.Offer_Operation[]): void {
+    const agentId = this.#offered.get(offerId)?.agentId;
+    this.#offered.delete(offerId);
+    for (const operation of operations) {
+      if (operation.launch === undefined) this.#convert(agentId, operation);
+      for (const task of operation.launch?.task_infos ?? []) this.#launch(agentId, task);
+    }
+  }
+
+  override acknowledgeOperation({ operation_id }: mesos.OperationStatus): void {
+    this.#ends.delete(operation_id?.value ?? '');
+  }
+
+  override reconcileOperations(operations: readonly OperationToReconcile[]): void {
+    const states = { silent: 'RECOVERING', unreachable: 'UNREACHABLE', gone: 'GONE_BY_OPERATOR' } as const;
+    for (const { id, agentId } of operations) {
+      const standing = this.agents.get(agentId)?.standing ?? 'registered';
+      const isHere = standing === 'registered' || standing === 'draining';
+      const state = isHere ? (this.#ends.get(id)?.state ?? 'OPERATION_UNKNOWN') : `OPERATION_${states[standing]}`;
+      const status = { operation_id: { value: id }, agent_id: { value: agentId }, state };
+      this.scheduler?.operation(status as mesos.OperationStatus);
+    }
+  }
+
+  /** On agents that are not gone. */
+  reserved(): Resources {
+    const here = [...this.totals].filter(([id]) => this.agents.get(id)?.standing !== 'gone');
+    return Resources.sum(here.map(([, total]) => total.reserved()));
+  }
+
+  #freeOn(agentId: string): Resources {
+    const live = [...this.tasks.values()].filter((task) => task.agentId === agentId && !isTerminal(task.state));
+    const used = Resources.sum(live.map(({ id }) => present(this.#used.get(id), id)));
+    return present(this.totals.get(agentId), agentId).subtract(used);
+  }
+
+  #convert(agentId: string | undefined, operation: mesos.Offer_Operation): void {
+    const { id: operation_id, type } = operation;
+    if (agentId === undefined) {
+      const message = 'the offer is no longer valid';
+      if (operation_id !== undefined) this.scheduler?.operation({ operation_id, state: 'OPERATION_ERROR', message });
+      return;
+    }
+    // What tasks use cannot be converted.
+    const isPossible = !isRejection(applyOperation(this.#freeOn(agentId), operation));
+    const isDone = isPossible && !(this.broken.has(agentId) && (type === 'CREATE' || type === 'DESTROY'));
+    const total = applyOperation(present(this.totals.get(agentId), agentId), operation);
+    if (isDone && !isRejection(total)) this.totals.set(agentId, total);
+    if (operation_id === undefined) return;
+    const status: mesos.OperationStatus = {
+      operation_id,
+      agent_id: { value: agentId },
+      uuid: { value: new Uint8Array([1]) },
+      ...(isDone ? { state: 'OPERATION_FINISHED' } : { state: 'OPERATION_FAILED', message: 'the disk is broken' }),
+    };
+    this.#ends.set(operation_id.value, status);
+    this.scheduler?.operation(status);
+  }
+
+  #launch(agentId: string | undefined, { agent_id, resources = [], task_id }: mesos.TaskInfo): void {
+    const id = task_id.value;
+    const wanted = Resources.of(resources).unallocated();
+    this.launches.set(id, (this.launches.get(id) ?? 0) + 1);
+    if (agentId === undefined || !this.#freeOn(agentId).contains(wanted)) {
+      const state = agentId === undefined ? 'TASK_DROPPED' : 'TASK_ERROR';
+      this.scheduler?.status({ task_id, agent_id, state, source: 'SOURCE_MASTER' });
+      return;
+    }
+    this.#used.set(id, wanted);
+    this.tasks.set(id, { id, agentId, cpus: wanted.scalar('cpus'), state: 'TASK_STAGING', updates: [] });
+    for (const volume of volumeIdsIn(resources)) this.users.set(volume, [...(this.users.get(volume) ?? []), id]);
+  }
+
+  #tellEnds(): void {
+    for (const status of this.#ends.values())
+      if (this.agents.get(status.agent_id?.value ?? '')?.standing === 'registered') this.scheduler?.operation(status);
+  }
+}

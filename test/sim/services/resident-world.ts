@@ -1,0 +1,76 @@
+/** A world for apps with persistent volumes: the real placement, and agents with disks of which the core is told. */
+import { present } from '../../../src/base/assert.js';
+import type { AgentFacts } from '../../../src/services/core/protocol.js';
+import { matchInSlices } from '../../../src/services/placement/match-offers.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { ReservingCluster, ROLE } from './reserving-cluster.js';
+import { appSpec } from './specs.js';
+import { World, type WorldOptions } from './world.js';
+
+/** With 100 MB in "data", and one port. */
+export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
+  const persistent = { size: 100, type: 'root', constraints: [] } as const;
+  return appSpec(id, {
+    role: ROLE,
+    container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent }] },
+    portDefinitions: [{ port: 0, protocol: 'tcp' }],
+    upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
+    unreachableStrategy: 'disabled',
+    ...given,
+  });
+}
+
+export class ResidentWorld extends World {
+  declare readonly cluster: ReservingCluster;
+  readonly #facts = new Map<string, AgentFacts>();
+
+  constructor(options: WorldOptions = {}) {
+    super({ ...options, cluster: new ReservingCluster(), core: { match: matchInSlices } });
+  }
+
+  override restart(): void {
+    super.restart();
+    this.post({ kind: 'agents', changed: [...this.#facts.values()], gone: [], isWhole: true });
+  }
+
+  addAgent(id: string, cpus = 4): void {
+    this.cluster.addAgent(id, cpus);
+    this.tellOf(id);
+  }
+
+  tellOf(id: string, changes: Partial<AgentFacts> = {}): void {
+    const facts = { id, host: id, isDraining: false, attributes: [], ...changes };
+    this.#facts.set(id, facts);
+    this.post({ kind: 'agents', changed: [facts], gone: [], isWhole: false });
+  }
+
+  markGone(id: string): void {
+    this.cluster.loseAgent(id, 'gone');
+    this.#unlist(id);
+  }
+
+  /** As for a machine that is down: its tasks are lost, and the master knows nothing of it any more. */
+  shutDown(id: string): void {
+    const tasks = [...this.cluster.tasks.values()].filter(({ agentId }) => agentId === id);
+    this.cluster.loseAgent(id, 'unreachable');
+    for (const task of tasks) this.cluster.tasks.delete(task.id);
+    this.cluster.agents.delete(id);
+    this.#unlist(id);
+  }
+
+  /** The disk of an agent that is no more, in a new one. */
+  moveDisk(from: string, to: string): void {
+    this.copyDisk(from, to);
+    this.cluster.totals.delete(from);
+  }
+
+  copyDisk(from: string, to: string): void {
+    this.addAgent(to);
+    this.cluster.totals.set(to, present(this.cluster.totals.get(from), from));
+  }
+
+  #unlist(id: string): void {
+    this.#facts.delete(id);
+    this.post({ kind: 'agents', changed: [], gone: [id], isWhole: false });
+  }
+}

@@ -1,0 +1,222 @@
+/**
+ * Apps with persistent volumes while everything goes wrong, from one seed. It keeps a book of its own of the data that people have asked to be
+ * rid of, and holds every DESTROY and every new volume against that.
+ */
+import { type Random, seededRandom } from '../../../src/base/random.js';
+import { appIdOf, parseTaskId } from '../../../src/services/core/instance-id.js';
+import { taskIdOf } from '../../../src/services/core/model.js';
+import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
+import { isTerminal } from '../../../src/wire/task-state.js';
+import { Violation } from './chaos.js';
+import { volumeIdsIn } from './reserving-cluster.js';
+import { ResidentWorld, residentSpec } from './resident-world.js';
+import type { WorldOptions } from './world.js';
+
+const AGENTS = ['a0', 'a1', 'a2', 'a3'];
+const APPS = ['/db', '/shop/unique'];
+const ROUNDS = 50;
+const PEACE_ROUNDS = 25;
+
+/** The instance that it was made for. */
+function instanceOf(volumeId: string): string {
+  const [app, , uuid] = volumeId.split('#');
+  return `${app}.instance-${uuid}`;
+}
+
+/** What has to hold at each effect, and when all is at rest. */
+export class VolumeRules {
+  readonly world: ResidentWorld;
+  /** Instances whose data somebody has asked to be rid of. */
+  readonly #doomed = new Set<string>();
+  /** By app: the most instances that it has asked for. */
+  readonly #most = new Map<string, number>();
+
+  constructor(options: WorldOptions) {
+    this.world = new ResidentWorld({ ...options, onEffect: (effect) => this.#check(effect) });
+  }
+
+  ask(change: Change): void {
+    if (change.type === 'kill' && change.wipe) for (const id of change.instances) this.#doomed.add(id);
+    if (change.type === 'apps')
+      for (const { id, spec } of change.apps)
+        this.#most.set(id, Math.max(this.#most.get(id) ?? 0, spec?.instances ?? 0));
+    this.world.ask(change);
+  }
+
+  /** Every task gets to RUNNING. */
+  prosper(): void {
+    this.world.settle();
+    for (const { id, state } of [...this.world.cluster.tasks.values()])
+      if (state === 'TASK_STAGING') this.world.cluster.update(id, 'TASK_RUNNING');
+  }
+
+  #check(effect: ServicesEffect): void {
+    if (effect.type === 'persist') {
+      if (effect.kind === 'put' && effect.record.kind === 'app' && effect.record.app.isDeleting)
+        this.#doom(effect.record.app.spec.id);
+      if (effect.kind === 'remove' && effect.name.kind === 'app') this.#doom(effect.name.id);
+      return;
+    }
+    if (effect.kind !== 'accept') return;
+    for (const { create, destroy, launch } of effect.operations) {
+      for (const id of volumeIdsIn(destroy?.volumes)) this.#checkDestroy(id);
+      for (const id of volumeIdsIn(create?.volumes)) this.#checkCreate(id);
+      for (const { resources, task_id } of launch?.task_infos ?? []) {
+        const taskId = task_id.value;
+        if (this.world.cluster.launches.has(taskId)) throw new Violation(`${taskId} is launched twice`);
+        if (volumeIdsIn(resources).map(instanceOf).join() !== parseTaskId(taskId)?.instanceId)
+          throw new Violation(`${taskId} starts without its volume`);
+      }
+    }
+  }
+
+  #doom(appId: string): void {
+    for (const id of this.world.cluster.users.keys())
+      if (appIdOf(instanceOf(id)) === appId) this.#doomed.add(instanceOf(id));
+  }
+
+  #stateOf(volumeId: string): string | undefined {
+    const record = this.world.stored.get(`reservation ${instanceOf(volumeId)}`);
+    return record?.kind === 'reservation' ? record.reservation.state : undefined;
+  }
+
+  #checkDestroy(id: string): void {
+    if (!this.#doomed.has(instanceOf(id))) throw new Violation(`${id} is destroyed, and nobody asked for that`);
+    const state = this.#stateOf(id) ?? 'released';
+    if (state !== 'released') throw new Violation(`${id} is destroyed, and the store says ${state}`);
+  }
+
+  /** An instance that begins with nothing while its data lies elsewhere has as good as lost it. */
+  #checkCreate(id: string): void {
+    if (this.#stateOf(id) === undefined) throw new Violation(`${id} is made before it is stored`);
+    const appId = appIdOf(instanceOf(id));
+    const others = this.#wanted().filter((other) => appIdOf(instanceOf(other)) === appId);
+    if (others.length >= (this.#most.get(appId) ?? 0)) throw new Violation(`${id} is made beside ${others.join()}`);
+  }
+
+  #wanted(): readonly string[] {
+    return volumeIdsIn(this.world.cluster.reserved().toWire()).filter((id) => !this.#doomed.has(instanceOf(id)));
+  }
+
+  /** What runs is what is wanted, and what is reserved is what apps have. */
+  checkPeace(): void {
+    const { cluster, core } = this.world;
+    const running = [...cluster.tasks.values()].filter(({ state }) => !isTerminal(state)).map(({ id }) => id);
+    const kept: string[] = [];
+    const wanted: string[] = [];
+    for (const { isDeleting, spec } of core.view.apps.values()) {
+      const instances = [...core.view.instancesOf(spec.id).values()];
+      if (isDeleting || instances.length !== spec.instances || instances.some(({ isReady }) => !isReady))
+        throw new Violation(`${spec.id} wants ${spec.instances}: ${JSON.stringify(instances)}`);
+      wanted.push(...instances.map(taskIdOf));
+      const homes = core.view.reservationsOf(spec.id).filter(({ state }) => state === 'created');
+      kept.push(...homes.map(({ instanceId }) => instanceId));
+      const hosts = new Set(homes.map(({ place }) => place.host));
+      if (spec.constraints.length > 0 && hosts.size < homes.length) throw new Violation(`${spec.id} is not UNIQUE`);
+    }
+    const reserved = cluster.reserved().toWire();
+    const owners = new Set(reserved.map(({ reservations }) => reservations?.[0]?.labels?.labels?.[1]?.value ?? ''));
+    expectSame('tasks', running, wanted);
+    expectSame('reservations', [...owners], kept);
+    expectSame('volumes', volumeIdsIn(reserved).map(instanceOf), kept);
+    if (core.view.deployments.size > 0) throw new Violation('a deployment never ends');
+  }
+}
+
+function expectSame(what: string, found: readonly string[], wanted: readonly string[]): void {
+  const [a, b] = [[...found].sort().join(), [...wanted].sort().join()];
+  if (a !== b) throw new Violation(`${what}: agents have ${a}, apps have ${b}`);
+}
+
+export class VolumeChaos {
+  readonly #random: Random;
+  readonly #rules: VolumeRules;
+  readonly #world: ResidentWorld;
+  #hasFaults = true;
+
+  constructor(seed: number, world?: Partial<WorldOptions>) {
+    this.#random = seededRandom(seed);
+    this.#rules = new VolumeRules({
+      seed,
+      splitsWrites: true,
+      crashes: () => this.#hasFaults && this.#random.next() < 0.006,
+      fateOfAccept: () =>
+        this.#hasFaults && this.#random.next() < 0.15
+          ? this.#pick(['refused', 'arrives, answer lost', 'lost'])
+          : 'arrives',
+      ...world,
+    });
+    this.#world = this.#rules.world;
+    this.#world.cluster.dying = new Set();
+    for (const id of AGENTS) this.#world.addAgent(id);
+  }
+
+  run(): void {
+    const world = this.#world;
+    for (let round = 0; round < ROUNDS; round++) {
+      this.#disturb();
+      this.#live();
+      world.advance(this.#pick([0, 10, 1000, 5000, 60_000, 300_000]));
+    }
+    this.#hasFaults = false;
+    for (const id of AGENTS) world.cluster.returnAgent(id);
+    world.cluster.broken.clear();
+    world.cluster.dying = undefined;
+    for (let round = 0; round < PEACE_ROUNDS; round++) {
+      this.#rules.prosper();
+      world.advance(60_000);
+    }
+    this.#rules.checkPeace();
+  }
+
+  #disturb(): void {
+    const { cluster } = this.#world;
+    const agentId = this.#pick(AGENTS);
+    const isGone = cluster.agents.get(agentId)?.standing === 'gone';
+    const dice = this.#random.next();
+    if (dice < 0.45) this.#rules.ask(this.#change());
+    else if (dice < 0.53 && !isGone) cluster.loseAgent(agentId, 'unreachable');
+    else if (dice < 0.7) cluster.returnAgent(agentId);
+    else if (dice < 0.76) cluster.broken.add(agentId);
+    else if (dice < 0.84) cluster.broken.clear();
+    else if (dice < 0.88) this.#world.restart();
+    else if (dice < 0.9 && agentId === 'a3') this.#world.markGone(agentId);
+  }
+
+  #live(): void {
+    const { cluster } = this.#world;
+    for (const { id, state } of [...cluster.tasks.values()]) {
+      const dice = this.#random.next();
+      if (cluster.dying?.delete(id) === true && dice < 0.7) cluster.update(id, 'TASK_KILLED');
+      else if (dice < 0.6 && state === 'TASK_STAGING') cluster.update(id, 'TASK_RUNNING');
+      else if (dice > 0.92) cluster.update(id, this.#pick(['TASK_FAILED', 'TASK_FINISHED', 'TASK_KILLED']));
+    }
+  }
+
+  #change(): Change {
+    const { view } = this.#world.core;
+    const id = this.#pick(APPS);
+    const app = view.apps.get(id);
+    const basedOn = app?.version ?? null;
+    const dice = this.#random.next();
+    if (dice < 0.08) return { type: 'apps', apps: [{ id, spec: null, basedOn }], force: true };
+    if (dice < 0.14) return { type: 'cancel', deploymentId: [...view.deployments.keys()][0] ?? '', force: dice < 0.11 };
+    if (dice < 0.4) {
+      const how = this.#pick(['plain', 'scale', 'wipe']);
+      const ids =
+        how === 'wipe' ? view.reservationsOf(id).map((it) => it.instanceId) : [...view.instancesOf(id).keys()];
+      const instances = ids.length === 0 ? [] : [this.#pick(ids)];
+      return { type: 'kill', instances, scale: how === 'scale', wipe: how === 'wipe', force: true };
+    }
+    const spec = residentSpec(id, {
+      instances: Math.floor(this.#random.next() * 4),
+      env: app !== undefined && dice < 0.7 ? app.spec.env : { VERSION: String(dice) },
+      constraints: id === '/db' ? [] : [['hostname', 'UNIQUE']],
+    });
+    return { type: 'apps', apps: [{ id, spec, basedOn }], force: true };
+  }
+
+  #pick<const T>(items: readonly T[]): T {
+    return items[Math.floor(this.#random.next() * items.length)] as T;
+  }
+}

@@ -1,0 +1,138 @@
+/** Persistent volumes: whatever goes wrong and wherever the scheduler dies, no data is lost and nothing stays reserved for nobody. */
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { isKept } from '../../../src/services/core/reservation-book.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { type PlantedBug, plant } from './planted-bugs.js';
+import { residentSpec } from './resident-world.js';
+import { VolumeChaos, VolumeRules } from './volume-chaos.js';
+
+const DEADLINE_MS = 300_000;
+const DB = '/db';
+
+/** The life of an app, with one crash before the effect of that number. Returns whether there was such an effect. */
+function live(crashAt: number): boolean {
+  let effects = 0;
+  const rules = new VolumeRules({ splitsWrites: true, crashes: () => ++effects === crashAt });
+  const { world } = rules;
+  const rest = (): void => {
+    for (let round = 0; round < 4; round++) {
+      rules.prosper();
+      world.advance(40_000);
+    }
+  };
+  // Who gets no answer asks again.
+  const twice = (ask: () => void): void => {
+    ask();
+    world.settle();
+    ask();
+    rest();
+    rules.checkPeace();
+  };
+  const want = (given: Partial<AppSpec> | null): void =>
+    twice(() => {
+      const basedOn = world.core.view.apps.get(DB)?.version ?? null;
+      rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && residentSpec(DB, given), basedOn }], force: true });
+    });
+  const homes = () => world.core.view.reservationsOf(DB).filter(isKept);
+  const ids = () => homes().map(({ instanceId }) => instanceId);
+
+  for (const id of ['a1', 'a2']) world.addAgent(id);
+  world.cluster.broken.add('a1');
+  want({ instances: 2 });
+  const before = ids().sort();
+  expect(homes().map(({ place }) => place.host)).toEqual(['a2', 'a2']);
+  world.cluster.broken.clear();
+
+  for (const id of [...world.cluster.tasks.keys()]) world.cluster.update(id, 'TASK_FAILED');
+  want({ instances: 2, env: { VERSION: '2' } });
+  want({ instances: 1, env: { VERSION: '2' } });
+  want({ instances: 2, env: { VERSION: '2' } });
+  expect([...world.core.view.instancesOf(DB).keys()].sort()).toEqual(before);
+
+  twice(() => rules.ask({ type: 'kill', instances: before.slice(0, 1), scale: false, wipe: true, force: false }));
+  expect(ids().filter((id) => before.includes(id))).toEqual(before.slice(1));
+
+  want(null);
+  expect(world.cluster.reserved().isEmpty).toBe(true);
+  return effects >= crashAt;
+}
+
+const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
+  name,
+  change: { file, from, to },
+});
+
+const BUGS = [
+  bug(
+    'who is scaled away loses its data',
+    'residents.ts',
+    '{ ...reservation, isSpare: true }',
+    "{ ...reservation, state: 'released' }",
+  ),
+  bug(
+    'volumes are made before they are stored',
+    'reservations.ts',
+    "  outbox.put({ kind: 'reservation', reservation });\n",
+    "  if (reservation.state !== 'creating') outbox.put({ kind: 'reservation', reservation });\n",
+  ),
+  bug(
+    'nobody waits for a task that is ending',
+    'residents.ts',
+    'homes.length + Math.max(0, room - spares.length)',
+    '9',
+  ),
+];
+
+describe('persistent volumes', () => {
+  it(
+    'outlast a crash of the scheduler before each single effect',
+    () => {
+      let crashAt = 1;
+      while (live(crashAt)) crashAt++;
+      expect(crashAt).toBeGreaterThan(100);
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    'are destroyed only where somebody asked for it, and freed wherever somebody did',
+    () => {
+      const isSound = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => new VolumeChaos(seed).run());
+      expect(() => fc.assert(isSound, { numRuns: 40 })).not.toThrow();
+    },
+    DEADLINE_MS,
+  );
+
+  it('keep UNIQUE where instances of two configurations wait for their first ones', () => {
+    const rules = new VolumeRules({});
+    const { world } = rules;
+    const want = (instances: number, VERSION: string): void => {
+      const spec = residentSpec(DB, { instances, env: { VERSION }, constraints: [['hostname', 'UNIQUE']] });
+      const basedOn = world.core.view.apps.get(DB)?.version ?? null;
+      rules.ask({ type: 'apps', apps: [{ id: DB, spec, basedOn }], force: true });
+      world.settle();
+    };
+    want(1, '1');
+    want(3, '2');
+    expect(new Set([...world.core.view.instancesOf(DB).values()].map(({ version }) => version)).size).toBe(2);
+    world.addAgent('a1');
+    world.advance(60_000);
+    expect(world.core.view.reservationsOf(DB)).toHaveLength(1);
+  });
+
+  it.each(BUGS.map((one) => [one.name, one] as const))(
+    'are watched closely enough: %s',
+    async (_name, one) => {
+      const { Core, remove } = await plant(one);
+      try {
+        expect(() => {
+          for (let seed = 1; seed <= 40; seed++) new VolumeChaos(seed, { Core }).run();
+        }).toThrow(expect.objectContaining({ name: 'Violation' }));
+      } finally {
+        remove();
+      }
+    },
+    DEADLINE_MS,
+  );
+});

@@ -1,0 +1,60 @@
+import { expect, it } from 'vitest';
+import { explainVolumes } from '../../../src/cli/app/app-volumes.js';
+import type { SeenReservation } from '../../../src/services/core/view.js';
+import type { AppReport } from '../../../src/services/http/reports.js';
+import { residentSpec } from '../../sim/services/resident-world.js';
+
+const ID = 'db.instance-7f3a0000-1';
+const VERSION = '2026-01-02T10:00:00.000Z';
+const wait = { count: 1, since: 0, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
+
+function reportOf(reservation: Partial<SeenReservation>, more: Partial<AppReport> = {}): AppReport {
+  const place = { agentId: 'S1', host: 'node-1', values: {}, ports: [], launchedAt: 0 };
+  const instance = {
+    id: ID,
+    appId: '/db',
+    incarnation: 2,
+    version: VERSION,
+    phaseSince: 0,
+    health: [],
+    isReady: false,
+  };
+  return {
+    ...{ id: '/db', state: 'waiting', spec: residentSpec('/db'), version: VERSION, versions: [{ version: VERSION }] },
+    ...{ wanted: 1, ready: 0, addresses: [], deployments: [], wait },
+    instances: [{ ...instance, phase: 'waiting', taskId: `${ID}._app.2` }],
+    reservations: [
+      {
+        instanceId: ID,
+        appId: '/db',
+        role: 'db',
+        state: 'created',
+        createdAt: 0,
+        incarnation: 1,
+        place,
+        ...reservation,
+      },
+    ],
+    ...more,
+  };
+}
+
+it('says where an instance waits for its volumes, and what is in the way', () => {
+  const report = reportOf({ obstacle: 'draining' });
+  expect(explainVolumes(report)).toMatchObject({
+    summary: 'Instance 7f3a0000 of db waits for its volumes on node-1, which is drained or deactivated.',
+    commands: ['mesoctl agent reactivate node-1', 'mesoctl app wipe db/7f3a0000'],
+  });
+});
+
+it('does not blame the agent for a back-off', () => {
+  expect(explainVolumes(reportOf({}, { wait: { ...wait, delayLeftMs: 5000 } }))).toBeUndefined();
+});
+
+it('says why volumes could not be made', () => {
+  const failure = { appId: '/db', taskId: `${ID}._app.1`, host: 'node-1', message: '', version: VERSION, at: 0 };
+  const more = { instances: [], lastFailure: { ...failure, state: 'TASK_ERROR' } } as const;
+  expect(explainVolumes(reportOf({ state: 'failed', reason: 'no space left' }, more))?.summary).toBe(
+    'The volumes of db could not be made on node-1: no space left.',
+  );
+});

@@ -1,0 +1,72 @@
+import { describe, expect, it, test } from 'vitest';
+import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { type ReadAppOptions, readApp } from '../../../../src/services/spec/read-app.js';
+import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
+
+const data = { containerPath: 'data', mode: 'RW', persistent: { size: 10 } };
+const withVolumes = (...volumes: object[]) => ({ container: { type: 'MESOS', volumes } });
+const db = { id: '/shop/db', cmd: 'serve', ...withVolumes(data) };
+
+function read(json: object, options: Partial<ReadAppOptions> = {}): AppSpec {
+  const spec = readApp(json, { isPartial: false, ...options });
+  if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.faults));
+  return spec;
+}
+
+function faults(json: object, options: Partial<ReadAppOptions> = {}): readonly string[] {
+  const spec = readApp(json, { isPartial: false, ...options });
+  return isSpecErrors(spec) ? spec.faults.map(({ at, why }) => `${at.join('.')}: ${why}`) : [];
+}
+
+describe('an app with persistent volumes', () => {
+  it('replaces half of its instances at a time, and waits for their agents', () => {
+    expect(read(db)).toMatchObject({
+      upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
+      unreachableStrategy: 'disabled',
+    });
+  });
+
+  it('has a role to reserve for: the one it names, that of a group that insists, or "marathon"; and keeps it', () => {
+    expect(read(db).role).toBe('marathon');
+    expect(read(db, { enforceRole: true }).role).toBe('shop');
+    expect(faults({ ...db, role: 'other' }, { enforceRole: true })).toEqual(['role: here it can be shop']);
+    const existing = read({ ...db, role: 'slave_public' });
+    expect(read(db, { existing }).role).toBe('slave_public');
+  });
+
+  test.each<[object, string]>([
+    [{ role: '*' }, 'role: nothing can be reserved'],
+    [{ instances: 1001 }, 'instances: '],
+    [{ rollout: { canary: 1 } }, 'rollout.canary: '],
+    [{ upgradeStrategy: { maximumOverCapacity: 1 } }, 'upgradeStrategy.maximumOverCapacity: '],
+    [{ unreachableStrategy: {} }, 'unreachableStrategy: '],
+    [withVolumes({ ...data, containerPath: '/var/lib/db' }), 'container.volumes.0.containerPath: it is a new name'],
+    [withVolumes({ ...data, containerPath: 'stdout' }), 'container.volumes.0.containerPath: it is a new name'],
+    [withVolumes({ ...data, containerPath: 'd'.repeat(220) }), 'longer than 255 bytes'],
+    [withVolumes(data, data), 'container.volumes.1.containerPath: another volume'],
+  ])('is refused with %j', (change, fault) => {
+    expect(faults({ ...db, ...change })).toContainEqual(expect.stringContaining(fault));
+  });
+
+  test.each<[object, string]>([
+    [{ mem: 256 }, 'mem'],
+    [{ role: 'shop' }, 'role'],
+    [{ portDefinitions: [{}, {}] }, 'portDefinitions'],
+    [withVolumes({ ...data, persistent: { size: 20 } }), 'container.volumes'],
+    [withVolumes(), 'container.volumes'],
+  ])('cannot change to %j', (change, at) => {
+    expect(faults(change, { existing: read(db), isPartial: true })).toEqual([
+      `${at}: it cannot change while the app has persistent volumes`,
+    ]);
+  });
+
+  it('may change all else, other volumes too', () => {
+    const change = { cmd: 'other', instances: 3, ...withVolumes({ containerPath: 'etc', hostPath: '/etc' }, data) };
+    expect(faults(change, { existing: read(db), isPartial: true })).toEqual([]);
+  });
+
+  it('is none that was there without them', () => {
+    const existing = read({ id: db.id, cmd: 'serve' });
+    expect(faults(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
+  });
+});
