@@ -23,6 +23,10 @@ export interface EmulatorOptions {
   readonly taskLengthMs?: number | undefined;
   /** Called just before a terminal update leaves. */
   readonly onFinished?: ((taskId: string) => void) | undefined;
+  /** Called with each update that leaves. */
+  readonly onUpdate?: ((taskId: string, state: mesos.TaskState) => void) | undefined;
+  /** Of all agents, for whoever dials their tasks; undefined: each has a name of its own, which leads nowhere. */
+  readonly hostname?: string | undefined;
 }
 
 const CAPABILITIES: readonly mesos.AgentInfo_Capability_Type[] = [
@@ -97,7 +101,11 @@ export class Emulator {
   #registration(index: number): AgentFrameBody {
     return {
       register: {
-        agent_info: { hostname: `emulated-${index}`, port: 5051, resources: [...this.#options.resources] },
+        agent_info: {
+          hostname: this.#options.hostname ?? `emulated-${index}`,
+          port: 5051,
+          resources: [...this.#options.resources],
+        },
         version: '1.12.0',
         ip: `10.${(index >> 16) & 255}.${(index >> 8) & 255}.${index & 255}`,
         capabilities: CAPABILITIES.map((type) => ({ type })),
@@ -135,6 +143,7 @@ export class Emulator {
   #update(client: LinkClient, channel: number, index: number, taskId: string, state: mesos.TaskState): void {
     const frameworkId = this.#frameworkOfTask.get(taskId);
     if (frameworkId === undefined) return;
+    this.#options.onUpdate?.(taskId, state);
     client.send(channel, {
       status_update: {
         framework_id: frameworkId,

@@ -1,0 +1,91 @@
+/** A real master with its services, and emulated agents in this process: what the benchmarks of apps run on. */
+import { apiBeside, ask, servicesPid } from '../e2e/services-fixture.js';
+import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
+import { sweep, until } from '../harness/process.mjs';
+import { Emulator, scalar } from './emulator.js';
+import { type Usage, usageOf } from './process-usage.js';
+
+export const PATIENCE = { deadlineMs: 15 * 60_000 };
+const PORTS = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 32_000 }] } } as const;
+
+export class ServicesSite {
+  /** As the agents see it. */
+  readonly tasks = { launched: 0, running: 0, fewest: 0, most: 0 };
+  #onLaunch: () => void = () => undefined;
+  readonly #emulator: Emulator;
+
+  private constructor(
+    readonly master: Daemon,
+    readonly api: string,
+    agents: number,
+    hostname: string | undefined,
+  ) {
+    this.#emulator = new Emulator({
+      master: master.address,
+      agents,
+      hostname,
+      agentsPerConnection: 100,
+      resources: [scalar('cpus', 64), scalar('mem', 262_144), PORTS],
+      onUpdate: (_, state) => this.#count(state === 'TASK_RUNNING' ? 1 : -1),
+    });
+  }
+
+  static async start(agents: number, hostname?: string): Promise<ServicesSite> {
+    const [port] = await freePorts(1);
+    const master = await startMaster({ args: ['--services', '--services-port', String(port)] });
+    const site = new ServicesSite(master, await apiBeside(master), agents, hostname);
+    site.#emulator.start();
+    await until('all agents are there', () => site.#emulator.registered === agents, PATIENCE);
+    await ask(site.api, '/v2/apps');
+    return site;
+  }
+
+  get pid(): number {
+    const pid = servicesPid(this.master);
+    if (pid === undefined) throw new Error('there is no process of services');
+    return pid;
+  }
+
+  usage(): { readonly services: Usage; readonly master: Usage } {
+    return { services: usageOf(this.pid), master: usageOf(this.master.pid) };
+  }
+
+  /** Once, and for as long as it takes. */
+  async send(method: string, path: string, body: unknown): Promise<void> {
+    const headers = { 'Content-Type': 'application/json' };
+    const response = await fetch(`${this.api}${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text.slice(0, 500)}`);
+  }
+
+  /** Resolves when agents have been given so many tasks, in all. */
+  launched(count: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onLaunch = () => this.tasks.launched >= count && resolve();
+      this.#onLaunch();
+    });
+  }
+
+  /** The same, and services know that all is as wanted. They are not asked before: that would be part of what they cost. */
+  async deployed(count: number): Promise<void> {
+    await this.launched(count);
+    const isDone = async () => ((await (await ask(this.api, '/v2/deployments')).json()) as unknown[]).length === 0;
+    await until('the deployment ends', isDone, PATIENCE);
+  }
+
+  async stop(): Promise<void> {
+    this.#emulator.close();
+    await this.master.stop();
+    await sweep(this.master.scratchDir);
+  }
+
+  #count(more: number): void {
+    const { tasks } = this;
+    tasks.running += more;
+    tasks.fewest = Math.min(tasks.fewest, tasks.running);
+    tasks.most = Math.max(tasks.most, tasks.running);
+    if (more < 0) return;
+    tasks.launched += 1;
+    this.#onLaunch();
+  }
+}
