@@ -1,5 +1,5 @@
-import { randomFillSync } from 'node:crypto';
-import { formatUuid, type Random, randomUuidBytes } from '../random.js';
+import { randomFillSync, randomUUID } from 'node:crypto';
+import type { Random } from '../random.js';
 
 /** Unpredictable randomness of the operating system, for ids and jitter. */
 export const systemRandom: Random = {
@@ -23,5 +23,5 @@ export function createBufferedRandom(): Random {
 
 /** A fresh version 4 UUID as text. */
 export function randomUuid(): string {
-  return formatUuid(randomUuidBytes(systemRandom));
+  return randomUUID();
 }
