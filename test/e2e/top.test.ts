@@ -124,7 +124,8 @@ describe('mesoctl top on a generated cluster', () => {
     top.type('/state=RUNNING\r');
     await top.waitForText('state=RUNNING');
     await top.waitFor('a selected task', (screen) => selectedOf(screen) !== undefined);
-    top.type('x');
+    // As a short paste comes that the terminal does not announce: nobody has seen the question.
+    top.type('xy');
     await top.waitFor('a question', (screen) => /\[y\/N\]/i.test(screen));
     top.type('n');
     await top.waitFor('no question', (screen) => !/\[y\/N\]/i.test(screen));

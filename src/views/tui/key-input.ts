@@ -54,7 +54,7 @@ export class KeyInput {
 
   #deliver(keys: readonly Key[]): void {
     const nowMs = this.#schedule.nowMs();
-    for (const key of condensed(keys)) {
+    for (const key of markedAsRun(condensed(keys))) {
       const identity = identityOf(key);
       const isRepeat =
         this.#last !== undefined && this.#last.identity === identity && nowMs - this.#last.atMs < REPEAT_MS;
@@ -81,6 +81,12 @@ export function condensed(keys: readonly Key[]): readonly Key[] {
     else kept.push(...run.slice(0, MAX_KEYS_AT_ONCE));
   }
   return kept;
+}
+
+/** They may be a short paste that was not announced. */
+function markedAsRun(keys: readonly Key[]): readonly Key[] {
+  const isTyped = (key: Key) => key.kind === 'text' && !key.pasted;
+  return keys.filter(isTyped).length < 2 ? keys : keys.map((key) => (isTyped(key) ? { ...key, isInRun: true } : key));
 }
 
 function textOf(key: Key): string {

@@ -10,7 +10,8 @@ export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs';
 
 /** One key press, or one paste as a whole (a paste is text, never keys). */
 export type Key =
-  | { readonly kind: 'text'; readonly text: string; readonly pasted: boolean }
+  /** `isInRun`: it came in one read with other characters. */
+  | { readonly kind: 'text'; readonly text: string; readonly pasted: boolean; readonly isInRun?: true }
   | { readonly kind: 'ctrl'; readonly letter: string }
   | {
       readonly kind: 'named';

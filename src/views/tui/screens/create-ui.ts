@@ -154,14 +154,14 @@ class TopUi implements Ui {
     const typed = this.overlay && typingKey(this.overlay, key, this.below(nowUnixMs));
     if (typed !== undefined) return typed.flatMap((effect) => this.carryOut(effect, nowUnixMs));
     if (key.kind === 'text' && key.pasted) return this.overlay === undefined ? this.carryOut(NO_PASTE, nowUnixMs) : [];
-    return this.screenKeys(namesOf(key), nowUnixMs);
+    return this.screenKeys(key, nowUnixMs);
   }
 
   /** Only a key of its own answers a question: a run of characters may be a paste that was not told as one. */
-  private screenKeys(names: readonly KeyName[], nowMs: number): readonly Wish[] {
-    return names.flatMap((name) =>
-      this.overlay?.kind === 'confirm' && names.length > 1 ? [] : this.screenKey(name, nowMs),
-    );
+  private screenKeys(key: Key, nowMs: number): readonly Wish[] {
+    const names = namesOf(key);
+    const isRun = names.length > 1 || (key.kind === 'text' && key.isInRun === true);
+    return names.flatMap((name) => (this.overlay?.kind === 'confirm' && isRun ? [] : this.screenKey(name, nowMs)));
   }
 
   private changeTopic(): readonly OutsideWish[] {
