@@ -51,9 +51,25 @@ const ROLLOUTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], stri
   cancelled: 'The last change was given up',
 };
 
+/** Of an app that is new: there is no version before. */
+const FIRST_ROLLOUTS: Partial<typeof ROLLOUTS> = {
+  blocked: 'It waits for other apps',
+  rolling: 'It starts for the first time',
+  done: 'It has started',
+};
+
+/** Where the version stays. */
+const SCALINGS: Partial<typeof ROLLOUTS> = {
+  blocked: 'It waits for other apps',
+  rolling: 'The number of its instances changes',
+  done: 'The number of its instances has changed',
+};
+
 /** What becomes of its change, with the reason. */
-export function rolloutText({ reason, state }: NonNullable<AppReport['rollout']>): string {
-  return `${ROLLOUTS[state]}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
+export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['rollout']>): string {
+  const own = from === undefined ? FIRST_ROLLOUTS : from === to ? SCALINGS : undefined;
+  const text = own?.[state] ?? ROLLOUTS[state];
+  return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
 }
 
 /** What is under way with it, or why it waits; '' if there is nothing to say. */

@@ -1,0 +1,12 @@
+/** The words for a change that is under way. */
+import { expect, it } from 'vitest';
+import type { Rollout } from '../../../src/services/core/model.js';
+import { rolloutText } from '../../../src/views/facts/app.js';
+
+it.each([
+  [undefined, 'It starts for the first time'],
+  ['v2', 'The number of its instances changes'],
+  ['v1', 'A new version takes over'],
+])('from %s to v2', (from, text) => {
+  expect(rolloutText({ from, to: 'v2', state: 'rolling' } as Rollout)).toBe(text);
+});
