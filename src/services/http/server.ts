@@ -140,7 +140,7 @@ class ServicesPort {
     router.add('/ping', {
       methods: ['GET'],
       access: OPEN,
-      handle: (exchange) => send(exchange, ping(exchange.header('accept'))),
+      handle: (exchange) => send(exchange, ping(exchange.header('accept')), this.#scheduling && this.#leaderHeader),
     });
     for (const [path, write] of [
       ['/metrics', metricsAsJson],

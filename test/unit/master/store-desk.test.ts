@@ -1,7 +1,7 @@
 // The store as a leader serves it, over a simulated log: what counts add up to, how fast it may be written, who has which namespace.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { isRejection } from '../../../src/base/rejection.js';
+import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import type { StoreDesk } from '../../../src/daemon/master/store/store-desk.js';
 import { WriteRates } from '../../../src/daemon/master/store/write-rates.js';
 import { SimulatedCluster } from './support/simulated-masters.js';
@@ -113,4 +113,23 @@ test('a namespace has so many writes and bytes a second, four seconds in advance
   // Others have their own.
   expect(admitted('m', { bytes: 512 * 1024, changes: 1 }, 500)).toBe(31);
   expect(admitted('m', { bytes: 512 * 1024, changes: 1 }, 1_500)).toBe(8);
+});
+
+test('of 10 MiB a second for ten seconds the log gets what is allowed, and others are not refused', async () => {
+  const value = Buffer.alloc(256 * 1024, 'x');
+  const before = cluster.log.length;
+  const flood: Promise<number | Rejection>[] = [];
+  const others: Promise<number | Rejection>[] = [];
+  for (let ms = 0; ms < 10_000; ms += 25) {
+    flood.push(desk.write({ namespace: 'flood', changes: [{ key: 'k', value }] }, {}));
+    if (ms % 1_000 === 0) others.push(desk.write({ namespace: 'other', changes: [put('k')] }, {}));
+    await vi.advanceTimersByTimeAsync(25);
+  }
+  const refusals = (await inTime(Promise.all(flood))).filter(isRejection);
+  expect(new Set(refusals.map(({ code }) => code))).toEqual(new Set(['too-many']));
+  expect((await inTime(Promise.all(others))).filter(isRejection)).toEqual([]);
+  // 16 in advance, then 4 a second.
+  const loggedMib = cluster.log.slice(before).reduce((sum, { length }) => sum + length, 0) / 2 ** 20;
+  expect(loggedMib).toBeGreaterThan(55);
+  expect(loggedMib).toBeLessThanOrEqual(56);
 });

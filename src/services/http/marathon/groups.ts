@@ -49,7 +49,9 @@ export function listGroupVersions(request: ApiRequest, id: string): Reply {
 }
 
 export function showGroupVersion(request: ApiRequest, id: string, version: string): Reply {
-  if (!isThere(request, id) || !versionsOf(request, id).includes(version)) return unknownGroup(id);
+  if (!isThere(request, id)) return unknownGroup(id);
+  if (!versionsOf(request, id).includes(version))
+    return new Refusal(404, `Group '${id}' does not exist in version ${version}`);
   const all = appsWithin(request, id).flatMap((app) => appAt(request, app, version) ?? []);
   const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, writeVersion(app)]));
   const group = writeGroup(id, apps, request.services.view.groups, version, writePods(all));

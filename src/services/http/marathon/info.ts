@@ -17,6 +17,7 @@ export function showInfo({ services }: ApiRequest, { address, defaultUser, maste
   return json({
     name: 'marathon',
     version: MARATHON_VERSION,
+    buildref: 'unknown',
     elected: true,
     leader: address,
     frameworkId: services.view.framework.id,

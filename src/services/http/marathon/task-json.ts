@@ -45,7 +45,7 @@ export function writeTask({ spec }: Pick<App, 'spec'>, instance: Instance): obje
     host: place.host,
     slaveId: place.agentId,
     state: stateOf(instance),
-    stagedAt: timestamp(task?.stagedAt ?? place.launchedAt),
+    stagedAt: timestamp(place.launchedAt),
     startedAt: maybeTimestamp(task?.startedAt),
     version,
     ports: place.ports.filter((port) => port !== null),

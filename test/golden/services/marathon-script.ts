@@ -1,0 +1,135 @@
+/**
+ * Requests to Marathon's API, and its answers byte by byte: the real port, core and placement over a cluster in virtual time. A line takes a second.
+ *
+ *   GET /v2/apps [ACCEPT]      POST /v2/apps {"id": "/w"}      status, headers that not every answer has, body
+ *   run                        tasks that were launched get to RUNNING; those with HTTP checks pass them
+ *   fail TASK                  its command ends with status 1
+ *   PORTS(100)                 in a body: so many port definitions
+ *
+ * Agents a1 and a2 have 4 cpus each. Uuids are counted, and written as U1, U2, ...
+ */
+import { expect } from 'vitest';
+import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
+import { matchInSlices } from '../../../src/services/placement/match-offers.js';
+import { giveServicePorts } from '../../../src/services/placement/service-ports.js';
+import { Desk } from '../../../src/services/shell/desk.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { World } from '../../sim/services/world.js';
+import { startPort, type TestPort } from '../../unit/services/http/fixture.js';
+import type { GoldenScript } from '../replay.js';
+
+const UUID = '00000000-0000-1000-8000-';
+const OF_EVERY_ANSWER: Readonly<Record<string, string>> = {
+  'x-frame-options': 'DENY',
+  'cache-control': 'no-cache, no-store, must-revalidate',
+  pragma: 'no-cache',
+  expires: '0',
+};
+const OF_THE_TRANSPORT = [
+  'connection',
+  'content-encoding',
+  'content-length',
+  'date',
+  'keep-alive',
+  'transfer-encoding',
+  'vary',
+];
+const FIRST_PORT = 31_000;
+
+export class MarathonScript implements GoldenScript {
+  #uuids = 0;
+  readonly #world: World = new World({
+    core: {
+      match: matchInSlices,
+      giveServicePorts,
+      random: { next: () => 0 },
+      uuid: () => `${UUID}${String(++this.#uuids).padStart(12, '0')}`,
+    },
+    arrange: (events) => [events.map((event) => this.#complete(event))],
+    onEffect: (effect) => this.#see(effect),
+  });
+  readonly #desk = new Desk({
+    machine: this.#world.core,
+    post: (event) => {
+      this.#world.post(event);
+      this.#world.settle();
+    },
+  });
+  #port: Promise<TestPort> | undefined;
+
+  constructor() {
+    for (const name of ['a1', 'a2']) this.#world.cluster.addAgent(name, 4);
+  }
+
+  async run(line: string): Promise<readonly string[]> {
+    this.#world.advance(1_000);
+    const whole = line.replaceAll(/\bU(\d+)\b/g, (_, number: string) => `${UUID}${number.padStart(12, '0')}`);
+    const [, verb = '', target = '', rest = ''] = /^(\S+) ?(\S*) ?(.*)$/.exec(whole) ?? [];
+    if (verb === 'run') this.#runAll();
+    else if (verb === 'fail')
+      this.#world.cluster.update(target, 'TASK_FAILED', { message: 'Command exited with status 1' });
+    else return await this.#ask(verb, target, rest);
+    return [];
+  }
+
+  async #ask(method: string, path: string, rest: string): Promise<readonly string[]> {
+    this.#port ??= startPort({ services: () => this.#desk });
+    const port = await this.#port;
+    const given = rest === '' ? undefined : rest;
+    const body = given?.replaceAll(/PORTS\((\d+)\)/g, (_, count) =>
+      JSON.stringify(Array(Number(count)).fill({ port: 0 })),
+    );
+    const { headers, status, text } = await (method === 'GET'
+      ? port.ask(method, path, undefined, given === undefined ? {} : { accept: given })
+      : port.ask(method, path, body));
+    // What is no route at all is refused before anybody asks who schedules.
+    const isRoute = !/^\/(config|logging)/.test(path);
+    const common = { ...OF_EVERY_ANSWER, ...(isRoute ? { 'x-marathon-leader': port.url } : {}) };
+    expect(Object.fromEntries(headers), `${method} ${path}`).toMatchObject(common);
+    const own = [...headers].filter(([name]) => !(name in common) && !OF_THE_TRANSPORT.includes(name));
+    const head = [status, ...own.map(([name, value]) => `${name}: ${value}`)].join(' | ');
+    const isJson = headers.get('content-type') === 'application/json';
+    const lines = [head, ...(text === '' ? [] : [isJson ? text : JSON.stringify(text)])];
+    return lines.map((line) =>
+      line
+        .replaceAll(new RegExp(`${UUID}0*`, 'g'), 'U')
+        .replaceAll(/127\.0\.0\.1:\d+/g, 'HOST:PORT')
+        .replaceAll(/("(?:averageSeconds|medianSeconds|http_port)":)[\d.-]+/g, '$1N'),
+    );
+  }
+
+  #runAll(): void {
+    const { cluster, core } = this.#world;
+    const container_status = { network_infos: [{ ip_addresses: [{ ip_address: '10.0.0.1' }] }] };
+    for (const { id, state } of [...cluster.tasks.values()])
+      if (state === 'TASK_STAGING') cluster.update(id, 'TASK_RUNNING', { container_status });
+    this.#world.settle();
+    const checked = [...core.view.apps.values()].filter(({ spec }) => spec.healthChecks.length > 0);
+    const results = checked
+      .flatMap(({ spec }) => [...core.view.instancesOf(spec.id).values()])
+      .map(({ id, incarnation }) => ({ instanceId: id, incarnation, check: 0, isGood: true }));
+    this.#world.post({ kind: 'probed', results });
+  }
+
+  #see(effect: ServicesEffect): void {
+    if (effect.kind === 'answer') this.#desk.answer(effect);
+  }
+
+  /** The cluster counts cpus alone; real placement wants memory and ports, too. */
+  #complete(event: ServicesEvent): ServicesEvent {
+    if (event.kind !== 'offers') return event;
+    const { view } = this.#world.core;
+    const used = [...view.apps.keys()]
+      .flatMap((id) => [...view.instancesOf(id).values()])
+      .flatMap(({ place }) => place?.ports ?? []);
+    const begin = 1 + Math.max(FIRST_PORT - 1, ...used.map((port) => port ?? 0));
+    const more: mesos.Resource[] = [
+      { name: 'mem', type: 'SCALAR', scalar: { value: 4_096 } },
+      { name: 'ports', type: 'RANGES', ranges: { range: [{ begin, end: FIRST_PORT + 999 }] } },
+    ];
+    return {
+      ...event,
+      offers: event.offers.map((one) => ({ ...one, resources: [...(one.resources ?? []), ...more] })),
+    };
+  }
+}

@@ -1,0 +1,8 @@
+/** Marathon's API as its clients get it: status, headers and bytes of each route. */
+import { describe } from 'vitest';
+import { replayScripts } from '../replay.js';
+import { MarathonScript } from './marathon-script.js';
+
+describe("Marathon's API", () => {
+  replayScripts(new URL('marathon/', import.meta.url), () => new MarathonScript());
+});
