@@ -33,6 +33,7 @@ export function appRow(report: AppReport): AppRow {
     ready,
     cpus: spec.cpus,
     memMb: spec.mem,
+    hasData: spec.container?.volumes.some((volume) => 'persistent' in volume) || undefined,
     changedAt: Date.parse(version) / 1000,
     failure: failureOf(report),
   };

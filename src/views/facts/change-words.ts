@@ -25,7 +25,10 @@ const STEPS: Readonly<Record<RolloutStep, { readonly name: string; readonly abou
   abort: { name: 'Abort', about: 'It goes back to the version before.', done: 'goes back' },
 };
 
-export function appChangeWords({ key, wanted }: Pick<AppRow, 'key' | 'wanted'>, change: AppChange): ChangeWords {
+export function appChangeWords(
+  { hasData, key, wanted }: Pick<AppRow, 'hasData' | 'key' | 'wanted'>,
+  change: AppChange,
+): ChangeWords {
   const instances = formatCounted(wanted, 'instance');
   switch (change.action) {
     case 'scale': {
@@ -48,8 +51,14 @@ export function appChangeWords({ key, wanted }: Pick<AppRow, 'key' | 'wanted'>, 
         what: `Bring back an older ${key}`,
         about: `The version of ${change.version} takes over, a few instances at a time.`,
       };
-    case 'delete':
-      return { name: 'Delete', what: `Delete ${key}`, about: `${instances} will end, and its versions are forgotten.` };
+    case 'delete': {
+      const data = hasData === true ? ' All data in its persistent volumes is deleted.' : '';
+      return {
+        name: 'Delete',
+        what: `Delete ${key}`,
+        about: `${instances} will end, and its versions are forgotten.${data}`,
+      };
+    }
     default: {
       const { about, name } = STEPS[change.action];
       return { name, what: `${name} the change of ${key}`, about };

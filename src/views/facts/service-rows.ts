@@ -18,6 +18,8 @@ export interface AppRow {
   /** Of each instance. */
   readonly cpus: number;
   readonly memMb: number;
+  /** It has persistent volumes. */
+  readonly hasData?: true | undefined;
   /** When it was last changed. */
   readonly changedAt: number;
   readonly failure: AppFailure | null;

@@ -2,6 +2,8 @@ import { expect, it } from 'vitest';
 import { explainVolumes } from '../../../src/cli/app/app-volumes.js';
 import type { SeenReservation } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
+import { appRow } from '../../../src/views/facts/app-rows.js';
+import { appChangeWords } from '../../../src/views/facts/change-words.js';
 import { residentSpec } from '../../sim/services/resident-world.js';
 
 const ID = 'db.instance-7f3a0000-1';
@@ -56,5 +58,11 @@ it('says why volumes could not be made', () => {
   const more = { instances: [], lastFailure: { ...failure, state: 'TASK_ERROR' } } as const;
   expect(explainVolumes(reportOf({ state: 'failed', reason: 'no space left' }, more))?.summary).toBe(
     'The volumes of db could not be made on node-1: no space left.',
+  );
+});
+
+it('warns of the data before an app is deleted in top or in a browser', () => {
+  expect(appChangeWords(appRow(reportOf({})), { action: 'delete' }).about).toContain(
+    'All data in its persistent volumes',
   );
 });
