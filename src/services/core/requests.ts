@@ -7,6 +7,7 @@ import { cancelDeployment } from './deployments.js';
 import { stop } from './instances.js';
 import type { ChangeNote, Instance, Reservation } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
+import { isKept } from './reservation-book.js';
 import { release } from './reservations.js';
 import { setRollout, turnBack } from './rollouts.js';
 
@@ -74,6 +75,12 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
     const spec = before === null || before.isDeleting ? null : before.spec;
     return { id, spec, basedOn: books.apps.get(id)?.version ?? null };
   });
+  // Its first instances may have been at work for long.
+  const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isKept));
+  if (withData !== undefined) {
+    const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;
+    return { type: 'refused', status: 409, message };
+  }
   return changeApps(context, { type: 'apps', apps, force: true }, by);
 }
 

@@ -1,5 +1,4 @@
 /** Persistent volumes: whatever goes wrong and wherever the scheduler dies, no data is lost and nothing stays reserved for nobody. */
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isKept } from '../../../src/services/core/reservation-book.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -8,6 +7,7 @@ import { residentSpec } from './resident-world.js';
 import { VolumeChaos, VolumeRules } from './volume-chaos.js';
 
 const DEADLINE_MS = 300_000;
+const SEEDS = 40;
 const DB = '/db';
 
 /** The life of an app, with one crash before the effect of that number. Returns whether there was such an effect. */
@@ -98,8 +98,7 @@ describe('persistent volumes', () => {
   it(
     'are destroyed only where somebody asked for it, and freed wherever somebody did',
     () => {
-      const isSound = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => new VolumeChaos(seed).run());
-      expect(() => fc.assert(isSound, { numRuns: 40 })).not.toThrow();
+      for (let seed = 1; seed <= SEEDS; seed++) expect(() => new VolumeChaos(seed).run(), `seed ${seed}`).not.toThrow();
     },
     DEADLINE_MS,
   );
@@ -127,7 +126,7 @@ describe('persistent volumes', () => {
       const { Core, remove } = await plant(one);
       try {
         expect(() => {
-          for (let seed = 1; seed <= 40; seed++) new VolumeChaos(seed, { Core }).run();
+          for (let seed = 1; seed <= SEEDS; seed++) new VolumeChaos(seed, { Core }).run();
         }).toThrow(expect.objectContaining({ name: 'Violation' }));
       } finally {
         remove();
