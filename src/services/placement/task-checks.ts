@@ -4,6 +4,9 @@ import { isOurs } from '../core/probes.js';
 import type { AppCheck, AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { TaskPort } from './task-ports.js';
 
+/** To agents 0 would mean the first failure. */
+const NEVER = 2 ** 32 - 1;
+
 export function agentHealthCheckOf(spec: AppSpec, ports: readonly TaskPort[]): mesos.HealthCheck | undefined {
   const check = spec.healthChecks.find((one) => !isOurs(one));
   if (check === undefined) return undefined;
@@ -11,7 +14,7 @@ export function agentHealthCheckOf(spec: AppSpec, ports: readonly TaskPort[]): m
     delay_seconds: check.delaySeconds,
     interval_seconds: check.intervalSeconds,
     timeout_seconds: check.timeoutSeconds,
-    consecutive_failures: check.maxConsecutiveFailures,
+    consecutive_failures: check.maxConsecutiveFailures || NEVER,
     grace_period_seconds: check.gracePeriodSeconds,
     ...probeOf(check, ports),
   };
