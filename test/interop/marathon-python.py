@@ -1,9 +1,11 @@
 # Debian's python3-marathon against a real cluster: it makes an object of every key of every answer, and dies of one that it does not know.
 import collections
 import collections.abc
+import json
 import sys
 import threading
 import time
+import urllib.request
 
 # Python has it elsewhere since 3.10, and the client looks for it here.
 collections.Iterable = collections.abc.Iterable
@@ -88,6 +90,15 @@ deployment = client.list_deployments()[0]
 print('deployment', deployment.affected_apps, deployment.current_step, deployment.total_steps)
 client.delete_deployment(deployment.id, force=True)
 
+# It has no calls for pods, but meets them in the queue, in deployments, groups and events.
+container = {'name': 'a', 'exec': {'command': {'shell': 'true'}}, 'resources': {'cpus': 1000, 'mem': 32},
+             'endpoints': [{'name': 'http'}], 'healthCheck': {'http': {'endpoint': 'http'}}}
+urllib.request.urlopen(sys.argv[1] + '/v2/pods', json.dumps({'id': '/py/pod', 'containers': [container]}).encode(), DEADLINE_S)
+until('the queue has a pod', lambda: '/py/pod' in [item.app.id for item in client.list_queue()])
+until('a deployment has it', lambda: ['/py/pod'] in [[action.pod for action in one.current_actions] for one in client.list_deployments()])
+print('beside it', [app.id for app in client.get_group('/py').apps])
+urllib.request.urlopen(urllib.request.Request(sys.argv[1] + '/v2/pods/py/pod?force=true', method='DELETE'), timeout=DEADLINE_S)
+
 client.create_group(MarathonGroup(id='/team', apps=[MarathonApp(id='a', cmd='sleep 1000', cpus=0.1, mem=32)]))
 until('a group runs', running('/team/a', 1))
 until('no deployment is left', quiet)
@@ -114,4 +125,5 @@ until('everything is gone', lambda: client.list_apps() == [] and quiet() and cli
 until('all kinds of events came', lambda: {
     'MarathonApiPostEvent', 'MarathonStatusUpdateEvent', 'MarathonInstanceChangedEvent', 'MarathonDeploymentInfo',
     'MarathonDeploymentSuccess', 'MarathonDeploymentStepSuccess', 'MarathonGroupChangeSuccess', 'MarathonAppTerminatedEvent',
+    'MarathonPodCreatedEvent', 'MarathonPodDeletedEvent',
 } <= set(events))
