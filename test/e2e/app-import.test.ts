@@ -52,7 +52,7 @@ async function importAll(...args: readonly string[]): Promise<ReadonlyMap<string
 const idsOf = (items: ReadonlyMap<string, Item>, fate: string) =>
   [...items].flatMap(([id, item]) => (item.fate === fate ? [id] : [])).sort();
 
-const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/secret', 'pod /pod'];
+const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/secret'];
 
 describe('app import', () => {
   test('only tells with --dry-run: what comes, what cannot run and why, what it needs', async () => {
@@ -76,9 +76,10 @@ describe('app import', () => {
     const { stderr, stdout } = await mesoctl(['app', 'import', login()], env);
     expect(stdout).toContain('app host: new, 1 instance.\n');
     expect(stdout).toContain('app volumes/csi: cannot run here: ');
-    expect(stderr).toMatch(/^\d+ definitions taken over, 4 cannot run here\. See: mesoctl app list\./);
+    expect(stderr).toMatch(/^\d+ definitions taken over, 3 cannot run here\. See: mesoctl app list\./);
     expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
+    expect(await (await ask(api, '/v2/pods')).json()).toMatchObject([{ id: '/pod', containers: [{ name: 'a' }] }]);
     const shown = (await (await ask(api, '/v2/apps/net/bridge')).json()) as { readonly app: object };
     expect(shown.app).toMatchObject({
       container: { type: 'DOCKER', portMappings: [{ servicePort: 10_020, name: 'http' }] },

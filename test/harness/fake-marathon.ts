@@ -48,7 +48,12 @@ const GROUPS = {
       },
     }),
   ],
-  pods: [{ id: '/pod', containers: [{ name: 'a', resources: { cpus: 0.1, mem: 32 } }] }],
+  pods: [
+    {
+      id: '/pod',
+      containers: [{ name: 'a', exec: { command: { shell: 'sleep 1000' } }, resources: { cpus: 0.1, mem: 32 } }],
+    },
+  ],
   dependencies: [],
   groups: [
     {

@@ -3,6 +3,7 @@
  * version is seen from its first line on.
  */
 import { MesoError, messageOf } from '../../base/error.js';
+import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
@@ -12,13 +13,15 @@ import { openOutput } from '../task/output.js';
 import { type LogName, type LogTarget, logNamesOf, readLogs } from '../task/task-logs.js';
 import { findApp, nameOfApp } from './app-name.js';
 import { AppWatch } from './app-watch.js';
-import { failedSince, LABEL_CHARS, type LogTask, logTasksOf } from './log-tasks.js';
+import { failedSince, type LogTask, labelWidthOf, logTasksOf } from './log-tasks.js';
+import { refuseUnknownContainer } from './pod-containers.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
   readonly follow: boolean;
   readonly stdout: boolean;
   readonly stderr: boolean;
   readonly tail?: number | undefined;
+  readonly container?: string | undefined;
 }
 
 /** At a time: others are followed when one of them has ended. */
@@ -32,6 +35,7 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
     const { app, instance } = partsOf(target, apps);
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
     if (report === undefined) throw new MesoError('NOT_FOUND', `there is no app "${nameOfApp(app.id)}" any more`);
+    refuseUnknownContainer(report, flags.container);
     const interrupts = new Interrupts(1);
     const { say, write } = openOutput(interrupts);
     const out = { write, say, interrupt: interrupts.stage(0) };
@@ -75,17 +79,18 @@ class AppLogs {
 
   /** What there is now. */
   async print(report: AppReport): Promise<void> {
-    const tasks = logTasksOf(report, this.#instance);
+    const tasks = this.#chosen(logTasksOf(report, this.#instance));
     const { lastFailure } = report;
     if (tasks.length === 0 && lastFailure !== undefined && this.#instance === undefined) {
       this.#out.say(`${nameOfApp(report.id)} does not run: this is what its last task wrote`);
-      tasks.push({ taskId: lastFailure.taskId, label: '' });
+      tasks.push({ taskId: this.#besideOf(lastFailure.taskId), label: '' });
     }
     if (tasks.length === 0)
       throw new MesoError('NOT_FOUND', this.#missing(report), {
         suggestions: [`mesoctl app show ${nameOfApp(report.id)}`],
       });
-    for (const task of tasks) if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1);
+    for (const task of tasks)
+      if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1 ? labelWidthOf(report) : undefined);
   }
 
   /** Until a signal comes, or the app is deleted. */
@@ -93,14 +98,16 @@ class AppLogs {
     const watch = await AppWatch.open(this.#session.services, this.#out.interrupt);
     const known = new Set<string>();
     const readers = new Set<Promise<void>>();
-    const isAlone = this.#instance !== undefined;
+    const isAlone =
+      this.#instance !== undefined && (report.spec.pod === undefined || this.#flags.container !== undefined);
     try {
       await watch.until(report.id, ({ report: now }) => {
         if (now === undefined) return true;
-        for (const task of [...failedSince(report, now, this.#instance), ...logTasksOf(now, this.#instance)]) {
+        const tasks = [...failedSince(report, now, this.#instance), ...logTasksOf(now, this.#instance)];
+        for (const task of this.#chosen(tasks)) {
           if (known.has(task.taskId) || readers.size >= MAX_FOLLOWED) continue;
           known.add(task.taskId);
-          const reader = this.#read(task, !isAlone)
+          const reader = this.#read(task, isAlone ? undefined : labelWidthOf(now))
             .catch((error) => this.#out.say(`${task.label}: ${messageOf(error)}`))
             .finally(() => readers.delete(reader));
           readers.add(reader);
@@ -115,16 +122,29 @@ class AppLogs {
     }
   }
 
+  #chosen(tasks: readonly LogTask[]): LogTask[] {
+    const { container } = this.#flags;
+    return tasks.filter(({ taskId }) => container === undefined || parseTaskId(taskId)?.container === container);
+  }
+
+  /** The task of the container that is asked for, which ran together with this one. */
+  #besideOf(taskId: string): string {
+    const [name, { container }] = [parseTaskId(taskId), this.#flags];
+    return name === undefined || container === undefined ? taskId : containerTaskIdOf(name, container);
+  }
+
   #missing({ id }: AppReport): string {
     const name = nameOfApp(id);
     return this.#instance === undefined ? `${name} has not run yet` : `${name} has no instance ${this.#instance}`;
   }
 
-  async #read({ label, taskId }: LogTask, isLabelled: boolean): Promise<void> {
+  /** `labelWidth` undefined: lines have no label. */
+  async #read({ label, taskId }: LogTask, labelWidth: number | undefined): Promise<void> {
     const { follow, tail } = this.#flags;
     const options = { reference: taskId, framework: undefined, names: this.#names, follow, tail };
-    const lines = new LabelledLines(label, LABEL_CHARS, this.#out.write);
-    const write: LogTarget['write'] = isLabelled ? (name, data) => lines.write(name, data) : this.#out.write;
+    const lines = new LabelledLines(label, labelWidth ?? 0, this.#out.write);
+    const write: LogTarget['write'] =
+      labelWidth === undefined ? this.#out.write : (name, data) => lines.write(name, data);
     await readLogs(options, this.#session.cluster, { ...this.#out, write });
     await lines.flush();
   }

@@ -1,6 +1,7 @@
 /** Follows what becomes of apps, and counts how the starts of their tasks went. */
 
 import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
+import { parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { ServicesWatch } from '../services/services-watch.js';
 
@@ -11,6 +12,8 @@ export interface Starts {
   readonly hasRun: boolean;
   /** Of the last that failed. */
   readonly message: string;
+  /** Instance and incarnation of that one, if it was of a pod: containers that fail together are one start. */
+  readonly ofPod?: string | undefined;
 }
 
 export interface Look {
@@ -58,8 +61,11 @@ export class AppWatch {
   }
 }
 
-function after(starts: Starts, { message, taskStatus }: ServicesEvent['body']): Starts {
+function after(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['body']): Starts {
   if (taskStatus === 'TASK_RUNNING') return { ...starts, hasRun: true };
   if (!FAILED.has(taskStatus)) return starts;
-  return { ...starts, failed: starts.failed + 1, message: typeof message === 'string' ? message : '' };
+  const name = parseTaskId(String(taskId));
+  const ofPod = name?.container === undefined ? undefined : `${name.instanceId}.${name.incarnation}`;
+  if (ofPod !== undefined && ofPod === starts.ofPod) return starts;
+  return { ...starts, failed: starts.failed + 1, message: typeof message === 'string' ? message : '', ofPod };
 }

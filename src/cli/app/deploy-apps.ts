@@ -1,7 +1,7 @@
 /** `app deploy`: makes the cluster be as files say, all of it in one deployment; says what that restarts, and waits. */
 import { MesoError } from '../../base/error.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { readApp } from '../../services/spec/read-app.js';
+import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
@@ -64,7 +64,7 @@ function planOf({ definition, file }: FoundDefinition, reports: ReadonlyMap<stri
     before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
   const whole =
     before?.spec.rollout !== undefined && json.rollout === undefined ? { ...wished, rollout: null } : wished;
-  const spec = readApp(whole, { existing: before?.spec, isPartial: false });
+  const spec = readAppOrPod(whole, { existing: before?.spec, isPartial: false });
   if (isSpecErrors(spec)) {
     const why = spec.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`).join('\n');
     throw new MesoError('BAD_INPUT', `${file}: ${nameOfApp(id)}: ${why}`);

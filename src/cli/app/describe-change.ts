@@ -3,12 +3,23 @@ import { formatCounted } from '../../base/text/format.js';
 import { isSame, needsNewTasks } from '../../services/core/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import type { PodSpec } from '../../services/spec/pod-spec.js';
 import { cutEnd, sanitize } from '../../views/text/width.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
 /** What people say nothing about when they change something. */
-const MAPS: ReadonlySet<string> = new Set(['env', 'labels']);
+const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers']);
+const OF_CONTAINERS: ReadonlySet<string> = new Set<keyof AppSpec>([
+  'cpus',
+  'mem',
+  'disk',
+  'gpus',
+  'portDefinitions',
+  'requirePorts',
+  'healthChecks',
+  'taskKillGracePeriodSeconds',
+]);
 
 export interface DescribedChange {
   readonly text: string;
@@ -35,9 +46,17 @@ export function differenceText(before: AppSpec, after: AppSpec): string {
 }
 
 /** Most changes are of the image, and it is deep in the container. */
-function withImageApart({ container, ...spec }: AppSpec): Readonly<Record<string, unknown>> {
+function withImageApart({ container, pod, ...spec }: AppSpec): Readonly<Record<string, unknown>> {
+  if (pod !== undefined) return keysOfPod(spec, pod);
   const docker = container?.docker && { ...container.docker, image: undefined };
   return { image: container?.docker?.image, ...spec, container: container && { ...container, docker } };
+}
+
+/** As people write it: without what follows from its containers. Their order counts, too. */
+function keysOfPod(spec: Omit<AppSpec, 'container' | 'pod'>, { containers, ...shared }: PodSpec) {
+  const byName = containers.map((container, at) => [container.name, { ...container, at }]);
+  const own = Object.entries(spec).filter(([key]) => !OF_CONTAINERS.has(key));
+  return { containers: Object.fromEntries(byName), ...shared, ...Object.fromEntries(own) };
 }
 
 /** A service port that the file leaves open stays. */

@@ -8,21 +8,26 @@ import { checkWords, type ExecOptions, runInContainer } from '../task/exec-task.
 import { findContainer } from '../task/task-container.js';
 import { findAppAndInstance, nameOfApp, uuidOf } from './app-name.js';
 import { LABEL_CHARS } from './log-tasks.js';
+import { refuseUnknownContainer, taskIn } from './pod-containers.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
 /** `reference`: APP or APP/INSTANCE. Returns the exit status. */
-export function execInApp(options: Omit<ExecOptions, 'framework'>, flags: ServicesSessionFlags): Promise<number> {
+export function execInApp(
+  options: Omit<ExecOptions, 'framework'>,
+  flags: ServicesSessionFlags & { readonly container?: string | undefined },
+): Promise<number> {
   checkWords(options, 'app');
   return withServices(flags, async ({ cluster, console, services }) => {
     const { meant, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
       const { app, instance } = findAppAndInstance(await services.apps(signal), options.reference);
       return { report: (await services.app(app.id, signal)) ?? app, meant: instance };
     });
-    const { id, taskId } = chooseInstance(report, meant);
-    const task = await findContainer({ reference: taskId, framework: undefined }, cluster);
+    refuseUnknownContainer(report, flags.container);
+    const chosen = chooseInstance(report, meant);
+    const task = await findContainer({ reference: taskIn(chosen, flags.container), framework: undefined }, cluster);
     if (meant === undefined && (report.instances?.length ?? 0) > 1)
-      console.say(`mesoctl: in ${nameOfApp(report.id)}/${uuidOf(id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
+      console.say(`mesoctl: in ${nameOfApp(report.id)}/${uuidOf(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
     return runInContainer(options, task, cluster);
   });
 }

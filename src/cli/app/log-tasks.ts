@@ -1,24 +1,34 @@
 /** Which tasks of an app have a log to read. Pure. */
-import { parseTaskId } from '../../services/core/instance-id.js';
+import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { uuidOf } from './app-name.js';
 
 export interface LogTask {
   readonly taskId: string;
-  /** Part of the instance's id that tells it from the others. */
+  /** Part of the instance's id that tells it from the others; of a pod with the name of the container. */
   readonly label: string;
 }
 
 export const LABEL_CHARS = 8;
+
+/** Of the longest label that the app has today. */
+export function labelWidthOf({ spec }: Pick<AppReport, 'spec'>): number {
+  return LABEL_CHARS + Math.max(0, ...(spec.pod?.containers.map(({ name }) => name.length + 1) ?? []));
+}
 
 /**
  * `meant`: an instance, or a beginning of its uuid; undefined: all. An instance has its place before its task is sent to the masters, who do not know
  * that task until they have told something of it.
  */
 export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, meant: string | undefined): LogTask[] {
-  return instances.flatMap(({ id, place, task, taskId }) =>
-    place === undefined || task === undefined ? [] : ifMeant(id, taskId, meant),
-  );
+  return instances.flatMap(({ containers = [], ends = [], id, incarnation, place, task, taskId }) => {
+    if (place === undefined || task === undefined) return [];
+    if (place.containers === undefined) return ifMeant(id, taskId, meant);
+    const told = new Set([...containers, ...ends].map(({ name }) => name));
+    return place.containers
+      .filter((name) => told.has(name))
+      .flatMap((name) => ifMeant(id, containerTaskIdOf({ instanceId: id, incarnation }, name), meant));
+  });
 }
 
 /** A task that fails at once comes and goes between two looks, and its log is the one that people want. */
@@ -35,5 +45,6 @@ export function failedSince(
 function ifMeant(instanceId: string, taskId: string, meant: string | undefined): LogTask[] {
   const uuid = uuidOf(instanceId);
   const isMeant = meant === undefined || uuid.startsWith(meant) || instanceId === meant;
-  return isMeant ? [{ taskId, label: uuid.slice(0, LABEL_CHARS) }] : [];
+  const label = [uuid.slice(0, LABEL_CHARS), parseTaskId(taskId)?.container].filter(Boolean).join(' ');
+  return isMeant ? [{ taskId, label }] : [];
 }

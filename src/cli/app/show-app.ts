@@ -15,6 +15,7 @@ import { type Fact, formatFacts, type Section } from '../show/facts.js';
 import { formatTable } from '../table.js';
 import { findApp, nameOfApp, uuidOf } from './app-name.js';
 import { appRecord, createdAt } from './app-rows.js';
+import { containerLines, containerRecords } from './pod-containers.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -56,6 +57,7 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
       ports: instance.place?.ports ?? [],
       version: instance.version,
       since: new Date(instance.phaseSince).toISOString(),
+      ...(spec.pod === undefined ? {} : { containers: containerRecords(instance) }),
     })),
     versions: versions.map(({ by, version }) => ({ version, by: by?.principal ?? null, message: by?.message ?? null })),
     definition: spec,
@@ -64,9 +66,10 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
 
 /** Pure. */
 export function describeApp(report: AppReport, now: number): string {
-  const { instances = [], ready, state, versions, wanted } = report;
+  const { instances = [], ready, spec, state, versions, wanted } = report;
   const headline = `${nameOfApp(report.id)} ${state}, ${ready} of ${wanted} ready`;
   const sections: Section[] = [{ title: 'Instances', lines: instanceLines(instances, now) }];
+  if (spec.pod !== undefined) sections.unshift({ title: 'Containers', lines: containerLines(spec.pod, instances) });
   if (versions.length > 1)
     sections.push({
       title: 'Versions',

@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 import { appShape } from '../../services/spec/app-shape.js';
+import { podShape } from '../../services/spec/pod-shape.js';
 import { lenient } from '../../services/spec/shape.js';
 
 export type Json = Readonly<Record<string, unknown>>;
@@ -9,7 +10,7 @@ export type Json = Readonly<Record<string, unknown>>;
 export type Found =
   /** `ignored`: keys that nothing here knows. */
   | {
-      readonly kind: 'app';
+      readonly kind: 'app' | 'pod';
       readonly id: string;
       readonly json: Json;
       readonly enforceRole: boolean;
@@ -21,8 +22,7 @@ export type Found =
       readonly dependencies: readonly string[];
       readonly enforceRole: boolean;
     }
-  | { readonly kind: 'job'; readonly id: string; readonly json: Json }
-  | { readonly kind: 'pod'; readonly id: string };
+  | { readonly kind: 'job'; readonly id: string; readonly json: Json };
 
 /** What Marathon tells of an app beside what somebody wrote. */
 const TOLD = new Set([
@@ -30,7 +30,7 @@ const TOLD = new Set([
   ...['deployments', 'lastTaskFailure', 'readinessCheckResults', 'version', 'versionInfo', 'executorResources'],
 ]);
 const TOLD_OF_JOBS = new Set(['activeRuns', 'history', 'historySummary']);
-const KNOWN = new Set(Object.keys(appShape(lenient).app));
+const KNOWN = { app: new Set(Object.keys(appShape(lenient).app)), pod: new Set(Object.keys(podShape(lenient))) };
 const MAX_DEPTH = 50;
 
 /** Throws BAD_INPUT for what is no such answer. `name`: where it comes from. */
@@ -57,15 +57,15 @@ function read(value: unknown, at: Surroundings): void {
   if (!isObject(value) || at.depth > MAX_DEPTH)
     throw new MesoError('BAD_INPUT', `${at.name} is no answer of /v2/groups, /v2/apps or /v1/jobs`);
   if (isObject(value.app)) read(value.app, at);
-  else if ('apps' in value || 'groups' in value) readGroup(value, at);
+  else if ('apps' in value || 'pods' in value || 'groups' in value) readGroup(value, at);
   else if (typeof value.id !== 'string')
     throw new MesoError(
       'BAD_INPUT',
       `${at.name} is no answer of /v2/groups, /v2/apps or /v1/jobs: something has no id`,
     );
-  else if ('containers' in value) at.found.push({ kind: 'pod', id: absoluteId(value.id, at.base) });
+  else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
   else if ('run' in value) at.found.push({ kind: 'job', id: value.id, json: without(value, TOLD_OF_JOBS) });
-  else at.found.push(appOf(value, absoluteId(value.id, at.base), at.enforceRole));
+  else at.found.push(appOf('app', withoutOldTwins(without(value, TOLD)), at));
 }
 
 function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, at: Surroundings): void {
@@ -78,11 +78,11 @@ function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, 
   for (const list of [apps, pods, groups]) if (Array.isArray(list)) read(list, below);
 }
 
-function appOf(written: Json, id: string, enforceRole: boolean): Found {
-  const json = withoutOldTwins(without(written, TOLD));
-  const ignored = Object.keys(json).filter((key) => !KNOWN.has(key) && !isEmpty(json[key]));
-  const kept = Object.fromEntries(Object.entries(json).filter(([key]) => KNOWN.has(key)));
-  return { kind: 'app', id, json: { ...kept, id }, enforceRole, ignored };
+function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: Surroundings): Found {
+  const id = absoluteId(String(json.id), base);
+  const ignored = Object.keys(json).filter((key) => !KNOWN[kind].has(key) && !isEmpty(json[key]));
+  const kept = Object.fromEntries(Object.entries(json).filter(([key]) => KNOWN[kind].has(key)));
+  return { kind, id, json: { ...kept, id }, enforceRole, ignored };
 }
 
 /** Until 1.4 Marathon writes some things twice, by their old and their new key, and service ports of containers a third time. */

@@ -61,7 +61,7 @@ async function send(
   const ask = <T>(request: (signal: AbortSignal) => Promise<T>) => withinTimeout(timeoutMs, 'the answer', request);
   const of = (kind: ImportItem['kind']) => due.filter((item) => item.kind === kind);
   for (const { id, json } of of('group')) await ask((signal) => services.putGroup(id, json, force, signal));
-  const apps = of('app').map(({ json }) => json);
+  const apps = [...of('app'), ...of('pod')].map(({ json }) => json);
   if (apps.length > 0) await ask((signal) => services.putApps(apps, force, signal));
   for (const { id, json } of of('job')) await ask((signal) => services.putJob(id, json, signal));
 }

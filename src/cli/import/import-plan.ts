@@ -5,9 +5,9 @@ import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { engineText } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
-import { readApp } from '../../services/spec/read-app.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
 import { readJob } from '../../services/spec/read-job.js';
+import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { describeChange } from '../app/describe-change.js';
 import type { Found, Json } from './found-definitions.js';
@@ -43,21 +43,23 @@ export interface ImportItem {
 export function planOf(found: Found, present: Present): ImportItem {
   switch (found.kind) {
     case 'app':
+    case 'pod':
       return planApp(found, present);
     case 'group':
       return planGroup(found, present);
     case 'job':
       return planJob(found, present);
-    case 'pod':
-      return { ...found, fate: 'impossible', text: 'this version does not run pods', notes: [], json: {} };
   }
 }
 
 type FoundOf<Kind extends Found['kind']> = Extract<Found, { readonly kind: Kind }>;
 
-function planApp({ enforceRole, id, ignored, json, kind }: FoundOf<'app'>, { apps, defaultUser }: Present): ImportItem {
+function planApp(
+  { enforceRole, id, ignored, json, kind }: FoundOf<'app' | 'pod'>,
+  { apps, defaultUser }: Present,
+): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
-  const spec = readApp(json, { existing: before?.spec, isPartial: false, enforceRole });
+  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   const { isAny, text } = describeChange(before, spec);
   const left = ignored.length === 0 ? [] : [`left out: ${ignored.join(', ')}`];

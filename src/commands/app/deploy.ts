@@ -7,7 +7,7 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or change the apps that files describe, and wait until they are ready.';
   static override description = [
-    'YAML or JSON, several apps or groups in a file: the keys of Marathon, and short ones. Says first what will change and',
+    'YAML or JSON, several apps, pods or groups in a file: the keys of Marathon, and short ones. Says first what will change and',
     'restart. Without "instances" an app keeps as many as it has. Ctrl-C stops the wait only.',
   ].join('\n');
   static override examples = [

@@ -8,7 +8,7 @@ export default class AppExec extends BaseCommand {
   static override summary = 'Run a command inside an instance of an app, as task exec does.';
   static override description = [
     'Without INSTANCE it takes one that is ready, else one that runs, and says which if there are several. An instance is',
-    'named by a beginning of its id, as app show has it. Of a pod it takes the first container: task exec reaches the others.',
+    'named by a beginning of its id, as app show has it. Of a pod it takes the first container that runs, or --container.',
     'Ctrl-C goes to the command; Ctrl-p Ctrl-q leaves.',
   ].join('\n');
   static override examples = [
@@ -29,6 +29,7 @@ export default class AppExec extends BaseCommand {
   static override flags = {
     interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
     tty: Flags.boolean({ char: 't', summary: 'give the command a terminal' }),
+    container: Flags.string({ summary: 'of a pod: the container to run it in', helpValue: 'NAME' }),
   };
 
   async run(): Promise<void> {

@@ -24,6 +24,7 @@ export default class AppLogs extends BaseCommand {
     follow: Flags.boolean({ char: 'f', summary: 'go on with what they write, until Ctrl-C' }),
     stdout: Flags.boolean({ summary: 'only what they wrote to stdout' }),
     stderr: Flags.boolean({ summary: 'only what they wrote to stderr' }),
+    container: Flags.string({ summary: 'of a pod: only this container', helpValue: 'NAME' }),
     tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines of each', helpValue: 'N', min: 0 }),
   };
 

@@ -276,6 +276,7 @@ export class ServicesClient {
         address,
         headers: {
           Accept: 'application/json',
+          'Mesoctl-Pods': 'as-apps',
           ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
           ...(isChange && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
           ...request.headers,

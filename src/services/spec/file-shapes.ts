@@ -4,6 +4,7 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import { written } from './app-shape.js';
+import { podShape } from './pod-shape.js';
 import { amount, count, flag, port, portName, someText, strict, text } from './shape.js';
 
 function readAs(read: (text: string) => number | Rejection) {
@@ -55,6 +56,14 @@ const rollout = strict.fields({
   drainSeconds: amount.optional(),
 });
 
+/** Where instances may run, and how they are replaced. */
+const ofAppsAndPods = {
+  spread: names.optional(),
+  unique: names.optional(),
+  where: z.record(z.string(), text).optional(),
+  rollout: rollout.optional(),
+};
+
 function appKeys<Ports extends z.ZodType>(ports: Ports) {
   return strict.fields({
     ...written.app,
@@ -64,10 +73,7 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
     image: someText.optional(),
     ports: ports.optional(),
     health: health.optional(),
-    spread: names.optional(),
-    unique: names.optional(),
-    where: z.record(z.string(), text).optional(),
-    rollout: rollout.optional(),
+    ...ofAppsAndPods,
   });
 }
 
@@ -75,15 +81,19 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
 export const appWithPortList = appKeys(z.array(port));
 export const appWithNamedPorts = appKeys(z.record(portName, port));
 
+export const podInFile = strict.fields({ ...podShape(strict, megabytes), ...ofAppsAndPods });
+
 /** What is in the lists is read one by one. */
 export const groupInFile = strict.fields({
   id: someText,
   apps: z.array(z.unknown()).optional(),
+  pods: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
   dependencies: z.array(text).optional(),
   version: text.optional(),
 });
 
 export type AppInFile = z.output<typeof appWithPortList> | z.output<typeof appWithNamedPorts>;
+export type PodInFile = z.output<typeof podInFile>;
 export type HealthInFile = z.output<typeof health>;
 export type RolloutInFile = z.output<typeof rollout>;

@@ -1,21 +1,21 @@
 /**
- * What one document of a file describes: an app, a group of apps, a job, or a list of them. Whoever reads files knows lines and columns; here they are
+ * What one document of a file describes: an app, a pod, a group of them, a job, or a list of them. Whoever reads files knows lines and columns; here they are
  * places in the document. Pure.
  */
 import type { z } from 'zod';
 import { absoluteId } from './app-id.js';
-import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile } from './file-shapes.js';
+import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile, podInFile } from './file-shapes.js';
 import { jobInFile } from './job-shape.js';
-import { readApp } from './read-app.js';
 import { completeJob } from './read-job.js';
+import { readAppOrPod } from './read-pod.js';
 import { readWritten } from './shape.js';
-import { expandApp } from './short-forms.js';
+import { type Expanded, expandApp, expandPod } from './short-forms.js';
 import { type Fault, isSpecErrors, type Place } from './spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
 export type Definition =
-  /** `json`: as the API takes it, with its absolute id. */
+  /** `json`: as the API takes it, with its absolute id. A pod is an app with `containers`. */
   | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: Place }
   | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: Place };
 
@@ -49,9 +49,8 @@ class DocumentReader implements ReadFile {
       for (const [i, item] of value.entries()) this.read(item, [...at, i], base, dependencies);
     else if (typeof value !== 'object' || value === null)
       this.faults.push({ at, why: 'here belongs an app, a group or a job: keys and values' });
-    else if ('containers' in value)
-      this.faults.push({ at: [...at, 'containers'], why: 'this version does not run pods: an app has one container' });
-    else if ('apps' in value || 'groups' in value) this.#readGroup(value, at, base, dependencies);
+    else if ('containers' in value) this.#readPod(value, at, base, dependencies);
+    else if ('apps' in value || 'pods' in value || 'groups' in value) this.#readGroup(value, at, base, dependencies);
     else if ('run' in value || 'schedule' in value || 'schedules' in value) this.#readJob(value, at);
     else this.#readApp(value as Json, at, base, dependencies);
   }
@@ -77,6 +76,7 @@ class DocumentReader implements ReadFile {
     const own = (group.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
     const dependencies = [...before, ...own];
     this.read(group.apps ?? [], [...at, 'apps'], id, dependencies);
+    this.read(group.pods ?? [], [...at, 'pods'], id, dependencies);
     this.read(group.groups ?? [], [...at, 'groups'], id, dependencies);
   }
 
@@ -84,15 +84,22 @@ class DocumentReader implements ReadFile {
     const shape = Array.isArray(value.ports) ? appWithPortList : appWithNamedPorts;
     const written = this.#shape<AppInFile>(shape as z.ZodType<AppInFile>, value, at);
     if (written === undefined) return;
-    const id = absoluteId(written.id, base);
-    const { faults, json, origins } = expandApp(written);
-    const own = (written.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
-    const dependencies = [...new Set([...own, ...before])].filter((dependency) => dependency !== id);
-    const app = { ...json, id, ...(dependencies.length === 0 ? {} : { dependencies }) };
-    const spec = readApp(app, { isPartial: false });
+    const { id, dependencies } = idsOf(written, base, before);
+    this.#add(expandApp(written), { id, ...(dependencies.length === 0 ? {} : { dependencies }) }, at);
+  }
+
+  /** Its dependencies are always named: a pod keeps those of which nothing is said. */
+  #readPod(value: unknown, at: Place, base: string, before: readonly string[]): void {
+    const written = this.#shape(podInFile, value, at);
+    if (written !== undefined) this.#add(expandPod(written), idsOf(written, base, before), at);
+  }
+
+  #add({ faults, json, origins }: Expanded, ids: Json & { readonly id: string }, at: Place): void {
+    const app = { ...json, ...ids };
+    const spec = readAppOrPod(app, { isPartial: false });
     this.#fail(faults, at);
     if (isSpecErrors(spec) && faults.length === 0) this.#fail(spec.faults, at, origins);
-    this.definitions.push({ kind: 'app', id, json: app, at });
+    this.definitions.push({ kind: 'app', id: ids.id, json: app, at });
   }
 
   #readJob(value: unknown, at: Place): void {
@@ -102,4 +109,11 @@ class DocumentReader implements ReadFile {
     if (isSpecErrors(spec)) this.#fail(spec.faults, at);
     this.definitions.push({ kind: 'job', id: job.id, json: job, at });
   }
+}
+
+/** Absolute. `before`: what the groups need that it is in. */
+function idsOf(written: Pick<AppInFile, 'id' | 'dependencies'>, base: string, before: readonly string[]) {
+  const id = absoluteId(written.id, base);
+  const own = (written.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
+  return { id, dependencies: [...new Set([...own, ...before])].filter((dependency) => dependency !== id) };
 }

@@ -2,7 +2,7 @@
  * Short forms of files, expanded to what the API takes: named ports, sizes, one health check, where instances may run. A short form beside the long one
  * is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
  */
-import type { AppInFile, HealthInFile, RolloutInFile } from './file-shapes.js';
+import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-shapes.js';
 import type { Fault } from './spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -29,13 +29,8 @@ export function expandApp(app: AppInFile): Expanded {
   if (image !== undefined) set('container', { type: 'MESOS', docker: { image } }, 'image');
   if (Array.isArray(ports)) json.ports = ports;
   else if (ports !== undefined) nameThePorts(ports, json, set);
-  const constraints = [
-    ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
-    ...(unique ?? []).map((field) => [field, 'UNIQUE']),
-    ...Object.entries(where ?? {}).map(([field, value]) => [field, 'IS', value]),
-  ];
-  if (constraints.length > 0)
-    set('constraints', constraints, spread === undefined ? (unique === undefined ? 'where' : 'unique') : 'spread');
+  const { constraints, short } = expandPlaces({ spread, unique, where });
+  if (constraints.length > 0) set('constraints', constraints, short);
   if (health !== undefined) {
     const check = expandHealth(health, portNamesOf(json));
     if (typeof check === 'string') faults.push({ at: ['health'], why: check });
@@ -43,6 +38,34 @@ export function expandApp(app: AppInFile): Expanded {
   }
   if (rollout !== undefined) json.rollout = expandRollout(rollout);
   return { json, faults, origins };
+}
+
+/** How many there are is `instances` from here on, as of an app. */
+export function expandPod(pod: PodInFile): Expanded {
+  const { rollout, spread, unique, where, ...long } = pod;
+  const json: Record<string, unknown> = { ...long, ...(rollout && { rollout: expandRollout(rollout) }) };
+  if (long.instances === undefined) Object.assign(json, { instances: long.scaling?.instances, scaling: undefined });
+  const { constraints, short } = expandPlaces({ spread, unique, where });
+  if (constraints.length === 0) return { json, faults: [], origins: new Map() };
+  const { placement } = long.scheduling ?? {};
+  const named = constraints.map(([fieldName, operator, value]) => ({ fieldName, operator, value }));
+  json.scheduling = { ...long.scheduling, placement: { ...placement, constraints: named } };
+  const why = 'it cannot stand beside "constraints", which says the same at length';
+  return {
+    json,
+    faults: placement?.constraints === undefined ? [] : [{ at: [short], why }],
+    origins: new Map(long.scheduling === undefined ? [['scheduling', short]] : []),
+  };
+}
+
+/** `short`: the first key that they were made of. */
+function expandPlaces({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
+  const constraints = [
+    ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
+    ...(unique ?? []).map((field) => [field, 'UNIQUE']),
+    ...Object.entries(where ?? {}).map(([field, value]) => [field, 'IS', value]),
+  ];
+  return { constraints, short: spread === undefined ? (unique === undefined ? 'where' : 'unique') : 'spread' };
 }
 
 /**

@@ -96,6 +96,18 @@ test('counts starts that failed, and knows that one ran', async () => {
   watch.close();
 });
 
+test('counts containers of a pod that fail together as one start', async () => {
+  const services = new FakeServices();
+  const watch = await AppWatch.open(services, new AbortController().signal);
+  const last = watch.until('/web', ({ starts }) => (starts.message === 'a.2' ? starts.failed : undefined));
+  for (const end of ['a.1', 'b.1', 'a.2']) {
+    const { body, type } = status('TASK_FAILED', end);
+    services.tell({ type, body: { ...body, taskId: `web.instance-1.${end}` } });
+  }
+  expect(await last).toBe(2);
+  watch.close();
+});
+
 test('ends with its signal', async () => {
   const leaving = new AbortController();
   const watch = await AppWatch.open(new FakeServices(), leaving.signal);

@@ -4,6 +4,7 @@ import { MesoError } from '../../../src/base/error.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { readJob } from '../../../src/services/spec/read-job.js';
+import { readPod } from '../../../src/services/spec/read-pod.js';
 
 const sample = (name: string): string => readFileSync(new URL(`../../fixtures/apps/${name}`, import.meta.url), 'utf8');
 
@@ -115,7 +116,10 @@ describe('files that describe apps and jobs', () => {
     ['id: web\ncmd: x\n---\nid: db\n', /line 4, column 1: it needs "cmd" or "args"/],
     ['id: web\ncmd: "x\n', /line 2|line 3/],
     ['id: web\nid: web\n', /line 2, column 1: /],
-    ['id: web\ncontainers: []\n', /line 2, column 1: this version does not run pods/],
+    ['id: web\ncontainers: []\n', /line 2, column 1: it needs 1 or more/],
+    ['id: web\ncontainers:\n- {name: a, resources: {}, cmd: x}\n', /line 3, column 28: there is no "cmd" here/],
+    ['id: web\ncontainers:\n- {name: a, resources: {}}\n', /line 3, column 3: it needs "exec"/],
+    ['id: web\nwhere: {a: "b c"}\ncontainers: [{name: a, resources: {}, image: {id: x}}]\n', /line 2, column 1: IS/],
     [
       'id: job\nrun: {cmd: x}\nschedule: {cron: "* * * * *", zone: UTC}\n',
       /line 3, column 31: there is no "zone" here/,
@@ -124,6 +128,29 @@ describe('files that describe apps and jobs', () => {
     ['a: *b', /line 1/],
   ])('%j is told with its place', (text, words) => {
     expect(faults(text)).toEqual([expect.stringMatching(words)]);
+  });
+
+  test('a pod has short forms, too, and needs what its group needs', () => {
+    const text = `
+      id: shop
+      dependencies: [/db]
+      pods:
+        - id: web
+          scaling: {kind: fixed, instances: 2}
+          spread: rack
+          rollout: {deadline: 10m}
+          environment: {MODE: 0800}
+          containers: [{name: a, image: {id: nginx}, resources: {cpus: 0.5, mem: 1G}}]`;
+    const [web] = readDefinitions(text, 'web.yaml');
+    expect(web).toMatchObject({ kind: 'app', id: '/shop/web', json: { instances: 2 } });
+    expect(readPod(web?.json)).toMatchObject({
+      instances: 2,
+      mem: 1056,
+      env: { MODE: '0800' },
+      dependencies: ['/db'],
+      constraints: [['rack', 'GROUP_BY']],
+      rollout: { deadlineSeconds: 600 },
+    });
   });
 
   test('all that is wrong is told at once', () => {

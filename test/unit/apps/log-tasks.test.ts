@@ -23,3 +23,12 @@ it('a task that failed between two looks is read, one that had failed before is 
   expect(failedSince(before, now, undefined)).toEqual([{ taskId: taskOf('aa', 2), label: 'aa' }]);
   expect(failedSince(before, now, 'bb')).toEqual([]);
 });
+
+it('of a pod each container is read that has been told of, also one that has ended', () => {
+  const place = { host: 'a1', containers: ['init', 'web', 'late'] };
+  const facts = { incarnation: 2, place, task: {}, containers: [{ name: 'web' }], ends: [{ name: 'init' }] };
+  expect(logTasksOf({ instances: [instance('aa', facts)] } as unknown as AppReport, 'a')).toEqual([
+    { taskId: `${idOf('aa')}.init.2`, label: 'aa init' },
+    { taskId: `${idOf('aa')}.web.2`, label: 'aa web' },
+  ]);
+});

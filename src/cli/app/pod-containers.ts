@@ -1,0 +1,58 @@
+/** The containers of a pod, as commands name and show them. Pure. */
+import { MesoError } from '../../base/error.js';
+import { formatScalar, formatSize } from '../../base/text/format.js';
+import { containerFactsOf } from '../../services/core/containers.js';
+import { containerTaskIdOf } from '../../services/core/instance-id.js';
+import { type Instance, liveContainersOf } from '../../services/core/model.js';
+import type { AppReport } from '../../services/http/reports.js';
+import type { PodSpec } from '../../services/spec/pod-spec.js';
+import { formatTable } from '../table.js';
+import { nameOfApp } from './app-name.js';
+
+/** Throws NOT_FOUND. */
+export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spec'>, wanted: string | undefined): void {
+  const names = spec.pod?.containers.map(({ name }) => name);
+  if (wanted === undefined || names?.includes(wanted) === true) return;
+  const has = names === undefined ? 'it is no pod' : `it has ${names.join(', ')}`;
+  throw new MesoError('NOT_FOUND', `${nameOfApp(id)} has no container "${wanted}": ${has}`);
+}
+
+/** Of an app its one task. `container` undefined: the first that has not ended. */
+export function taskIn(instance: Instance, container: string | undefined): string {
+  const { id: instanceId, incarnation } = instance;
+  return containerTaskIdOf({ instanceId, incarnation }, container ?? liveContainersOf(instance)[0]);
+}
+
+/** Of one instance. docs/schemas/app-show.json */
+export function containerRecords(instance: Instance) {
+  const { ends, place } = instance;
+  return (place?.containers ?? []).map((name) => {
+    const facts = containerFactsOf(instance, name);
+    return {
+      name,
+      task: taskIn(instance, name),
+      state: (ends?.find((end) => end.name === name) ?? facts)?.state ?? null,
+      healthy: facts?.isHealthy ?? null,
+    };
+  });
+}
+
+/** Each container, and how it is in all instances: `2 running, 1 unhealthy`. */
+export function containerLines({ containers }: PodSpec, instances: readonly Instance[]): readonly string[] {
+  const records = instances.flatMap(containerRecords);
+  const rows = containers.map(({ exec, image, name, resources }) => {
+    const counts = new Map<string, number>();
+    for (const { healthy, state } of records.filter((record) => record.name === name)) {
+      const word = healthy === false && state === 'TASK_RUNNING' ? 'unhealthy' : wordOf(state);
+      counts.set(word, (counts.get(word) ?? 0) + 1);
+    }
+    const states = Array.from(counts, ([word, count]) => `${count} ${word}`).join(', ');
+    const runs = [image?.id, exec?.command.shell ?? exec?.command.argv?.join(' ')].filter(Boolean).join(': ');
+    return [name, states, formatScalar(resources.cpus), formatSize(resources.mem), runs.replaceAll(/\s+/g, ' ')];
+  });
+  return formatTable(['NAME', 'STATE', { head: 'CPU', align: 'right' }, { head: 'MEM', align: 'right' }, 'RUNS'], rows);
+}
+
+function wordOf(state: string | null): string {
+  return state?.slice('TASK_'.length).toLowerCase() ?? 'not heard of';
+}

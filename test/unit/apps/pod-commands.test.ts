@@ -1,0 +1,79 @@
+/** What the commands of apps make of a pod. */
+import { expect, test } from 'vitest';
+import { describeChange } from '../../../src/cli/app/describe-change.js';
+import { refuseUnknownContainer, taskIn } from '../../../src/cli/app/pod-containers.js';
+import { describeApp } from '../../../src/cli/app/show-app.js';
+import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { planOf } from '../../../src/cli/import/import-plan.js';
+import type { Instance } from '../../../src/services/core/model.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readPod } from '../../../src/services/spec/read-pod.js';
+import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
+import { reportOf, VERSION } from './fixtures.js';
+
+const INIT = { name: 'init', exec: { command: { argv: ['fill', 'pages'] } }, resources: { cpus: 0.1, mem: 16 } };
+const WEB = { name: 'web', image: { kind: 'DOCKER', id: 'nginx' }, resources: { cpus: 0.5, mem: 64 } };
+
+function podOf(...containers: object[]): AppSpec {
+  const spec = readPod({ id: '/web', containers });
+  if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
+  return spec;
+}
+
+const instanceOf = (uuid: string, isHealthy: boolean): Instance & { readonly taskId: string } => ({
+  id: `web.instance-${uuid}`,
+  taskId: `web.instance-${uuid}.init.1`,
+  appId: '/web',
+  incarnation: 1,
+  version: VERSION,
+  phase: 'running',
+  phaseSince: 0,
+  place: { agentId: 'S1', host: 'node-1', values: {}, ports: [], launchedAt: 0, containers: ['init', 'web'] },
+  containers: [{ name: 'web', state: 'TASK_RUNNING', addresses: [], isHealthy }],
+  ends: [{ name: 'init', state: 'TASK_FINISHED', at: 0 }],
+  health: [],
+  isReady: isHealthy,
+});
+
+const report = reportOf({}, { spec: podOf(INIT, WEB), instances: [instanceOf('a', true), instanceOf('b', false)] });
+
+test('show tells how each container is', () => {
+  const text = describeApp(report, 0);
+  expect(text).toMatch(/init +2 finished +0\.1 +16M +fill pages\n/);
+  expect(text).toMatch(/web +1 running, 1 unhealthy +0\.5 +64M +nginx\n/);
+});
+
+test('a change names the containers, and not what follows from them', () => {
+  const larger = { ...WEB, resources: { cpus: 1, mem: 128 } };
+  expect(describeChange(report, podOf({ ...INIT, name: 'log' }, larger)).text).toMatch(
+    /^containers -init web \+log\. Restarts 1 instance/,
+  );
+  expect(describeChange(report, podOf(INIT, WEB)).isAny).toBe(false);
+  expect(describeChange(report, podOf(WEB, INIT)).isAny).toBe(true);
+});
+
+test('a container is the one that is named, or the first that has not ended', () => {
+  const instance = instanceOf('a', true);
+  expect([taskIn(instance, undefined), taskIn(instance, 'init')]).toEqual([
+    'web.instance-a.web.1',
+    'web.instance-a.init.1',
+  ]);
+  expect(() => refuseUnknownContainer(report, 'log')).toThrow('web has no container "log": it has init, web');
+  expect(() => refuseUnknownContainer(reportOf({}), 'log')).toThrow('it is no pod');
+});
+
+test('import takes the pods of groups, and says what is against one', () => {
+  const pod = { id: '/web', version: VERSION, containers: [INIT, WEB], secrets: {}, volumes: [] };
+  const kept = {
+    id: '/kept',
+    containers: [{ ...INIT, volumeMounts: [{ name: 'v', mountPath: 'v' }] }],
+    volumes: [{ name: 'v', persistent: { size: 1 } }],
+  };
+  const found = findDefinitions({ id: '/', pods: [pod, { ...pod, id: '/new' }, kept] }, 'marathon');
+  const here = { apps: [report], groups: [], jobs: [], defaultUser: 'nobody' };
+  expect(found.map((one) => planOf(one, here))).toMatchObject([
+    { kind: 'pod', id: '/web', fate: 'same' },
+    { kind: 'pod', id: '/new', fate: 'new', json: { containers: pod.containers } },
+    { kind: 'pod', id: '/kept', fate: 'impossible', text: expect.stringContaining('no persistent volumes') },
+  ]);
+});
