@@ -22,7 +22,28 @@ export async function askForApp(
   { spec, wait }: AppReport,
   signal: AbortSignal,
 ): Promise<extension.Response_Why> {
-  const answer = await cluster.client.why(questionOf(spec), { signal });
+  return withOwnRules(await cluster.client.why(questionOf(spec), { signal }), { spec, wait });
+}
+
+/** Where an agent has room and the scheduler has declined it. */
+const REMEDIES: Readonly<Partial<Record<Reject['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>> = {
+  UnfulfilledConstraint: {
+    first_step: 'Add an agent that meets its constraints, or loosen them.',
+    commands: ['mesoctl agent list'],
+  },
+  AgentMaintenance: {
+    first_step: 'Make room on an agent that stays, add one, or move the maintenance.',
+    commands: ['mesoctl maintenance show'],
+  },
+  InsufficientPorts: { first_step: 'Add an agent on which its ports are free, or let it take any.' },
+  DeclinedScarceResources: { first_step: 'Add an agent without GPUs.' },
+};
+
+/** What the master says, and what it cannot know: why the scheduler declines agents that have room. Pure. */
+export function withOwnRules(
+  answer: extension.Response_Why,
+  { spec, wait }: Pick<AppReport, 'spec' | 'wait'>,
+): extension.Response_Why {
   const ownRules = rejectText(wait);
   const engine = engineText(spec.container);
   const rejects = rejectsOf(wait);
@@ -32,7 +53,14 @@ export async function askForApp(
       summary: `${ownRules} Its ${engine}.`,
       first_step: 'Start an agent so, or take these fields out of its definition.',
     };
-  return (answer.available ?? 0) > 0 && ownRules !== undefined ? { ...answer, summary: ownRules, reasons: [] } : answer;
+  const { available = 0, reasons = [] } = answer;
+  const [remedy] = rejects.flatMap(({ reason }) => REMEDIES[reason] ?? []);
+  const isDeclined = remedy !== undefined && reasons.some(({ code }) => code === 'FILTERED');
+  if (ownRules === undefined || (available === 0 && !isDeclined)) return answer;
+  // Of the other agents the master knows more.
+  const others = reasons.filter(({ code }) => code !== 'FILTERED' && code !== 'AVAILABLE');
+  const elsewhere = others.length === 0 ? '' : ` Elsewhere: ${others.map(({ message }) => message).join('; ')}.`;
+  return { ...answer, ...(remedy && { commands: [], ...remedy }), summary: `${ownRules}${elsewhere}`, reasons: [] };
 }
 
 /** `3 agents have too few cpus, the largest 32.` */

@@ -1,6 +1,6 @@
 /** `why app`: what keeps an app from being as it is wanted: room, failures, checks; and what to do first. */
 
-import { formatAge, formatCounted } from '../../base/text/format.js';
+import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
@@ -48,7 +48,15 @@ async function explainApp(report: AppReport, session: ServicesSession, signal: A
   if (wait === undefined || wait.delayLeftMs > 0) return explainState(report);
   const answer = await askForApp(session, report, signal);
   const what = `${formatCounted(wait.count, 'instance')} of ${nameOfApp(id)} ${wait.count === 1 ? 'waits' : 'wait'} for an agent`;
-  return { ...answer, summary: `${what}. ${answer.summary}` };
+  return { ...answer, summary: `${what}. ${leavingText(report)}${answer.summary}` };
+}
+
+/** All may be ready while others wait: they are their replacements. */
+function leavingText({ instances = [] }: AppReport): string {
+  const times = instances.flatMap(({ leavingAt, phase }) => (phase === 'stopping' ? [] : (leavingAt ?? [])));
+  if (times.length === 0) return '';
+  const first = formatTime(times.reduce((a, b) => Math.min(a, b)) / 1000);
+  return `Maintenance from ${first} on ends ${formatCounted(times.length, 'instance')}, replaced or not. `;
 }
 
 /** Pure. */

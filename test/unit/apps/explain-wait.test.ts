@@ -1,0 +1,32 @@
+/** Why an app waits, where the master only knows that its scheduler has declined an offer. */
+import { expect, test } from 'vitest';
+import { withOwnRules } from '../../../src/cli/app/explain-wait.js';
+import type { Reject } from '../../../src/services/core/view.js';
+import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
+import { appSpec } from '../../sim/services/specs.js';
+
+const FILTERED = { code: 'FILTERED', agents: 1, message: 'a1 was declined' } as const;
+const IN_USE = { code: 'IN_USE', agents: 2, message: '2 agents have their cpus in use' } as const;
+
+function explain(reason: Reject['reason'], ...reasons: extension.Response_Why['reasons'] & object) {
+  const offers = { processed: 3, unused: 3, rejects: [{ reason, declined: 3, processed: 3 }] };
+  const answer = { summary: 'of the master', first_step: 'Let the framework send REVIVE.', reasons };
+  return withOwnRules(answer, { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } });
+}
+
+test('it is told by the rule that the offer broke', () => {
+  expect(explain('UnfulfilledConstraint', FILTERED)).toMatchObject({
+    summary: 'Of 3 offers 3 do not meet its constraints.',
+    first_step: 'Add an agent that meets its constraints, or loosen them.',
+  });
+});
+
+test('what the master knows of other agents is told, too', () => {
+  expect(explain('AgentMaintenance', IN_USE, FILTERED).summary).toBe(
+    'Of 3 offers 3 are of agents that go into maintenance. Elsewhere: 2 agents have their cpus in use.',
+  );
+});
+
+test('where no agent has room the master has the word', () => {
+  expect(explain('AgentMaintenance', IN_USE).summary).toBe('of the master');
+});
