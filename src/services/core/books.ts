@@ -6,7 +6,7 @@ import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './m
 import type { AgentFacts } from './protocol.js';
 import { obstacleAt, ReservationBook } from './reservation-book.js';
 import { ServicePorts } from './service-ports.js';
-import type { SeenReservation, ServicesView, Wait } from './view.js';
+import type { SeenReservation, ServicesView, UnusedOffer, Wait } from './view.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
 
@@ -130,6 +130,10 @@ export class Books implements ServicesView {
       }
     if (count === 0) return undefined;
     return { count, since, delayLeftMs, offers: book.offers.now };
+  }
+
+  unusedOffersOf(appId: string): readonly UnusedOffer[] {
+    return this.#books.get(appId)?.offers.lastUnused ?? [];
   }
 
   revisionOf(appId: string): number {

@@ -1,7 +1,8 @@
 /** What became of the offers that an app was compared with, since this process schedules: for `/v2/queue` and `why app`. */
-import type { Reject, Wait } from './view.js';
+import type { Reject, UnusedOffer, Wait } from './view.js';
 
 export class OfferCounts {
+  lastUnused: readonly UnusedOffer[] = [];
   #offers: Wait['offers'] = { processed: 0, unused: 0, rejects: [] };
 
   get now(): Wait['offers'] {

@@ -261,8 +261,12 @@ function countOffers({ books, options, now }: Context, { demands, compared }: Pa
   const used = new Map<string, Set<string>>();
   for (const [id, tasks] of groupBy(result.placed, ({ demandId }) => demandId))
     used.set(id, new Set(tasks.map(({ offerId }) => offerId)));
-  for (const { id } of demands)
-    books.book(id)?.offers.passed(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
+  for (const { id } of demands) {
+    const counts = books.book(id)?.offers;
+    if (counts === undefined) continue;
+    counts.passed(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
+    counts.lastUnused = result.examples?.get(id) ?? [];
+  }
   options.jobs?.rejected(result.rejects);
 }
 

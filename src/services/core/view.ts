@@ -1,4 +1,5 @@
 /** What others may read of the core between its steps. Everything is a record of `model.ts`: kept, compared by `===`, never changed. */
+import type * as mesos from '../../wire/gen/mesos.js';
 import type { App, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {
@@ -20,6 +21,8 @@ export interface ServicesView {
   reservationsOf(appId: string): readonly SeenReservation[];
   /** undefined: none of its instances waits. */
   waitOf(appId: string): Wait | undefined;
+  /** Some of those that the last pass found no use for. */
+  unusedOffersOf(appId: string): readonly UnusedOffer[];
   /** Grows with each change of anything that belongs to the app: what was made of it may be kept until then. */
   revisionOf(appId: string): number;
 }
@@ -55,6 +58,12 @@ export type RejectReason =
   | 'InsufficientGpus'
   | 'InsufficientPorts'
   | 'DeclinedScarceResources';
+
+export interface UnusedOffer {
+  readonly offer: mesos.Offer;
+  readonly reason: RejectReason;
+  readonly at: number;
+}
 
 export interface Reject {
   readonly reason: RejectReason;

@@ -3,6 +3,7 @@
  * spreads; rounds end when nothing more fits. What a pass leaves over fits into none of its offers, unless too much is under way.
  */
 
+import type { UnusedOffer } from '../core/view.js';
 import { Contender } from './contender.js';
 import { valuesAt } from './field-value.js';
 import { Homecoming } from './homecoming.js';
@@ -184,13 +185,16 @@ class Pass {
     const isHeld = this.#left > 0 && (this.#isOver || this.#hasHeldBack);
     const kept = new Set(isHeld ? this.#open : []);
     const unused = this.#offers.filter((offer) => offer.taken === 0 && !kept.has(offer));
-    const survey = new RejectSurvey(this.#offers, this.#input.region);
+    const survey = new RejectSurvey(this.#offers, this.#input);
+    const examples = new Map<string, readonly UnusedOffer[]>();
     const rejects = new Map(this.#homecoming?.rejects);
     for (const contender of this.#contenders) {
       if (contender.left === 0) continue;
-      rejects.set(contender.demand.id, survey.of(contender));
+      const found = survey.of(contender);
+      rejects.set(contender.demand.id, found.summary);
+      examples.set(contender.demand.id, found.examples);
       for (let seen = 0; seen < this.#offers.length; seen += OFFERS_OF_A_SLICE) yield;
     }
-    return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects };
+    return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects, examples };
   }
 }

@@ -4,7 +4,7 @@ import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Place } from '../core/model.js';
 import type { AgentFacts } from '../core/protocol.js';
-import type { Reject } from '../core/view.js';
+import type { Reject, UnusedOffer } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { Reserver } from './reserved-resources.js';
 
@@ -85,4 +85,6 @@ export interface PassResult {
   readonly unused: readonly string[];
   /** By demand, of those with instances left over. */
   readonly rejects: ReadonlyMap<string, readonly Reject[]>;
+  /** The same: some of the offers that `rejects` counts. */
+  readonly examples?: ReadonlyMap<string, readonly UnusedOffer[]> | undefined;
 }

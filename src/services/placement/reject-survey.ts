@@ -1,8 +1,9 @@
 /** Why instances still wait after a pass: for each offer the first reason, counted in Marathon's order. */
-import type { Reject, RejectReason } from '../core/view.js';
+import type { Reject, RejectReason, UnusedOffer } from '../core/view.js';
 import type { Contender } from './contender.js';
 import { valuesAt } from './field-value.js';
 import type { OpenOffer } from './open-offer.js';
+import type { PassInput } from './placement.js';
 import { reasonAgainst, type Shape, shapeOf } from './shape.js';
 
 /** As offers run through them: each sees what the one before has let pass. */
@@ -21,22 +22,30 @@ const REASONS: readonly RejectReason[] = [
 
 const NONE = Object.fromEntries(REASONS.map((reason) => [reason, 0])) as Record<RejectReason, number>;
 
+/** They are kept for each app that waits, and there may be ten thousand. */
+const MOST_EXAMPLES = 20;
+
 type Reasons = readonly (RejectReason | undefined)[];
+
+interface Finding {
+  readonly summary: readonly Reject[];
+  readonly examples: readonly UnusedOffer[];
+}
 
 export class RejectSurvey {
   readonly #offers: readonly OpenOffer[];
-  readonly #region: string | undefined;
-  readonly #ofShapes = new Map<string, { readonly reasons: Reasons; readonly summary: readonly Reject[] }>();
+  readonly #pass: Pick<PassInput, 'at' | 'region'>;
+  readonly #ofShapes = new Map<string, { readonly reasons: Reasons; readonly finding: Finding }>();
 
-  constructor(offers: readonly OpenOffer[], region: string | undefined) {
+  constructor(offers: readonly OpenOffer[], pass: Pick<PassInput, 'at' | 'region'>) {
     this.#offers = offers;
-    this.#region = region;
+    this.#pass = pass;
   }
 
-  of(contender: Contender): readonly Reject[] {
-    const { reasons, summary } = this.#ofShape(shapeOf(contender.demand.spec));
-    if (!contender.isCounting) return summary;
-    return summaryOf(
+  of(contender: Contender): Finding {
+    const { finding, reasons } = this.#ofShape(shapeOf(contender.demand.spec));
+    if (!contender.isCounting) return finding;
+    return this.#findingOf(
       this.#offers.map(({ spot }, i) => {
         const reason = reasons[i];
         if (reason === 'UnfulfilledRole' || reason === 'UnfulfilledConstraint') return reason;
@@ -48,10 +57,19 @@ export class RejectSurvey {
   #ofShape(shape: Shape) {
     const known = this.#ofShapes.get(shape.key);
     if (known !== undefined) return known;
-    const reasons = this.#offers.map((offer) => reasonAgainst(shape, offer, this.#region));
-    const found = { reasons, summary: summaryOf(reasons) };
+    const reasons = this.#offers.map((offer) => reasonAgainst(shape, offer, this.#pass.region));
+    const found = { reasons, finding: this.#findingOf(reasons) };
     this.#ofShapes.set(shape.key, found);
     return found;
+  }
+
+  #findingOf(reasons: Reasons): Finding {
+    const examples: UnusedOffer[] = [];
+    for (const [i, { offer }] of this.#offers.entries()) {
+      const reason = reasons[i];
+      if (reason !== undefined && examples.push({ offer, reason, at: this.#pass.at }) === MOST_EXAMPLES) break;
+    }
+    return { summary: summaryOf(reasons), examples };
   }
 }
 

@@ -58,7 +58,7 @@ export class MarathonScript implements GoldenScript {
   #port: Promise<TestPort> | undefined;
 
   constructor() {
-    for (const name of ['a1', 'a2']) this.#world.cluster.addAgent(name, 4);
+    for (const name of ['a1', 'a2']) this.#world.cluster.addAgent(name, 4, { rack: 'r1' });
   }
 
   async run(line: string): Promise<readonly string[]> {

@@ -1,19 +1,22 @@
 /** What waits for offers, and what was wrong with those that came. */
 import type { App } from '../../core/model.js';
-import type { Reject, Wait } from '../../core/view.js';
+import type { Reject, UnusedOffer, Wait } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
 import { writeVersion } from './app-texts.js';
 import { findAppOrPod } from './apps.js';
 import { change, replyTo } from './change.js';
+import { writeUnusedOffer } from './offer-json.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
 export function showQueue({ query, rights, services }: ApiRequest): Reply {
   const hasOffers = query.getAll('embed').includes('lastUnusedOffers');
+  const isSeen = ({ offer }: UnusedOffer) => rights.maySee({ role: offer.allocation_info?.role ?? '*' });
   const queue = appsAndPodsOf(services.view).flatMap((app) => {
     const wait = services.view.waitOf(app.spec.id);
-    return wait === undefined || !rights.maySee(app.spec) ? [] : [write(app, wait, hasOffers)];
+    if (wait === undefined || !rights.maySee(app.spec)) return [];
+    return [write(app, wait, hasOffers ? services.view.unusedOffersOf(app.spec.id).filter(isSeen) : undefined)];
   });
   return json({ queue });
 }
@@ -31,7 +34,11 @@ export function resetDelay(request: ApiRequest, id: string): Promise<Reply> {
   );
 }
 
-function write(app: App, { count, delayLeftMs, offers, since }: Wait, hasOffers: boolean): object {
+function write(
+  app: App,
+  { count, delayLeftMs, offers, since }: Wait,
+  unused: readonly UnusedOffer[] | undefined,
+): object {
   const rejects = offers.rejects.map(({ declined, processed, reason }: Reject) => ({ reason, declined, processed }));
   return {
     count,
@@ -45,7 +52,7 @@ function write(app: App, { count, delayLeftMs, offers, since }: Wait, hasOffers:
       rejectSummaryLastOffers: rejects,
       rejectSummaryLaunchAttempt: rejects,
     },
-    ...(hasOffers ? { lastUnusedOffers: [] } : {}),
+    lastUnusedOffers: unused?.map(writeUnusedOffer),
     // Strict clients know no such key of an entry where it is the usual one.
     ...(app.spec.role === '*' ? {} : { role: app.spec.role }),
     // Nor `pod`, and they end where `app` is missing: a pod is shown as the app that needs the same.

@@ -58,6 +58,7 @@ export class FakeServices implements Services {
       lastFailureOf: (id) => this.failures.get(id),
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
+      unusedOffersOf: () => [],
       revisionOf: (id) => this.revisions.get(id) ?? 0,
     };
   }
