@@ -2,6 +2,7 @@
 import { formatCounted, formatSize } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { formatTable } from '../table.js';
 import type { WhyAnswer } from '../why/why-answer.js';
 import { nameOfApp, uuidOf } from './app-name.js';
 
@@ -25,8 +26,22 @@ export function volumesText({ spec }: Pick<AppReport, 'spec'>): string {
   return volumes.map(({ containerPath, persistent }) => `${containerPath} ${formatSize(persistent.size)}`).join(', ');
 }
 
+export function volumeState({ isSpare, state }: Reservation): string {
+  return state === 'created' && isSpare === true ? 'spare' : state;
+}
+
+export function volumeLines({ reservations = [] }: AppReport): readonly string[] {
+  if (reservations.length === 0) return [];
+  const rows = reservations.map((reservation) => {
+    const { obstacle, place, reason } = reservation;
+    const note = reason ?? (obstacle === undefined ? '' : `the agent ${OBSTACLES[obstacle].text}`);
+    return [labelOf(reservation), volumeState(reservation), place.host, note];
+  });
+  return formatTable(['INSTANCE', 'STATE', 'AGENT', 'NOTE'], rows);
+}
+
 /** Of instances that can run nowhere else, and do not run there; those whose agent is in the way first. */
-function awaitedOf({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
+export function awaitedOf({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
   const idle = instances.filter(({ phase }) => phase === 'waiting' || phase === 'unreachable');
   const ids = new Set(idle.map(({ id }) => id));
   return reservations

@@ -3,6 +3,7 @@ import { formatCounted } from '../../base/text/format.js';
 import { isSame, needsNewTasks } from '../../services/core/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { PodSpec } from '../../services/spec/pod-spec.js';
 import { cutEnd, sanitize } from '../../views/text/width.js';
 
@@ -75,10 +76,11 @@ function withPortsOf(before: AppSpec, after: AppSpec): AppSpec {
   return container === undefined ? same : { ...same, container: { ...container, portMappings } };
 }
 
-function restartText({ wanted }: AppReport, { upgradeStrategy }: AppSpec): string {
+function restartText({ wanted }: AppReport, spec: AppSpec): string {
   if (wanted === 0) return '';
-  const { maximumOverCapacity, minimumHealthCapacity } = upgradeStrategy;
-  const order = minimumHealthCapacity === 1 || maximumOverCapacity > 0 ? 'new ones first' : 'old ones first';
+  const { maximumOverCapacity, minimumHealthCapacity } = spec.upgradeStrategy;
+  const isBeside = !hasPersistentVolumes(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
+  const order = isBeside ? 'new ones first' : 'old ones first';
   return `Restarts ${formatCounted(wanted, 'instance')}, ${order}.`;
 }
 

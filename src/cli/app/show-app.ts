@@ -1,4 +1,5 @@
 /** `app show`: what state an app is in, its instances, what went wrong last, and what to do next. */
+
 import {
   formatAge,
   formatAgeOf,
@@ -15,6 +16,7 @@ import { type Fact, formatFacts, type Section } from '../show/facts.js';
 import { formatTable } from '../table.js';
 import { findApp, nameOfApp, uuidOf } from './app-name.js';
 import { appRecord, createdAt } from './app-rows.js';
+import { awaitedOf, volumeLines, volumeState, volumesText } from './app-volumes.js';
 import { containerLines, containerRecords } from './pod-containers.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
@@ -43,7 +45,7 @@ export function showApp(name: string, flags: AppShowFlags): Promise<void> {
 
 /** Pure. docs/schemas/app-show.json */
 export function detailRecord(report: AppReport): Readonly<Record<string, unknown>> {
-  const { instances = [], spec, versions } = report;
+  const { instances = [], reservations = [], spec, versions } = report;
   return {
     ...appRecord(report),
     instances: instances.map((instance) => ({
@@ -59,6 +61,14 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
       since: new Date(instance.phaseSince).toISOString(),
       ...(spec.pod === undefined ? {} : { containers: containerRecords(instance) }),
     })),
+    volumes: reservations.map((reservation) => ({
+      instance: reservation.instanceId,
+      state: volumeState(reservation),
+      host: reservation.place.host,
+      agent: reservation.place.agentId,
+      ids: (reservation.place.volumes ?? []).map(({ id }) => id),
+      obstacle: reservation.obstacle ?? null,
+    })),
     versions: versions.map(({ by, version }) => ({ version, by: by?.principal ?? null, message: by?.message ?? null })),
     definition: spec,
   };
@@ -68,7 +78,10 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
 export function describeApp(report: AppReport, now: number): string {
   const { instances = [], ready, spec, state, versions, wanted } = report;
   const headline = `${nameOfApp(report.id)} ${state}, ${ready} of ${wanted} ready`;
-  const sections: Section[] = [{ title: 'Instances', lines: instanceLines(instances, now) }];
+  const sections: Section[] = [
+    { title: 'Instances', lines: instanceLines(instances, now) },
+    { title: 'Volumes', lines: volumeLines(report) },
+  ];
   if (spec.pod !== undefined) sections.unshift({ title: 'Containers', lines: containerLines(spec.pod, instances) });
   if (versions.length > 1)
     sections.push({
@@ -93,12 +106,13 @@ function factsOf(report: AppReport, now: number): readonly Fact[] {
       'each has',
       `${formatScalar(cpus)} cpus, ${formatSize(mem)} memory${gpus > 0 ? `, ${formatCounted(gpus, 'gpu')}` : ''}`,
     ],
+    ['volumes', volumesText(report)],
     ['addresses', addresses.join(', ')],
     [
       'rollout',
       rollout && rollout.state !== 'done' ? [rollout.state, rollout.reason].filter(Boolean).join(': ') : undefined,
     ],
-    ['waits', wait && waitText(wait, now)],
+    ['waits', wait && waitText(report, wait, now)],
     ['last failure', failure],
     [
       'changed',
@@ -108,9 +122,14 @@ function factsOf(report: AppReport, now: number): readonly Fact[] {
   ];
 }
 
-function waitText({ count, delayLeftMs, since }: NonNullable<AppReport['wait']>, now: number): string {
-  const what =
-    delayLeftMs > 0 ? `starts again in ${formatAge(delayLeftMs / 1000)}, after failures` : 'no offer fits yet';
+function waitText(
+  report: AppReport,
+  { count, delayLeftMs, since }: NonNullable<AppReport['wait']>,
+  now: number,
+): string {
+  const [awaited] = awaitedOf(report);
+  const lack = awaited === undefined ? 'no offer fits yet' : `its volumes are on ${awaited.place.host}`;
+  const what = delayLeftMs > 0 ? `starts again in ${formatAge(delayLeftMs / 1000)}, after failures` : lack;
   return `${formatCounted(count, 'instance')} for ${formatAgeOf(since / 1000, now)}: ${what}`;
 }
 
@@ -127,9 +146,11 @@ function instanceLines(instances: readonly Instance[], now: number): readonly st
   return formatTable(['INSTANCE', 'STATE', 'HEALTH', 'AGENT', 'PORTS', { head: 'SINCE', align: 'right' }], rows);
 }
 
-function nextOf({ id, rollout, state }: AppReport): string | undefined {
+function nextOf(report: AppReport): string | undefined {
+  const { id, rollout, state } = report;
   const name = nameOfApp(id);
   if (rollout?.state === 'failed') return `mesoctl app rollback ${name}`;
+  if (awaitedOf(report)[0]?.obstacle !== undefined) return `mesoctl why app ${name}`;
   if (state === 'failing' || state === 'degraded') return `mesoctl app logs ${name}`;
   return state === 'waiting' ? `mesoctl why app ${name}` : undefined;
 }

@@ -71,6 +71,7 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
     mem: megabytes.optional(),
     disk: megabytes.optional(),
     image: someText.optional(),
+    volumes: z.record(someText, megabytes).optional(),
     ports: ports.optional(),
     health: health.optional(),
     ...ofAppsAndPods,

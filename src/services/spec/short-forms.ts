@@ -1,6 +1,6 @@
 /**
- * Short forms of files, expanded to what the API takes: named ports, sizes, one health check, where instances may run. A short form beside the long one
- * is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
+ * Short forms of files, expanded to what the API takes: named ports, sizes, volumes, one health check, where instances may run. A short form beside
+ * the long one is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
  */
 import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-shapes.js';
 import type { Fault } from './spec-errors.js';
@@ -15,7 +15,7 @@ export interface Expanded {
 }
 
 export function expandApp(app: AppInFile): Expanded {
-  const { health, image, ports, rollout, spread, unique, where, ...long } = app;
+  const { health, image, ports, rollout, spread, unique, volumes, where, ...long } = app;
   const faults: Fault[] = [];
   const origins = new Map<string, string>();
   const json: Record<string, unknown> = { ...long };
@@ -29,6 +29,10 @@ export function expandApp(app: AppInFile): Expanded {
   if (image !== undefined) set('container', { type: 'MESOS', docker: { image } }, 'image');
   if (Array.isArray(ports)) json.ports = ports;
   else if (ports !== undefined) nameThePorts(ports, json, set);
+  // After the ports: a container that is there for volumes only has no network of its own.
+  if (volumes !== undefined && !addVolumes(volumes, json))
+    faults.push({ at: ['volumes'], why: 'it cannot stand beside "container.volumes", which says the same at length' });
+  if (volumes !== undefined && long.container === undefined && image === undefined) origins.set('container', 'volumes');
   const { constraints, short } = expandPlaces({ spread, unique, where });
   if (constraints.length > 0) set('constraints', constraints, short);
   if (health !== undefined) {
@@ -91,6 +95,19 @@ function nameThePorts(
   if (container.portMappings === undefined) json.container = { ...container, portMappings: mappings };
   else set('container', mappings, 'ports');
   json.networks ??= [{ mode: 'container/bridge' }];
+}
+
+/** Persistent ones. Each has a name in the sandbox; a path in an image is shown a volume that is named after it. False: there are some already. */
+function addVolumes(sizes: Readonly<Record<string, number>>, json: Record<string, unknown>): boolean {
+  const container = (json.container ?? { type: 'MESOS' }) as Json;
+  if (Array.isArray(container.volumes) && container.volumes.length > 0) return false;
+  const volumes = Object.entries(sizes).flatMap(([path, size]) => {
+    const name = path.startsWith('/') ? path.split('/').filter(Boolean).join('-') : path;
+    const volume = { containerPath: name, mode: 'RW', persistent: { size: Math.ceil(size) } };
+    return name === path ? [volume] : [volume, { containerPath: path, mode: 'RW', hostPath: name }];
+  });
+  json.container = { ...container, volumes };
+  return true;
 }
 
 function portNamesOf({ container, portDefinitions }: Json): readonly (string | undefined)[] {

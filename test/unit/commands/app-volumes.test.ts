@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { explainVolumes } from '../../../src/cli/app/app-volumes.js';
+import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { SeenReservation } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { appRow } from '../../../src/views/facts/app-rows.js';
@@ -47,6 +48,9 @@ it('says where an instance waits for its volumes, and what is in the way', () =>
     summary: 'Instance 7f3a0000 of db waits for its volumes on node-1, which is drained or deactivated.',
     commands: ['mesoctl agent reactivate node-1', 'mesoctl app wipe db/7f3a0000'],
   });
+  const shown = describeApp(report, 60);
+  expect(shown).toContain('its volumes are on node-1');
+  expect(shown).toMatch(/7f3a0000 +created +node-1 +the agent is drained or deactivated/);
 });
 
 it('does not blame the agent for a back-off', () => {

@@ -1,6 +1,8 @@
 import { describe, expect, it, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { appWithNamedPorts } from '../../../../src/services/spec/file-shapes.js';
 import { type ReadAppOptions, readApp } from '../../../../src/services/spec/read-app.js';
+import { expandApp } from '../../../../src/services/spec/short-forms.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const data = { containerPath: 'data', mode: 'RW', persistent: { size: 10 } };
@@ -68,5 +70,27 @@ describe('an app with persistent volumes', () => {
   it('is none that was there without them', () => {
     const existing = read({ id: db.id, cmd: 'serve' });
     expect(faults(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
+  });
+});
+
+describe('volumes in files', () => {
+  const expand = (more: object) => expandApp(appWithNamedPorts.parse({ id: 'db', ...more }));
+
+  it('have a name and a size, and leave the ports on the agent', () => {
+    const spec = read(expand({ cmd: 'serve', ports: { sql: 0 }, volumes: { data: '1G' } }).json);
+    expect(spec.container).toMatchObject({ type: 'MESOS', volumes: [{ ...data, persistent: { size: 1024 } }] });
+    expect([spec.networks, spec.portDefinitions.length]).toEqual([[{ mode: 'host' }], 1]);
+  });
+
+  it('may be a path in an image', () => {
+    const { container } = read(expand({ image: 'redis', volumes: { '/var/lib/redis': 10 } }).json);
+    expect(container?.volumes).toMatchObject([
+      { containerPath: 'var-lib-redis', persistent: { size: 10 } },
+      { containerPath: '/var/lib/redis', hostPath: 'var-lib-redis', mode: 'RW' },
+    ]);
+  });
+
+  it('do not stand beside the long form', () => {
+    expect(expand({ ...withVolumes(data), volumes: { log: 10 } }).faults).toMatchObject([{ at: ['volumes'] }]);
   });
 });
