@@ -27,6 +27,8 @@ const LEAST_OF_EACH = 10;
 const REFUSE_SECONDS = 120;
 /** An offer that was neither used nor refused is kept for so long, for who comes next. */
 const KEEP_MS = 5_000;
+/** Of offers that are left over while no new ones may be asked for. */
+const MOST_SPARE = 200;
 /** Who waits, among apps. */
 const JOBS = 'jobs';
 const VOLUMES = 'volumes';
@@ -108,7 +110,7 @@ export class Placing {
     this.#lookForRoom(underWayOf(context));
     if (this.#hasNewcomers) this.#fresh = new Set(this.#held.keys());
     this.#hasNewcomers = false;
-    if (this.#pass === undefined && this.#demand.isEmpty) this.#decline(context, [...this.#held.keys()]);
+    if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
     else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
     if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) return true;
     this.#declineOld(context);
@@ -163,9 +165,12 @@ export class Placing {
   #finish(context: Context, pass: Pass, result: PassResult): void {
     pass.accepting = [...groupBy(result.placed, ({ offerId }) => offerId)];
     pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
-    this.#decline(context, result.unused);
-    // What is left of the offers comes back to the master: some may still fit there.
-    if (result.placed.length > 0) this.#demand.starve(pass.demands.map(({ spec }) => spec.role));
+    if (result.placed.length === 0) this.#decline(context, result.unused);
+    else {
+      this.#spareOrDecline(context, result.unused);
+      // What is left of the offers comes back to the master: some may still fit there.
+      this.#demand.starve(pass.demands.map(({ spec }) => spec.role));
+    }
     countOffers(context, pass, result);
   }
 
@@ -211,6 +216,23 @@ export class Placing {
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
     const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
     outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(tasks), taskIds });
+  }
+
+  /** Who comes next would wait for the next REVIVE: an update that replaces one instance after the other would take a second for each. */
+  #spareOrDecline(context: Context, offerIds: readonly string[]): void {
+    const others: string[] = [];
+    let spare = 0;
+    for (const id of offerIds) {
+      const held = this.#held.get(id);
+      if (held === undefined) continue;
+      const until = Math.min(held.until, this.#demand.nextReviveMs(context, held.offer.allocation_info?.role ?? '*'));
+      if (until <= context.now.monotonicMs || spare++ >= MOST_SPARE) others.push(id);
+      else {
+        this.#held.set(id, { ...held, until });
+        this.#fresh.delete(id);
+      }
+    }
+    this.#decline(context, others);
   }
 
   #declineOld(context: Context): void {

@@ -81,16 +81,19 @@ export class RoleDemand {
     if (revived.length > 0) context.outbox.push({ type: 'now', kind: 'revive', roles: revived });
   }
 
+  /** Monotonic ms: when the role may ask for offers again. */
+  nextReviveMs(context: Context, role: string): number {
+    return (this.#paidAt.get(role) ?? Number.NEGATIVE_INFINITY) - (AT_ONCE - 1) * priceOf(context);
+  }
+
   #mayRevive(context: Context, role: string): boolean {
     const now = context.now.monotonicMs;
-    const price = Math.min(LONGEST_MS, Math.max(1, context.books.agents.size) * MS_FOR_EACH_OFFER);
-    const paidAt = Math.max(now, this.#paidAt.get(role) ?? now);
-    const next = paidAt - (AT_ONCE - 1) * price;
+    const next = this.nextReviveMs(context, role);
     if (next > now) {
       context.stepAt(next);
       return false;
     }
-    this.#paidAt.set(role, paidAt + price);
+    this.#paidAt.set(role, Math.max(now, this.#paidAt.get(role) ?? now) + priceOf(context));
     this.#suppressed.delete(role);
     this.#starved.delete(role);
     return true;
@@ -101,4 +104,9 @@ export class RoleDemand {
     if (count === 0) this.#counts.delete(role);
     else this.#counts.set(role, count);
   }
+}
+
+/** Of one REVIVE, ms. */
+function priceOf({ books }: Context): number {
+  return Math.min(LONGEST_MS, Math.max(1, books.agents.size) * MS_FOR_EACH_OFFER);
 }

@@ -1,0 +1,48 @@
+/** In a large cluster offers may be asked for once a second: what is left over serves those who come meanwhile, and is then given back. */
+import { expect, it } from 'vitest';
+import { appSpec } from './specs.js';
+import { World } from './world.js';
+
+const AGENTS = 1_000;
+const INSTANCES = 60;
+
+it('an update of one instance after the other does not wait for a REVIVE each time', () => {
+  const counts = { revive: 0, accept: 0 };
+  const held = new Set<string>();
+  const world = new World({
+    arrange: (events) => {
+      for (const event of events) if (event.kind === 'offers') for (const { id } of event.offers) held.add(id.value);
+      return [events];
+    },
+    onEffect: (effect) => {
+      if (effect.kind === 'revive' || effect.kind === 'accept') counts[effect.kind]++;
+      if (effect.kind === 'accept' || effect.kind === 'decline') for (const id of effect.offerIds) held.delete(id);
+    },
+  });
+  const { cluster } = world;
+  const changed = Array.from({ length: AGENTS }, (_, i) => ({
+    id: `a${i}`,
+    host: '',
+    isDraining: false,
+    attributes: [],
+  }));
+  for (const { id } of changed) cluster.addAgent(id, 0.5);
+  world.post({ kind: 'agents', changed, gone: [], isWhole: true });
+  const staging = () => [...cluster.tasks.values()].filter(({ state }) => state === 'TASK_STAGING');
+  const upgradeStrategy = { minimumHealthCapacity: 1, maximumOverCapacity: 0 };
+  for (const cmd of ['old', 'new']) {
+    const spec = appSpec('/w', { cmd, instances: INSTANCES, upgradeStrategy });
+    const basedOn = world.core.view.apps.get('/w')?.version ?? null;
+    world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn }], force: false });
+    // No time passes.
+    for (world.settle(); staging().length > 0; world.settle())
+      for (const { id } of staging()) cluster.update(id, 'TASK_RUNNING');
+    expect(world.core.view.deployments.size).toBe(0);
+  }
+  expect(counts.accept).toBe(2 * INSTANCES);
+  expect(counts.revive).toBeLessThanOrEqual(5);
+  expect(held.size).toBeGreaterThan(0);
+  expect(held.size).toBeLessThanOrEqual(200);
+  world.advance(1_000);
+  expect(held.size).toBe(0);
+});
