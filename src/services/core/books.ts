@@ -3,6 +3,7 @@
 import { AppBook } from './app-book.js';
 import { appIdOf } from './instance-id.js';
 import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
+import { ProbedTasks } from './probed-tasks.js';
 import type { AgentFacts } from './protocol.js';
 import { obstacleAt, ReservationBook } from './reservation-book.js';
 import { ServicePorts } from './service-ports.js';
@@ -18,6 +19,7 @@ export class Books implements ServicesView {
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
   readonly reservations = new ReservationBook();
+  readonly probed = new ProbedTasks();
   readonly agents = new Map<string, AgentFacts>();
   /** Of the master that leads. */
   region: string | undefined;
@@ -63,6 +65,10 @@ export class Books implements ServicesView {
     if (app !== undefined) this.countRole(app.spec.role, -1);
     this.apps.delete(appId);
     this.#books.delete(appId);
+  }
+
+  get isProberCutOff(): boolean {
+    return this.probed.isCutOff;
   }
 
   /** Of all apps, jobs and reservations. */

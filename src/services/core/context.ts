@@ -15,7 +15,6 @@ import { Kills } from './kills.js';
 import type { Rollout } from './model.js';
 import { Outbox } from './outbox.js';
 import { Placing } from './placing.js';
-import { ProbedTasks } from './probed-tasks.js';
 import { RestingPorts } from './resting-ports.js';
 import { VolumeKeeper } from './volume-keeper.js';
 import { Works } from './works.js';
@@ -56,7 +55,6 @@ export class Context {
   /** Until all is loaded: jobs get theirs at once. */
   readonly jobRecords: JobRecord[] = [];
   asksAgain: TimerHandle | undefined;
-  readonly probed = new ProbedTasks();
   /** Instances with tasks of which the master has been asked, and has said nothing since. */
   readonly unanswered = new Set<string>();
   readonly jobsHost: JobsHost;

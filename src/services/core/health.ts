@@ -61,7 +61,7 @@ export function handleHealth(
   const health = spec.healthChecks.map((_, i) => (i === finding.check ? after : (instance.health[i] ?? NO_RESULT)));
   const isHealthy = health.every(({ isAlive }) => isAlive);
   const next = put(context, book, { ...instance, health, isHealthy });
-  context.probed.judged(next.id, isHealthy);
+  context.books.probed.judged(next.id, isHealthy);
   if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);
   if (isOurs(how) && !finding.isGood && isBeyond(how, before)) stopUnhealthy(context, book, next, finding.cause);
   else judge(context, book, next);
@@ -101,7 +101,7 @@ function tellHealth(context: Context, { id, appId, version }: Instance, isHealth
 }
 
 function stopUnhealthy(context: Context, book: AppBook, instance: Instance, cause: string | undefined): void {
-  if (context.probed.isCutOff) {
+  if (context.books.isProberCutOff) {
     warnOfProber(context);
     judge(context, book, instance);
     return;

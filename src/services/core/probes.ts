@@ -20,7 +20,7 @@ export function beginProbes(context: Context, book: AppBook, instance: Instance)
     endProbes(context, instance);
     return;
   }
-  context.probed.begin(instance.id);
+  context.books.probed.begin(instance.id);
   context.outbox.push({
     type: 'now',
     kind: 'probe',
@@ -28,8 +28,8 @@ export function beginProbes(context: Context, book: AppBook, instance: Instance)
   });
 }
 
-export function endProbes({ probed, outbox }: Context, { id, incarnation }: Instance): void {
-  if (!probed.end(id)) return;
+export function endProbes({ books, outbox }: Context, { id, incarnation }: Instance): void {
+  if (!books.probed.end(id)) return;
   outbox.push({ type: 'now', kind: 'probe', target: { instanceId: id, incarnation, checks: [] } });
 }
 

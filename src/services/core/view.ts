@@ -6,6 +6,8 @@ export interface ServicesView {
   /** False until the store is read: nothing below says anything. */
   readonly isLoaded: boolean;
   readonly framework: { readonly id?: string | undefined; readonly isConnected: boolean };
+  /** Most health checks fail at once: that says nothing of the tasks. */
+  readonly isProberCutOff: boolean;
   /** By id. */
   readonly apps: ReadonlyMap<string, App>;
   readonly groups: ReadonlyMap<string, Group>;

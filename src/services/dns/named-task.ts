@@ -38,8 +38,8 @@ export interface TaskChange {
 
 /** One that drains is "stopping". */
 export function changeOfInstance(view: ServicesView, instance: Instance): TaskChange {
-  const { appId, id: key, isHealthy, isReady, phase, place, task: facts, version } = instance;
-  if (phase !== 'running' || isHealthy === false || place === undefined) return { key };
+  const { appId, id: key, isReady, phase, place, task: facts, version } = instance;
+  if (phase !== 'running' || isSick(view, instance) || place === undefined) return { key };
   const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === version)?.spec;
   if (spec === undefined || (facts !== undefined && facts.state !== 'TASK_RUNNING')) return { key };
   const task = {
@@ -50,6 +50,12 @@ export function changeOfInstance(view: ServicesView, instance: Instance): TaskCh
     ports: portsOf(spec, place),
   };
   return facts === undefined ? { key, task: isReady ? task : undefined, isGuess: true } : { key, task };
+}
+
+/** A scheduler that reaches nobody must not take the names from all that were well. */
+function isSick({ isProberCutOff }: ServicesView, { health, isHealthy }: Instance): boolean {
+  if (isHealthy !== false) return false;
+  return !isProberCutOff || health.some(({ firstSuccessAt }) => firstSuccessAt === undefined);
 }
 
 /** Runs have no ports, and are known by the address of their agent. */

@@ -29,10 +29,15 @@ type Look = (services: Services, key: string) => TaskChange;
 export async function* feedTasks(services: Services, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
   const touched = new Map<string, Look>();
   const stop = services.onTold((event) => note(touched, event));
+  let { isProberCutOff } = services.view;
   try {
     yield* inParts(allTasks(services), isWanted);
     if (isWanted()) yield { changes: [], isWhole: true };
     for (let rests = 1; isWanted(); rests++) {
+      if (isProberCutOff !== services.view.isProberCutOff) {
+        isProberCutOff = !isProberCutOff;
+        yield* inParts(allTasks(services), isWanted);
+      }
       if (touched.size > 0) yield* inParts(takeTouched(services, touched), isWanted);
       else if (rests % RESTS_OF_A_HEARTBEAT === 0) yield { changes: [] };
       await pause(REST_MS);

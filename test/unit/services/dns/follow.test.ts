@@ -86,6 +86,21 @@ describe.each(['schedules', 'does not schedule'])('a process that %s', (role) =>
   });
 });
 
+test('those that were well keep their names while it is the prober that is cut off', async () => {
+  const services = new FakeServices();
+  services.run(APP);
+  const failing = { isAlive: false, consecutiveFailures: 1 };
+  services.start('/a/b');
+  services.start('/a/b', { isHealthy: false, health: [{ ...failing, firstSuccessAt: 1 }] });
+  services.start('/a/b', { isHealthy: false, health: [failing] });
+  const zone = follow({ services: () => services });
+  await ports(zone, [31_000]);
+  services.isProberCutOff = true;
+  await ports(zone, [31_000, 31_001]);
+  services.isProberCutOff = false;
+  await ports(zone, [31_000]);
+});
+
 test('a run has the name of its job while it runs', async () => {
   const services = new FakeServices();
   const job = { spec: { id: 'team.report' } as JobSpec, version: '' };

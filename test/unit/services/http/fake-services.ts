@@ -38,6 +38,7 @@ export class FakeServices implements Services {
   readonly answers: Answer[] = [];
   readonly listeners = new Set<(event: Told) => void>();
   isLoaded = true;
+  isProberCutOff = false;
   #changes = 0;
 
   readonly view: ServicesView;
@@ -47,6 +48,9 @@ export class FakeServices implements Services {
     this.view = {
       get isLoaded() {
         return services.isLoaded;
+      },
+      get isProberCutOff() {
+        return services.isProberCutOff;
       },
       framework: { id: 'f-0001', isConnected: true },
       apps: this.apps,
