@@ -11,7 +11,7 @@ import { LabelledLines } from '../launch/labelled-lines.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { openOutput } from '../task/output.js';
 import { type LogName, type LogTarget, logNamesOf, readLogs } from '../task/task-logs.js';
-import { findApp, nameOfApp } from './app-name.js';
+import { findAppAndInstance, nameOfApp } from './app-name.js';
 import { AppWatch } from './app-watch.js';
 import { failedSince, type LogTask, labelWidthOf, logTasksOf } from './log-tasks.js';
 import { refuseUnknownContainer } from './pod-containers.js';
@@ -32,7 +32,7 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
   return withServices(flags, async (session) => {
     const { timeoutMs } = session.cluster;
     const apps = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
-    const { app, instance } = partsOf(target, apps);
+    const { app, instance } = findAppAndInstance(apps, target);
     const report = await withinTimeout(timeoutMs, 'the app', (signal) => session.services.app(app.id, signal));
     if (report === undefined) throw new MesoError('NOT_FOUND', `there is no app "${nameOfApp(app.id)}" any more`);
     refuseUnknownContainer(report, flags.container);
@@ -47,18 +47,6 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
       interrupts.close();
     }
   });
-}
-
-/** An app may be called as the whole; else what follows the last slash is an instance. */
-function partsOf(target: string, apps: readonly AppReport[]): { app: AppReport; instance: string | undefined } {
-  const at = target.lastIndexOf('/');
-  try {
-    return { app: findApp(apps, target), instance: undefined };
-  } catch (error) {
-    if (at <= 0 || !(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
-    const app = findApp(apps, target.slice(0, at));
-    return { app, instance: target.slice(at + 1) };
-  }
 }
 
 class AppLogs {
