@@ -89,6 +89,18 @@ test('a master that nobody has asked has services, also after a restart', async 
   }
 });
 
+test('without services a command about apps says how to start them', async () => {
+  const master = await startMaster({ args: ['--no-services'] });
+  try {
+    const { status, stderr } = await mesoctl(['app', 'list', '--master', master.address]);
+    expect({ status, stderr }).toEqual({ status: 5, stderr: expect.stringContaining('master start --services') });
+    expect(servicesPid(master)).toBeUndefined();
+  } finally {
+    await master.stop();
+    await sweep(master.scratchDir);
+  }
+});
+
 describe('health checks', () => {
   test('see an app that answers, and end one that does not, again and again', async () => {
     cluster = await startServicesCluster();

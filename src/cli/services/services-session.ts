@@ -23,6 +23,8 @@ export interface ServicesSession {
 }
 
 const FIND_MS = 15_000;
+/** Of that time: services begin some seconds after their master. */
+const PATIENT_PART = 1 / 4;
 
 /** Throws BAD_INPUT before anything is sent; NO_LEADER where no services run. */
 export function withServices<T>(
@@ -34,10 +36,11 @@ export function withServices<T>(
   if (message !== undefined && message.length > MAX_MESSAGE_CHARS)
     throw badFlag('--message', `it has ${message.length} letters, and at most ${MAX_MESSAGE_CHARS} are kept`);
   return withSession(flags, async (cluster) => {
+    const findMs = Math.min(cluster.timeoutMs, FIND_MS);
     const address =
       given ??
-      (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), 'the address of services', (signal) =>
-        findServices(cluster.client, signal),
+      (await withinTimeout(findMs, 'the address of services', (signal) =>
+        findServices(cluster.client, signal, findMs * PATIENT_PART),
       ));
     const services = new ServicesClient({ address, access: cluster.access, message });
     return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });

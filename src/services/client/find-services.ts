@@ -1,12 +1,14 @@
 /** Where the process is that keeps apps running: the value of the lease by which it is chosen. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
 
 /** Of the store: the masters keep it for that process. */
 export const SERVICES_NAMESPACE = 'services';
 const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
+const LOOK_AGAIN_MS = 200;
 
 /** undefined: none runs. */
 export async function lookForServices(
@@ -18,13 +20,18 @@ export async function lookForServices(
   return addresses === undefined || isRejection(addresses) ? undefined : addresses[0];
 }
 
-/** Throws NO_LEADER where none runs. */
+/** Throws NO_LEADER where none runs. `patienceMs`: for one that is about to begin, as beside a master that has just started. */
 export async function findServices(
   client: Pick<OperatorClient, 'callExtension'>,
   signal: AbortSignal,
+  patienceMs = 0,
 ): Promise<Address> {
-  const address = await lookForServices(client, signal);
-  if (address !== undefined) return address;
+  for (let leftMs = patienceMs; ; leftMs -= LOOK_AGAIN_MS) {
+    const address = await lookForServices(client, signal);
+    if (address !== undefined) return address;
+    if (leftMs <= 0) break;
+    await pause(LOOK_AGAIN_MS, signal);
+  }
   throw new MesoError('NO_LEADER', 'nothing runs apps in this cluster: its masters were started without services', {
     suggestions: ['mesoctl master start --services', '--services HOST:PORT of one that runs by hand'],
   });

@@ -20,3 +20,11 @@ test('where none run, the answer is how to start them', async () => {
     suggestions: expect.arrayContaining(['mesoctl master start --services']),
   });
 });
+
+test('one that is about to begin is waited for', async () => {
+  const lease = { holder: 'm1', value: 'node-1:8080', token: 1 } as unknown as extension.Response['lease'];
+  const answers = [holding({}), holding({}), holding({ lease })];
+  const client = { callExtension: () => (answers.shift() ?? holding({})).callExtension() };
+  expect(await findServices(client, signal, 1_000)).toEqual({ host: 'node-1', port: 8080 });
+  await expect(findServices(client, signal, 200)).rejects.toMatchObject({ code: 'NO_LEADER' });
+});
