@@ -66,7 +66,7 @@ export async function restoreRegistry(
     if (!(await confirmByName({ text, items: dropTexts(plan), name }, options, console))) return 1;
   }
   const restored = options.dryRun ? undefined : plan.snapshot.restore(plan);
-  if (restored !== undefined) await markForServices(plan.workDir);
+  if (restored !== undefined && plan.snapshot.hasServices) await markForServices(plan.workDir);
   const result = resultOf(plan, restored);
   await console.print(options.json ? `${JSON.stringify(result, null, 2)}\n` : textOf(plan, result));
   return 0;
@@ -86,6 +86,9 @@ function planOf(options: RestoreOptions, migrations: Parameters<typeof readSnaps
   return { file: options.file, workDir, name, raftAddress: formatAddress(address), snapshot };
 }
 
+const LATER_APPS =
+  'instances of apps that came later are ended, and their persistent volumes deleted: to copy those first, start the master with --no-services';
+
 /** What comes of it, a line each. */
 function dropTexts({ snapshot, name }: Plan): readonly string[] {
   const names = memberNames(snapshot);
@@ -95,6 +98,7 @@ function dropTexts({ snapshot, name }: Plan): readonly string[] {
     snapshot.isSecured
       ? 'a new cluster id is made: agents come back with their tasks if the master has the authority of "mesoctl security export"'
       : 'a new cluster id is made: agents come back with their tasks as soon as no master of the old cluster answers them',
+    ...(snapshot.hasServices ? [LATER_APPS] : []),
     `${others} dropped: stop them; each comes back with an empty work directory, --join and "mesoctl master add"`,
     `${name} is the only master until then, and the cluster survives no loss`,
   ];

@@ -44,7 +44,7 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
   return services ?? (isMarked && !isLockedOut);
 }
 
-/** Of a work directory that is made now. */
+/** Also of a work directory that is restored from a cluster which had them. */
 export function markForServices(workDir: string): Promise<void> {
   return writeDurably(join(workDir, MARK), MARK_TEXT);
 }

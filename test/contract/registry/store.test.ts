@@ -53,3 +53,15 @@ test('after a snapshot is restored elsewhere there are the same keys, and revisi
   });
   expect(await second.propose([write('c')])).toEqual([{ ok: true, revision: 4 }]);
 });
+
+test('a snapshot tells whether services have scheduled in its cluster', async () => {
+  const registry = open(temporary());
+  await registry.lead();
+  const hasServicesAfter = async (namespace: string) => {
+    await registry.propose([{ write_store: { ...about, namespace, changes: [{ key: 'k', value: Buffer.of(1) }] } }]);
+    const file = join(temporary(), 'saved');
+    await registry.saveSnapshot(file);
+    return readSnapshot(file).hasServices;
+  };
+  expect([await hasServicesAfter('other'), await hasServicesAfter('services')]).toEqual([false, true]);
+});

@@ -21,6 +21,8 @@ export interface RegistrySnapshot {
   readonly info: SnapshotFileInfo;
   /** Of a cluster that asks who comes: nobody else has records. */
   readonly isSecured: boolean;
+  /** Services have scheduled in it. */
+  readonly hasServices: boolean;
   /** Makes the registry of a new cluster. Throws REFUSED, WORK_DIR_CORRUPT, NOT_ALLOWED or DISK. */
   restore(target: RestoreTarget): Restored;
 }
@@ -38,15 +40,17 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
       details: { format: info.format, known: migrations.length },
       suggestions: ['restore it with that version'],
     });
-  const isSecured = info.format >= FORMAT_WITH_DOCUMENTS && hasRecords(file);
-  return { info, isSecured, restore: (target) => restore(file, info, target, migrations) };
+  const has = (rows: string) => info.format >= FORMAT_WITH_DOCUMENTS && hasRows(file, rows);
+  const isSecured = has('records');
+  const hasServices = has("store_entries WHERE namespace = 'services'");
+  return { info, isSecured, hasServices, restore: (target) => restore(file, info, target, migrations) };
 }
 
 /** Of a sound snapshot: it is a database that nobody writes. */
-function hasRecords(file: string): boolean {
+function hasRows(file: string, rows: string): boolean {
   const database = new Sqlite(file, { readonly: true });
   try {
-    return database.prepare('SELECT 1 FROM records').get() !== undefined;
+    return database.prepare(`SELECT 1 FROM ${rows}`).get() !== undefined;
   } finally {
     database.close();
   }
