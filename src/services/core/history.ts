@@ -3,7 +3,7 @@ import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import type { App } from './model.js';
 
-const MAX_OLDER = 50;
+export const MAX_OLDER = 50;
 
 /** Makes an app, or puts a new version in the place of today's, which goes into its history. The caller stores the app, with its rollout. */
 export function putApp(context: Context, app: App): AppBook {

@@ -1,6 +1,8 @@
 /** Changing a tree of groups and apps: one deployment, or nothing of it happens. */
+import { MAX_OLDER } from '../../core/history.js';
 import type { App, Group } from '../../core/model.js';
 import type { AppChange, Change } from '../../core/protocol.js';
+import { isKept } from '../../core/reservation-book.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, isWithin, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -99,7 +101,20 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
     return new Refusal(422, `Group ${id} is not known in version ${version}`);
   const then = (app: App): AppSpec | null => appAt(request, app, version)?.spec ?? null;
   const apps = new Map(appsWithin(request, id).map((app) => [app.spec.id, then(app)]));
+  for (const [appId, spec] of apps) {
+    const why = spec === null ? whyItStays(request.services.view, appId) : undefined;
+    if (why !== undefined) return new Refusal(409, why);
+  }
   return { kind: 'tree', apps, groups: new Map() };
+}
+
+/** Of an app that has no version so old: who goes back has not asked for its end. */
+function whyItStays(view: ServicesView, id: string): string | undefined {
+  if (view.reservationsOf(id).some(isKept))
+    return `going back would delete ${id} with the data in its persistent volumes: delete it first, or take each app back by itself`;
+  if (view.versionsOf(id).length > MAX_OLDER)
+    return `what ${id} was then is not kept any more: choose a later version, or take each app back by itself`;
+  return undefined;
 }
 
 function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tree): AppsChange | Refusal {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { MAX_OLDER } from '../../../../src/services/core/history.js';
 import { startPort } from './fixture.js';
 
 it('creates, shows, changes and deletes a tree of apps', async () => {
@@ -39,6 +40,35 @@ it('goes back to what a tree was', async () => {
   expect((await port.ask('PUT', '/v2/groups/shop', { version: before })).status).toBe(200);
   expect([...port.services.apps.values()].map(({ spec }) => [spec.id, spec.cmd])).toEqual([['/shop/web', 'old']]);
   expect((await port.ask('PUT', '/v2/groups/shop', { version: 'never' })).status).toBe(422);
+});
+
+it('deletes no data by going back', async () => {
+  const port = await startPort();
+  const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
+  port.services.run({ id: '/shop/db', cmd: 'x' });
+  port.services.reservations.push({
+    instanceId: 'shop_db.instance-1',
+    appId: '/shop/db',
+    role: 'marathon',
+    state: 'created',
+    createdAt: 0,
+    incarnation: 1,
+    place: { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 },
+  });
+  const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
+  expect([status, json.message]).toEqual([409, expect.stringContaining('would delete /shop/db with the data')]);
+  expect(port.services.asked).toEqual([]);
+});
+
+it('does not take an app whose old versions are forgotten for one that was created since', async () => {
+  const port = await startPort();
+  port.services.run({ id: '/shop/busy', cmd: 'x' });
+  const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
+  for (let i = 0; i <= MAX_OLDER; i++) port.services.run({ id: '/shop/busy', cmd: 'x', instances: i });
+  port.services.versions.get('/shop/busy')?.pop();
+  const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
+  expect([status, json.message]).toEqual([409, expect.stringContaining('what /shop/busy was then is not kept')]);
+  expect(port.services.asked).toEqual([]);
 });
 
 it('says what a change would do, and does nothing', async () => {
