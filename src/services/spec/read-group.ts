@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { absoluteId, faultOfGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
+import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
 import { readApp } from './read-app.js';
 import { amount, flag, lenient, readShape, someText, text } from './shape.js';
@@ -89,9 +90,14 @@ class TreeReader {
   }
 
   scale(id: string, factor: number): void {
-    for (const app of this.#now.apps.values())
-      if (app.id !== id && isWithin(app.id, id) && app.pod === undefined)
-        this.#apps.set(app.id, { ...app, instances: Math.ceil(app.instances * factor) });
+    for (const app of this.#now.apps.values()) {
+      if (app.id === id || !isWithin(app.id, id) || app.pod !== undefined) continue;
+      const scaled = { ...app, instances: Math.ceil(app.instances * factor) };
+      this.#apps.set(app.id, scaled);
+      for (const { at, why } of faultsOfApp(scaled, [app.role]))
+        if (at[0] === 'instances')
+          this.#ruleFaults.push({ at: ['scaleBy'], why: `${app.id} would have ${scaled.instances} instances: ${why}` });
+    }
   }
 
   read(json: unknown, base: string, at: Place, depth: number): string {

@@ -51,6 +51,12 @@ describe('a tree that is sent', () => {
     expect(change({ scaleBy: 2, apps: [] }, '/shop', groupsNow([]))).toEqual([expect.stringContaining('/scaleBy: ')]);
   });
 
+  test('multiplies no app beyond its bound', () => {
+    expect(change({ scaleBy: 50_000 }, '/shop', groupsNow(['/shop/web']))).toEqual([
+      '/scaleBy: /shop/web would have 150000 instances: it must be 100000 or less',
+    ]);
+  });
+
   test('goes back to a version, which stands alone', () => {
     expect(change({ version: 'v' }, '/shop', groupsNow([]))).toEqual(['v']);
     expect(change({ version: 'v', groups: [] }, '/shop', groupsNow([]))).toEqual([
