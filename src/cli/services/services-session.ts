@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
-import { findServices } from '../../services/client/find-services.js';
+import { findServices, lookForServices } from '../../services/client/find-services.js';
 import { ServicesClient } from '../../services/client/services-client.js';
 import { MAX_MESSAGE_CHARS } from '../../services/http/change-message.js';
 import { badFlag } from '../bad-flag.js';
@@ -42,7 +42,9 @@ export function withServices<T>(
       (await withinTimeout(findMs, 'the address of services', (signal) =>
         findServices(cluster.client, signal, findMs * PATIENT_PART),
       ));
-    const services = new ServicesClient({ address, access: cluster.access, message });
+    const lookAgain =
+      given === undefined ? (signal: AbortSignal) => lookForServices(cluster.client, signal) : undefined;
+    const services = new ServicesClient({ address, access: cluster.access, message, lookAgain });
     return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });
   });
 }

@@ -40,6 +40,8 @@ export interface ServicesClientOptions {
   readonly access?: Access | undefined;
   /** Why it changes apps: kept in their histories. */
   readonly message?: string | undefined;
+  /** Who schedules now; asked before each request as long as nobody answers at the address. */
+  readonly lookAgain?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
 }
 
 type Request = Pick<HttpRequest, 'path' | 'method'> & {
@@ -58,13 +60,16 @@ const MAX_EVENT_CHARS = 2 ** 24;
 
 export class ServicesClient {
   readonly #options: ServicesClientOptions;
+  #address: Address;
+  #isLost = false;
 
   constructor(options: ServicesClientOptions) {
     this.#options = options;
+    this.#address = options.address;
   }
 
   get address(): string {
-    return formatAddress(this.#options.address);
+    return formatAddress(this.#address);
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
@@ -263,11 +268,18 @@ export class ServicesClient {
     }
   }
 
-  async #send(
-    { json, ...request }: Request,
-    signal: AbortSignal,
-    address = this.#options.address,
-  ): Promise<HttpResponse> {
+  /** Who takes over has another address, and the old one may never answer again. */
+  async #currentAddress(signal: AbortSignal): Promise<Address> {
+    // The masters may be electing a leader: the request fails once more, and the next one asks again.
+    const found = this.#isLost ? await this.#options.lookAgain?.(signal).catch(() => undefined) : undefined;
+    if (found === undefined) return this.#address;
+    this.#isLost = false;
+    this.#address = found;
+    return found;
+  }
+
+  async #send({ json, ...request }: Request, signal: AbortSignal, target?: Address): Promise<HttpResponse> {
+    const address = target ?? (await this.#currentAddress(signal));
     const isChange = json !== undefined || request.method !== undefined;
     const { message } = this.#options;
     try {
@@ -290,6 +302,7 @@ export class ServicesClient {
       });
     } catch (error) {
       if (!(error instanceof ConnectionFailure)) throw error;
+      this.#isLost = true;
       if (isChange && error.maybeSeen)
         throw new MesoError(
           'OUTCOME_UNKNOWN',
