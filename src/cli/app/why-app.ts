@@ -4,6 +4,7 @@ import { formatAge, formatCounted, formatTime } from '../../base/text/format.js'
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { sentence } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
@@ -82,8 +83,13 @@ export function explainState({ id, instances = [], lastFailure, ready, state, wa
   const cause = bad.health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;
   const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
+  // Within its grace period it has no results: the one before it tells more.
+  const before =
+    cause === undefined && lastFailure?.version === bad.version
+      ? ` Last failure: ${sentence(lastFailure.message || lastFailure.state)}`
+      : '';
   return told(
-    `${ready} of ${wanted} instances of ${name} are ready; one${where} ${check}.`,
+    `${ready} of ${wanted} instances of ${name} are ready; one${where} ${check}.${before}`,
     'See in its log why.',
     `mesoctl app logs ${name}`,
   );

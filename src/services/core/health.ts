@@ -108,6 +108,17 @@ function stopUnhealthy(context: Context, book: AppBook, instance: Instance, caus
   }
   const { id, appId, version, place } = instance;
   const reason = cause ?? 'health checks failed';
+  book.lastFailure = {
+    appId,
+    taskId: taskIdOf(instance),
+    agentId: place?.agentId,
+    host: place?.host ?? '',
+    state: 'TASK_KILLED',
+    // Marathon's words: clients look for them.
+    message: `Task was killed since health check failed. Reason: ${reason}`,
+    version,
+    at: context.now.unixMs,
+  };
   tell(context, 'unhealthy_instance_kill_event', {
     appId,
     taskId: taskIdOf(instance),

@@ -179,6 +179,9 @@ describe('what is shown', () => {
       summary: '0 of 1 instances of shop/web are ready; one on node-1 does not pass its checks: GET /health: 503.',
       commands: ['mesoctl app logs shop/web'],
     });
+    expect(explainState({ ...bad, instances: [{ ...instance, health: [] }] }).summary).toMatch(
+      / has not passed its checks yet\. Last failure: exit 3\.$/,
+    );
     const offers = { processed: 0, unused: 0, rejects: [] };
     const wait = { count: 1, since: 0, delayLeftMs: 3000, offers };
     expect(explainState({ ...bad, wait }).summary).toBe(

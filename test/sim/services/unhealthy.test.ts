@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import { taskIdOf } from '../../../src/services/core/model.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readApp } from '../../../src/services/spec/read-app.js';
+import { World } from './world.js';
+
+it('a task that is ended for its health checks is the last failure of its app', () => {
+  const world = new World();
+  world.cluster.addAgent('a1', 100);
+  const healthChecks = [{ protocol: 'TCP', portIndex: 0, gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }];
+  const spec = readApp({ id: '/w', cmd: 'true', healthChecks }, { isPartial: false }) as AppSpec;
+  world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn: null }], force: false });
+  world.advance(1_000);
+  const instance = present([...world.core.view.instancesOf('/w').values()][0], 'it has one');
+  world.cluster.update(taskIdOf(instance), 'TASK_RUNNING');
+  const result = { instanceId: instance.id, incarnation: instance.incarnation, check: 0 };
+  for (const cause of ['status 500', 'status 404']) {
+    world.settle();
+    world.post({ kind: 'probed', results: [{ ...result, isGood: false, cause }] });
+  }
+  world.settle();
+  expect(world.core.view.lastFailureOf('/w')).toMatchObject({
+    taskId: taskIdOf(instance),
+    state: 'TASK_KILLED',
+    message: 'Task was killed since health check failed. Reason: status 404',
+  });
+});
