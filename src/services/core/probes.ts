@@ -24,7 +24,7 @@ export function beginProbes(context: Context, book: AppBook, instance: Instance)
   context.outbox.push({
     type: 'now',
     kind: 'probe',
-    target: { instanceId: instance.id, incarnation: instance.incarnation, checks },
+    target: { instanceId: instance.id, incarnation: instance.incarnation, agentId: instance.place?.agentId, checks },
   });
 }
 

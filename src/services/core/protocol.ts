@@ -206,6 +206,7 @@ export interface OperationToReconcile {
 export interface ProbeTarget {
   readonly instanceId: string;
   readonly incarnation: number;
+  readonly agentId?: string | undefined;
   readonly checks: readonly {
     readonly check: number | 'readiness';
     readonly host: string;

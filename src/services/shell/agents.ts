@@ -47,6 +47,10 @@ export class Agents {
     await Promise.race([this.#follow(), this.#askForMaintenance()]);
   }
 
+  ipOf(agentId: string): string | undefined {
+    return this.#known.get(agentId)?.agent.ip;
+  }
+
   async #follow(): Promise<void> {
     const { logger, operator, signal } = this.#options;
     for await (const events of operator.watchInBatches({ kinds: ['AGENTS'] }, signal, { waitForMaster: true }))

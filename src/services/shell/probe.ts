@@ -17,8 +17,13 @@ const MAX_BODY_BYTES = 16 * 1024;
 /** For the rest of an answer: to a server that is cut off in the middle of one it looks like a fault. */
 const REST_MS = 1_000;
 
-export async function probe({ check, host, how, port }: Check, signal: AbortSignal): Promise<Finding> {
-  const socket = dial({ host, port });
+/** `agentIp`: for a host that has no address on this machine. An agent may call itself what it likes, as those of `mesoctl dev` do. */
+export async function probe(
+  { check, host, how, port }: Check,
+  signal: AbortSignal,
+  agentIp?: string,
+): Promise<Finding> {
+  let socket = dial({ host, port });
   const timeoutMs = how.timeoutSeconds * 1_000;
   const timer = setTimeout(
     () => socket.destroy(new Error(`no answer within ${how.timeoutSeconds} s`)),
@@ -28,7 +33,11 @@ export async function probe({ check, host, how, port }: Check, signal: AbortSign
   signal.addEventListener('abort', onAbort, { once: true });
   try {
     signal.throwIfAborted();
-    await connected(socket);
+    await connected(socket).catch((error: NodeJS.ErrnoException) => {
+      if (error.syscall !== 'getaddrinfo' || agentIp === undefined) throw error;
+      socket = dial({ host: agentIp, port });
+      return connected(socket);
+    });
     if (how.protocol === 'TCP') return { isGood: true };
     const path = how.path ?? '/';
     const answer = await ask(socket, { path, host: formatAddress({ host, port }), isSecure: how.protocol === 'HTTPS' });

@@ -15,6 +15,7 @@ import { type Finding, probe } from './probe.js';
 export interface ProberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  ipOf(agentId: string): string | undefined;
   /** What was found lately, at once. */
   post(results: readonly ProbeResult[]): void;
 }
@@ -122,10 +123,11 @@ export class Prober {
   }
 
   async #run(watch: Watch): Promise<void> {
-    const { check } = watch;
+    const { check, target } = watch;
+    const agentIp = target.agentId === undefined ? undefined : this.#options.ipOf(target.agentId);
     const startedMs = this.#nowMs;
     this.#running += 1;
-    const finding = await probe(check, this.#ending.signal);
+    const finding = await probe(check, this.#ending.signal, agentIp);
     this.#running -= 1;
     if (!watch.isOver) {
       this.#tell(watch, finding);

@@ -80,7 +80,13 @@ export async function runTerm(
     signal,
     post,
   });
-  const prober = new Prober({ clock, logger, post: (results) => post({ kind: 'probed', results }) });
+  const agents = new Agents({ operator, logger, signal, post });
+  const prober = new Prober({
+    clock,
+    logger,
+    ipOf: (id) => agents.ipOf(id),
+    post: (results) => post({ kind: 'probed', results }),
+  });
   const desk = new Desk({ machine, post });
   const loop = new EventLoop({
     core: machine.core,
@@ -99,11 +105,7 @@ export async function runTerm(
     signal.throwIfAborted();
     if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
     onReady(desk);
-    await Promise.race([
-      failed,
-      framework.run(frameworkIdIn(kept)),
-      new Agents({ operator, logger, signal, post }).run(),
-    ]);
+    await Promise.race([failed, framework.run(frameworkIdIn(kept)), agents.run()]);
   } catch (error) {
     if (!options.signal.aborted) throw lease.lost.aborted ? lostLease(error) : error;
   } finally {

@@ -91,7 +91,12 @@ describe('one check', () => {
 
 function open() {
   const results: ProbeResult[] = [];
-  const prober = new Prober({ clock: systemClock, logger: silentLogger, post: (found) => results.push(...found) });
+  const prober = new Prober({
+    clock: systemClock,
+    logger: silentLogger,
+    ipOf: (agentId) => (agentId === 'S1' ? '127.0.0.1' : undefined),
+    post: (found) => results.push(...found),
+  });
   closings.push(() => prober.close());
   return { prober, results };
 }
@@ -113,6 +118,19 @@ describe('the prober', () => {
     prober.watch(target('b', [check(port, READINESS, 'readiness')]));
     await until('two of the other one', () => results.filter(({ instanceId }) => instanceId === 'b').length === 2);
     expect(results.filter(({ instanceId }) => instanceId === 'a')).toHaveLength(2);
+  });
+
+  test('asks the address of the agent where its name has none', async () => {
+    // No resolver is asked for such a name.
+    const checks = [
+      { ...check(await serve(200), { ...READINESS, timeoutSeconds: 60 }, 'readiness'), host: 'agent..1' },
+    ];
+    const { prober, results } = open();
+    for (const agentId of ['S1', 'S2']) prober.watch({ ...target(agentId, checks), agentId });
+    const of = (id: string) => results.find(({ instanceId }) => instanceId === id);
+    await until('both results', () => of('S1') !== undefined && of('S2') !== undefined);
+    expect(of('S1')).toMatchObject({ isGood: true });
+    expect(of('S2')).toMatchObject({ isGood: false, cause: expect.stringContaining('getaddrinfo') });
   });
 
   test('makes 256 at once at most, and all in the end', async () => {
