@@ -191,6 +191,10 @@ test('Ctrl-C stops watching only, and says so', async () => {
   const { status, stderr } = await run.done;
   expect(stderr).toMatch(/^huge: new, 1 instance\.\n.*\nhuge goes on without you\. See: mesoctl app show huge\n$/);
   expect(status).toBe(130);
+  const again = new CliRun(['app', 'deploy', path], env);
+  await again.shows('stderr', 'huge: nothing changes.\nhuge waits for an agent that fits');
+  again.child.kill('SIGINT');
+  expect((await again.done).status).toBe(130);
   const { stdout } = await mesoctl(['app', 'list', '--json'], env);
   expect(JSON.parse(stdout)).toMatchObject([{ id: '/huge', state: 'deploying', ready: 0 }]);
   expect(schemaErrors('app-list', JSON.parse(stdout))).toEqual([]);

@@ -43,7 +43,8 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
       const { deployJobs } = await import('../job/deploy-jobs.js');
       await deployJobs(jobs, session, { isDry: flags['dry-run'] });
     }
-    const due = plans.filter(({ isAny }) => isAny);
+    // Who was interrupted and asks again must not hear that all is well while it is not.
+    const due = plans.filter(({ before, isAny }) => isAny || (!flags.detach && underWay(before) !== undefined));
     if (flags['dry-run'] || due.length === 0) return printReports(session, plans, flags);
     const interrupts = new Interrupts(1);
     try {
@@ -52,6 +53,10 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
       interrupts.close();
     }
   });
+}
+
+function underWay(report: AppReport | undefined): string | undefined {
+  return report?.deployments.at(-1);
 }
 
 /** Throws BAD_INPUT for what only shows beside the app as it is. */
@@ -80,7 +85,7 @@ interface DeployOptions extends AppDeployFlags {
 async function deploy(plans: readonly Plan[], session: ServicesSession, options: DeployOptions): Promise<number> {
   const { detach, force, interrupts, timeoutMs } = options;
   const { console, services } = session;
-  const apps = plans.map(({ json }) => json);
+  const apps = plans.filter(({ isAny }) => isAny).map(({ json }) => json);
   const send = () => withinTimeout(timeoutMs, 'the answer', (signal) => services.putApps(apps, force, signal));
   if (detach) {
     const { deploymentId } = await send();
@@ -89,8 +94,10 @@ async function deploy(plans: readonly Plan[], session: ServicesSession, options:
   }
   const wait = await RolloutWait.open({ session, interrupts, timeoutMs });
   try {
-    const { deploymentId } = await send();
-    const ends = await Promise.allSettled(plans.map((plan) => follow(plan, deploymentId, wait, session)));
+    const sent = apps.length === 0 ? undefined : (await send()).deploymentId;
+    const ends = await Promise.allSettled(
+      plans.map((plan) => follow(plan, (plan.isAny ? sent : underWay(plan.before)) ?? '', wait, session)),
+    );
     const failed = ends.find((end) => end.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
@@ -111,7 +118,8 @@ async function follow(
   const name = nameOfApp(id);
   const resting = restingText(report);
   if (resting !== undefined) return console.say(resting);
-  const next = before === undefined ? `Logs: mesoctl app logs -f ${name}` : `Back: mesoctl app rollback ${name}`;
+  const isFirst = before === undefined || report.versions.length === 1;
+  const next = isFirst ? `Logs: mesoctl app logs -f ${name}` : `Back: mesoctl app rollback ${name}`;
   console.say(`${name}: done, ${report.ready} of ${report.wanted} ready (${wait.span}). ${next}`);
 }
 
