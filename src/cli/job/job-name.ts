@@ -3,6 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
+import { JOB_ID_RULE, SEGMENT } from '../../services/spec/app-id.js';
 
 /** Throws NOT_FOUND. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(
@@ -17,6 +18,11 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
   );
   const guess = meant === undefined ? '' : `. Did you mean "${meant}"?`;
   throw new MesoError('NOT_FOUND', `there is no job "${name}"${guess}`, { suggestions: ['mesoctl job list'] });
+}
+
+/** Of one that may be made now: with a slash it would be another address of the API. Throws BAD_INPUT. */
+export function checkJobId(id: string): void {
+  if (!SEGMENT.test(id)) throw new MesoError('BAD_INPUT', `"${id}": ${JOB_ID_RULE}`);
 }
 
 /** JOB or JOB/RUN. Throws BAD_INPUT. */

@@ -9,6 +9,9 @@ export interface JobInput extends TaskRequestInput {
 
 type Json = Readonly<Record<string, unknown>>;
 
+/** `runOf` has them also where no flag names them. */
+const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
+
 /** The part `run` of a job. Throws BAD_INPUT naming the flag. */
 export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
   const app = appOf('/job', input, env);
@@ -21,6 +24,21 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
     ...(volumes === undefined ? {} : { volumes }),
     ...(retries === undefined ? {} : { retries }),
     ...(killAfter === undefined ? {} : { timeout: killAfter }),
+  };
+}
+
+/** `run`, as `writeJob` has it, with what the flags say; all else stays. Throws BAD_INPUT naming the flag. */
+export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
+  const hasWords = input.words.length > 0;
+  const { args, cmd, env, ...others } = runOf(hasWords ? input : { ...input, words: ['true'] }, ownEnv);
+  const isDefault = (key: string) => AMOUNTS.some((amount) => amount === key && input[amount] === undefined);
+  const isEmpty = (value: unknown) => value === undefined || (Array.isArray(value) && value.length === 0);
+  return {
+    ...run,
+    ...(hasWords ? { args, cmd } : {}),
+    ...(input.image === undefined ? {} : { docker: undefined, ucr: undefined }),
+    ...Object.fromEntries(Object.entries(others).filter(([key, value]) => !isDefault(key) && !isEmpty(value))),
+    env: { ...(run.env as Json), ...(env as Json | undefined) },
   };
 }
 

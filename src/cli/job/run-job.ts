@@ -17,7 +17,7 @@ import { type ServicesSession, type ServicesSessionFlags, withServices } from '.
 import { ServicesWatch } from '../services/services-watch.js';
 import { openOutput } from '../task/output.js';
 import { type LogTarget, readLogs } from '../task/task-logs.js';
-import { findRun, splitTarget } from './job-name.js';
+import { checkJobId, findRun, splitTarget } from './job-name.js';
 import { argsOf, type JobInput, runOf } from './job-request.js';
 import { END_WORDS, runRecord } from './job-rows.js';
 import { jobOf } from './show-job.js';
@@ -31,6 +31,7 @@ const ENV_ONLY = 'the job is there, and keeps what it has: change it with job sc
 
 /** `given`: flags that describe the task, by name. Returns the exit status. */
 export function runJob(id: string, input: JobInput, given: readonly string[], flags: JobRunFlags): Promise<number> {
+  checkJobId(id);
   return withServices(flags, async (session) => {
     const { cluster, services } = session;
     const ask = <T>(send: (signal: AbortSignal) => Promise<T>) => withinTimeout(cluster.timeoutMs, 'the answer', send);

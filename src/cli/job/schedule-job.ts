@@ -9,7 +9,8 @@ import { isSuspended } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { type JobInput, runOf } from './job-request.js';
+import { checkJobId } from './job-name.js';
+import { type JobInput, runOf, runWith } from './job-request.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags {
   readonly cron: string;
@@ -22,6 +23,7 @@ export interface JobScheduleFlags extends ServicesSessionFlags {
 const TIMES_SHOWN = 3;
 
 export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
+  checkJobId(id);
   const wrong = faultOf({ cron: flags.cron, timezone: flags.timezone ?? 'UTC' }, Date.now());
   if (wrong !== undefined) throw new MesoError('BAD_INPUT', wrong.message);
   return withServices(flags, async ({ cluster, console, services }) => {
@@ -32,9 +34,9 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
       throw new MesoError('NOT_FOUND', `there is no job "${id}"`, {
         suggestions: [`mesoctl job schedule ${id} --cron "${flags.cron}" -- COMMAND`],
       });
-    const kept = known === undefined ? { id } : writeJob(known.spec);
-    const run = hasCommand || known === undefined ? runOf(input, process.env) : kept.run;
-    const job = { ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
+    const kept = known && writeJob(known.spec);
+    const run = kept ? runWith(kept.run as Record<string, unknown>, input, process.env) : runOf(input, process.env);
+    const job = { id, ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
     const report = await withinTimeout(timeoutMs, 'the answer', (signal) => services.putJob(id, job, signal));
     if (isSuspended(report)) console.say(`${id} stays suspended. After mesoctl job resume ${id} it runs at:`);
     else console.say(`${id} runs by itself${known === undefined ? '' : ' from now on'}, next at:`);

@@ -2,6 +2,7 @@
 
 /** A name, or several with dots between them. */
 export const SEGMENT = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
+export const JOB_ID_RULE = 'the id of a job has a to z, 0 to 9, "-" and "." between them';
 /** Routes end in them. */
 const RESERVED: ReadonlySet<string> = new Set(['restart', 'tasks', 'versions']);
 /** The ids of its tasks have some 55 letters more, and are names of directories, which take 255. */

@@ -1,11 +1,9 @@
 /** The keys of jobs, as Metronome has them, and short ones that say the same. Pure. */
 import { z } from 'zod';
-import { MAX_LENGTH, SEGMENT } from './app-id.js';
+import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
 import { appShape } from './app-shape.js';
 import { megabytes, span } from './file-shapes.js';
 import { count, flag, type Kit, lenient, seconds, someText, strict, text, texts } from './shape.js';
-
-const ID_RULE = 'the id of a job has a to z, 0 to 9, "-" and "." between them';
 
 function jobShape(kit: Kit) {
   const { fields } = kit;
@@ -60,7 +58,7 @@ function jobShape(kit: Kit) {
     role: someText.optional(),
   });
   return fields({
-    id: z.string().max(MAX_LENGTH).regex(SEGMENT, ID_RULE),
+    id: z.string().max(MAX_LENGTH).regex(SEGMENT, JOB_ID_RULE),
     description: text.optional(),
     labels: texts.default({}),
     run,

@@ -1,6 +1,6 @@
 /** How people name runs of a job. */
 import { expect, test } from 'vitest';
-import { findRun, splitTarget } from '../../../src/cli/job/job-name.js';
+import { checkJobId, findRun, splitTarget } from '../../../src/cli/job/job-name.js';
 import type { JobReport } from '../../../src/services/http/reports.js';
 
 const IDS = ['report.20260103T020000Z-k3x9ab', 'report.20260103T020000Z', 'report.20260102T020000Z'];
@@ -23,4 +23,8 @@ test('what fits several runs, or none, names none', () => {
 
 test.each(['report/', '/run', 'report/a/b'])('%s is refused: an empty variable must not mean all runs', (target) => {
   expect(() => splitTarget(target)).toThrow('is neither JOB nor JOB/RUN');
+});
+
+test.each(['', 'shop/report', 'Report'])('"%s" is no id for a new job', (id) => {
+  expect(() => checkJobId(id)).toThrow('the id of a job has a to z');
 });

@@ -1,0 +1,44 @@
+/** What `job schedule` changes of a job that is there. */
+import { expect, test } from 'vitest';
+import { type JobInput, runWith } from '../../../src/cli/job/job-request.js';
+import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
+import { readJob } from '../../../src/services/spec/read-job.js';
+import { writeJob } from '../../../src/services/spec/write-job.js';
+
+const before = readJob({
+  id: 'report',
+  run: {
+    cmd: './report',
+    image: 'report:1',
+    cpus: 2,
+    mem: 1024,
+    env: { A: '1' },
+    timeout: '2h',
+    artifacts: [{ uri: 'http://files.lan/a' }],
+    volumes: [{ containerPath: '/srv', hostPath: '/srv', mode: 'RO' }],
+  },
+}) as JobSpec;
+
+function after(input: Partial<JobInput>) {
+  const run = runWith(writeJob(before).run as Record<string, unknown>, { words: [], env: [], role: '*', ...input }, {});
+  return (readJob(JSON.parse(JSON.stringify({ id: 'report', run }))) as JobSpec).run;
+}
+
+test('what is not said stays', () => {
+  expect(after({})).toEqual(before.run);
+  expect(after({ words: ['./new', '-v'] })).toEqual({ ...before.run, cmd: undefined, args: ['./new', '-v'] });
+});
+
+test('flags count without a command', () => {
+  expect(after({ mem: '256', env: ['B=2'], retries: 9, killAfter: '60s' })).toEqual({
+    ...before.run,
+    mem: 256,
+    env: { A: '1', B: '2' },
+    retries: 9,
+    timeoutSeconds: 60,
+  });
+  expect(after({ image: 'report:2' })).toMatchObject({
+    cmd: './report',
+    container: { docker: { image: 'report:2' }, volumes: before.run.container?.volumes },
+  });
+});
