@@ -7,6 +7,7 @@ import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { CliRun, mesoctl } from './cli-process.js';
+import { servicesPid } from './services-fixture.js';
 
 let cluster: Cluster;
 let directory: string;
@@ -127,4 +128,24 @@ test('files hold jobs beside apps', async () => {
     /^nightly: new job, next at .* 02:00:00 \+00:00\.\n$/,
   );
   expect((await mesoctl(['app', 'deploy', path], env)).stderr).toMatch(/^nightly: nothing changes, next at /);
+  const tryWith = (cron: string) => {
+    writeFileSync(path, `id: nightly\nrun: {cmd: ./report}\nschedule: {cron: "${cron}"}\n`);
+    return mesoctl(['app', 'deploy', path, '--dry-run'], env);
+  };
+  expect((await tryWith('0 3 * * *')).stderr).toMatch(/^nightly: changed job, next at .* 03:00:00 /);
+  expect(await tryWith('0 0 31 2 *')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('report.yaml: nightly: "0 0 31 2 *" never comes'),
+  });
+});
+
+test('a run is followed to its end when another process takes over, at another port', async () => {
+  const run = new CliRun(['job', 'run', 'watched', '--', 'echo begun; sleep 1000'], env);
+  await run.shows('stdout', 'begun\n');
+  process.kill(await until('the process of services', () => servicesPid(cluster.master)), 'SIGKILL');
+  await until('the next one has stopped it', async () => (await job('stop', 'watched')).status === 0, {
+    pollMs: 500,
+    explain: () => cluster.logs(),
+  });
+  expect((await run.done).status).toBe(143);
 });

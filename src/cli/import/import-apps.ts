@@ -35,6 +35,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       groups: await services.groups(signal),
       jobs: await services.jobs(signal),
       defaultUser: await services.defaultUser(signal),
+      nowMs: session.nowMs(),
     }));
     const items = found.map((one) => planOf(one, present));
     const due = items.filter(({ fate }) => fate === 'new' || (fate === 'differs' && flags.force));

@@ -6,10 +6,10 @@ import { engineText } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
-import { readJob } from '../../services/spec/read-job.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { describeChange } from '../app/describe-change.js';
+import { keptJob } from '../job/kept-job.js';
 import type { Found, Json } from './found-definitions.js';
 
 export interface Present {
@@ -18,6 +18,7 @@ export interface Present {
   readonly jobs: readonly JobReport[];
   /** Of what names none. */
   readonly defaultUser: string;
+  readonly nowMs: number;
 }
 
 export type Fate =
@@ -98,8 +99,8 @@ function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { 
   return { kind, id, fate, text: isEqual ? 'nothing changes.' : `${words.join(', ')}.`, notes: [], json };
 }
 
-function planJob({ id, json, kind }: FoundOf<'job'>, { defaultUser, jobs }: Present): ImportItem {
-  const spec = readJob(json);
+function planJob({ id, json, kind }: FoundOf<'job'>, { defaultUser, jobs, nowMs }: Present): ImportItem {
+  const spec = keptJob(json, nowMs);
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   if (Array.isArray(json.dependencies) && json.dependencies.length > 0)
     return { kind, id, fate: 'impossible', text: 'this version has no jobs that wait for others', notes: [], json };

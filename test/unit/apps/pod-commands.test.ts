@@ -70,7 +70,7 @@ test('import takes the pods of groups, and says what is against one', () => {
     volumes: [{ name: 'v', persistent: { size: 1 } }],
   };
   const found = findDefinitions({ id: '/', pods: [pod, { ...pod, id: '/new' }, kept] }, 'marathon');
-  const here = { apps: [report], groups: [], jobs: [], defaultUser: 'nobody' };
+  const here = { apps: [report], groups: [], jobs: [], defaultUser: 'nobody', nowMs: 0 };
   expect(found.map((one) => planOf(one, here))).toMatchObject([
     { kind: 'pod', id: '/web', fate: 'same' },
     { kind: 'pod', id: '/new', fate: 'new', json: { containers: pod.containers } },

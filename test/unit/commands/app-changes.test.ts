@@ -88,7 +88,7 @@ describe('app exec', () => {
 describe('app import', () => {
   const notesOf = (document: object, defaultUser = 'nobody') =>
     findDefinitions(document, 'there').flatMap(
-      (found) => planOf(found, { apps: [], groups: [], jobs: [], defaultUser }).notes,
+      (found) => planOf(found, { apps: [], groups: [], jobs: [], defaultUser, nowMs: 0 }).notes,
     );
   const appWith = (container: object, more = {}) => ({ apps: [{ id: '/web', cmd: 'true', container, ...more }] });
   const docker = { image: 'nginx' };
@@ -105,5 +105,15 @@ describe('app import', () => {
     expect(notesOf(appWith({ type: 'DOCKER', docker }), 'root')).toEqual([]);
     expect(notesOf(appWith({ type: 'DOCKER', docker }, { user: 'www' }))).toEqual([]);
     expect(notesOf(appWith({ type: 'DOCKER', docker: { ...docker, privileged: true } })).join()).not.toContain('root');
+  });
+
+  test('a schedule that never comes keeps only its own job out', () => {
+    const job = (id: string, cron: string) => ({ id, run: { cmd: 'true' }, schedules: [{ id: 'a', cron }] });
+    const here = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
+    const found = findDefinitions([job('never', '0 0 31 2 *'), job('daily', '0 0 * * *')], 'there');
+    expect(found.map((one) => planOf(one, here))).toMatchObject([
+      { fate: 'impossible', text: 'schedules: "0 0 31 2 *" never comes' },
+      { fate: 'new' },
+    ]);
   });
 });
