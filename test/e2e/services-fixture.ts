@@ -86,7 +86,8 @@ export async function ask(
     const response = await fetch(`${api}${path}`, {
       method,
       ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-      signal: AbortSignal.timeout(5_000),
+      // A change that is only slow must not be sent twice: the second one would be refused.
+      signal: AbortSignal.timeout(method === 'GET' ? 5_000 : 40_000),
     }).catch(() => undefined);
     if (response === undefined || response.status >= 500) return undefined;
     if (response.ok) return response;
