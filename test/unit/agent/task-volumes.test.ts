@@ -1,6 +1,6 @@
-/** Files and volumes of one task that want the same place. */
+/** Files and volumes of one task that want the same place, and whose the volumes of a group are. */
 import { expect, test } from 'vitest';
-import { refuseCoveredFiles } from '../../../src/daemon/agent/shell/task-volumes.js';
+import { outerUserOf, refuseCoveredFiles } from '../../../src/daemon/agent/shell/task-volumes.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from './core-harness.js';
 
@@ -18,4 +18,20 @@ test.each(['data/seed', './data//seed'])('a file at %s would be hidden by the vo
 
 test.each([undefined, 'seed', 'database/seed'])('a file at %s would not', (path) => {
   expect(launch(path)).not.toThrow();
+});
+
+test.each([
+  ['db', 'web RO data, db RW ./data/'],
+  ['db', 'root RW data, db RW data/below'],
+  ['web', 'root RW data, web RO data'],
+  ['usual', 'web RO data, - RW data'],
+  ['usual', 'root RW data, db RW database'],
+])("a volume of an executor is %s's among %s", (user, mounts) => {
+  const tasks = mounts.split(', ').map((text): mesos.TaskInfo => {
+    const [name, mode, path = ''] = text.split(' ');
+    const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } as const;
+    const volumes = [{ mode: mode === 'RO' ? 'RO' : 'RW', container_path: 'seen', source } as const];
+    return { ...taskInfo('t'), command: name === '-' ? {} : { user: name }, container: { type: 'MESOS', volumes } };
+  });
+  expect(outerUserOf('data', tasks, { name: 'f', user: 'usual' })).toBe(user);
 });

@@ -418,7 +418,7 @@ export class AgentShell {
     refuseUnreachable(request, this.#options.locate().ip);
     const { sandboxDir } = await this.#makeSandbox(request);
     const volumes = await this.#volumes.prepare(request, await this.#idsOf(userOf(request)));
-    const outerVolumes = await this.#volumes.prepareOuter(request, () => this.#idsOf(request.framework.user));
+    const outerVolumes = await this.#volumes.prepareOuter(request, (user) => this.#idsOf(user));
     const { environment } = this.#surroundings(request, await this.#tokenFor(request));
     const image = this.#options.images.find(request.containerId);
     const imageVolumes = this.#options.images.findVolumes(request.containerId);

@@ -13,6 +13,7 @@ import type { VolumeDirectories } from '../../../runtime/volumes/volume-director
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { TaskView } from '../core/model/view.js';
 import type { LaunchRequest } from '../core/protocol.js';
+import { userOf } from './container-spec.js';
 
 export class TaskVolumes {
   readonly #directories: Pick<VolumeDirectories, 'give'>;
@@ -31,13 +32,20 @@ export class TaskVolumes {
     return this.#give(usesOf(executor ?? task), containerId, owner);
   }
 
-  /** Those of the executor that the task's container lives in. `findOwner`: the executor's user, asked for where there are any. */
+  /** Those of the executor that the task's container lives in. Once a task has run there they stay whose they are: it may have seen to that. */
   async prepareOuter(
-    { containerId, within }: LaunchRequest,
-    findOwner: () => Promise<Owner | undefined>,
+    { containerId, framework, within }: LaunchRequest,
+    idsOf: (user: string | undefined) => Promise<Owner | undefined>,
   ): Promise<readonly ContainerVolume[]> {
-    const uses = usesOf({ resources: [...(within?.resources ?? [])] });
-    return uses.length === 0 ? [] : this.#give(uses, containerId, await findOwner());
+    const volumes: ContainerVolume[] = [];
+    for (const use of usesOf({ resources: [...(within?.resources ?? [])] })) {
+      const group = this.#liveTasks().filter(({ container }) => container.parentId === within?.containerId);
+      const tasks = group.map(({ info }) => info);
+      const owner = await idsOf(outerUserOf(use.containerPath, tasks, framework));
+      const hasRun = group.some(({ statuses }) => statuses.some(({ state }) => state === 'TASK_RUNNING'));
+      volumes.push(...(await this.#give([use], containerId, hasRun ? undefined : owner)));
+    }
+    return volumes;
   }
 
   async #give(
@@ -63,6 +71,20 @@ export class TaskVolumes {
         usesOf(task.info).some((other) => volumeKey(other.volume) === key),
     );
   }
+}
+
+/** Whose a volume is that their executor has at `path`: the first that mounts it, writers before readers. Root needs no owning. */
+export function outerUserOf(
+  path: string,
+  tasks: readonly mesos.TaskInfo[],
+  framework: LaunchRequest['framework'],
+): string | undefined {
+  const isIt = ({ source }: mesos.Volume): boolean =>
+    source?.sandbox_path?.type === 'PARENT' && posix.join(source.sandbox_path.path, '/').startsWith(`${path}/`);
+  const mounting = (mode: mesos.Volume['mode']) =>
+    tasks.filter(({ container }) => container?.volumes?.some((volume) => volume.mode === mode && isIt(volume)));
+  const users = [...mounting('RW'), ...mounting('RO')].map((task) => userOf({ framework, task }));
+  return users.find((user) => user !== 'root') ?? framework.user;
 }
 
 /** Those that a program with these resources sees, for whoever lives in its container. */
