@@ -118,6 +118,8 @@ export interface Reservation {
   /** Its app was scaled down: it is kept for when it grows again. */
   readonly isSpare?: boolean | undefined;
   readonly createdAt: number;
+  /** Of a pod, whose tasks and executor end one after the other: those of all of them. */
+  readonly cpus?: number | undefined;
   /** Both of its last task. */
   readonly incarnation: number;
   readonly place: Place;

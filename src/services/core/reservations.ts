@@ -56,10 +56,10 @@ export function lookForOffers({ books, changed }: Context, appId: string): void 
 
 /** An offer took an instance with volumes. */
 export function reserveFor(context: Context, { appId, id, incarnation }: Instance, place: Place): void {
-  const { role } = present(context.books.apps.get(appId), 'an instance has an app').spec;
+  const { cpus, pod, role } = present(context.books.apps.get(appId), 'an instance has an app').spec;
   const known = context.books.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
-  putReservation(context, { ...(known ?? first), incarnation, place });
+  putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place });
   if (known === undefined) context.volumes.askSoon(context);
 }
 

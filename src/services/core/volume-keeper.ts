@@ -24,6 +24,7 @@ const RETRY_MS = 60_000;
 const ASK_SOON_MS = 5_000;
 const ASK_AGAIN_MS = 60_000;
 const OPERATIONS_OF_A_CALL = 1_000;
+const MILLI = 1000;
 
 export class VolumeKeeper {
   #takeover: TimerHandle | undefined;
@@ -98,7 +99,8 @@ export class VolumeKeeper {
       found(context, reservation, offer);
       return [];
     }
-    if (!isUnwanted(reservation) || !this.#isTurnOf(context, id, resources)) return [];
+    if (!isUnwanted(reservation) || isEnding(reservation, resources) || !this.#isTurnOf(context, id, resources))
+      return [];
     // While a task that got no volumes is ending, their disk comes by itself; with the cpus comes all the rest.
     const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');
     return unreserve(resources, isLast ? operationIdOf('unreserve', id) : undefined);
@@ -154,6 +156,12 @@ export class VolumeKeeper {
       });
     this.askSoon(context, all.some(({ state }) => state === 'creating') ? ASK_SOON_MS : ASK_AGAIN_MS);
   }
+}
+
+/** Of a pod: some of its tasks, or its executor, are still there. Nobody would remember a part that was freed, so all of it is waited for. */
+function isEnding({ cpus = 0 }: Reservation, resources: readonly mesos.Resource[]): boolean {
+  const offered = resources.reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? (scalar?.value ?? 0) : 0), 0);
+  return offered > 0 && Math.round(offered * MILLI) < Math.round(cpus * MILLI);
 }
 
 /** Its agent may come back under another id, and then nobody tells of the task: only an offer of its volumes does. */

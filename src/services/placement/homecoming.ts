@@ -11,7 +11,7 @@ import { type OpenOffer, use } from './open-offer.js';
 import type { Demand, PassInput, PlacedTask, ReturningTask } from './placement.js';
 import { isVolume, reservedIn } from './reserved-resources.js';
 import { shapeOf } from './shape.js';
-import { taskInfo } from './task-info.js';
+import { tasksOf } from './task-group.js';
 
 interface Home {
   readonly offer: OpenOffer;
@@ -46,10 +46,11 @@ export class Homecoming {
     const { hasEngine, id: offerId, spot } = offer;
     const { host, region, zone } = spot;
     const fields = demand.spec.constraints.map(([field]) => field);
-    const place: Place = { ...before, host, region, zone, values: valuesAt(spot, fields), launchedAt: at };
+    const containers = demand.spec.pod?.containers.map(({ name }) => name);
+    const place: Place = { ...before, host, region, zone, values: valuesAt(spot, fields), launchedAt: at, containers };
     use(offer);
-    const task = taskInfo({ demand, waiting: returning, place, hasEngine, resources, random });
-    return { demandId: demand.id, instanceId, taskId, offerId, place, task, version: demand.version };
+    const tasks = tasksOf({ demand, waiting: returning, place, hasEngine, resources, random });
+    return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, version: demand.version };
   }
 }
 

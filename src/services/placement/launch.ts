@@ -5,12 +5,11 @@ import type { Place } from '../core/model.js';
 import type { Contender } from './contender.js';
 import type { Values } from './counted-constraints.js';
 import { portNeedsOf } from './host-ports.js';
-import { withNewVolumes } from './new-volumes.js';
+import { newVolumes } from './new-volumes.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PassInput, PlacedTask } from './placement.js';
 import { shapeOf } from './shape.js';
-import { taskGroup } from './task-group.js';
-import { taskInfo } from './task-info.js';
+import { tasksOf } from './task-group.js';
 
 /** It is known to fit. */
 export function launch({ demand, next }: Contender, offer: OpenOffer, values: Values, input: PassInput): PlacedTask {
@@ -36,9 +35,9 @@ export function launch({ demand, next }: Contender, offer: OpenOffer, values: Va
   };
   const { instanceId, taskId } = waiting;
   const order = { demand, waiting, place, hasEngine, resources: [...scalars, ...taken.resources], random };
-  const group = demand.spec.pod && taskGroup(order, demand.spec.pod);
-  const task = group?.task_group.tasks?.[0] ?? taskInfo(order);
-  const placed = { demandId: demand.id, instanceId, taskId, offerId, place, task, group };
-  if (volumes.length === 0) return placed;
-  return withNewVolumes(placed, demand.spec, offer, present(input.reserver, 'who wants volumes says who reserves'));
+  const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
+  if (volumes.length === 0) return { ...placed, ...tasksOf(order) };
+  const reserver = present(input.reserver, 'who wants volumes says who reserves');
+  const { made, operations, resources } = newVolumes(order, offer, { ...reserver, instanceId });
+  return { ...placed, operations, place: { ...place, volumes: made }, ...tasksOf({ ...order, resources }) };
 }

@@ -1,6 +1,6 @@
 /**
- * The tasks that an instance of a pod becomes, one for each container, and the agent's own executor around them. That has the network, the ports
- * and the sandbox that they share; each task is made as that of an app, then told what it is part of.
+ * The tasks that an instance of a pod becomes, one for each container, and the agent's own executor around them. That has the network, the ports,
+ * the persistent volumes and the sandbox that they share; each task is made as that of an app, then told what it is part of.
  */
 import { present } from '../../base/assert.js';
 import { OfferRoom } from '../../client/offer-room.js';
@@ -10,6 +10,8 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
 import { containerAsApp, hostPortsOf } from '../spec/pod-as-app.js';
 import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../spec/pod-spec.js';
+import type { PlacedTask } from './placement.js';
+import { isVolume } from './reserved-resources.js';
 import { checkCommandOf } from './task-checks.js';
 import { containerOf, labelsOf } from './task-container.js';
 import { asDouble, labelVariables, valuesOf } from './task-environment.js';
@@ -26,6 +28,13 @@ interface Group {
   readonly ports: readonly TaskPort[];
   /** What is left of the resources of the order. */
   readonly room: OfferRoom;
+}
+
+/** Of an app or a pod. */
+export function tasksOf(order: TaskOrder): Pick<PlacedTask, 'group' | 'task'> {
+  const { pod } = order.demand.spec;
+  const group = pod && taskGroup(order, pod);
+  return { group, task: group?.task_group.tasks?.[0] ?? taskInfo(order) };
 }
 
 /** The order has the resources of the whole. */
@@ -49,7 +58,7 @@ function executorOf({ name, order, pod, ports, room }: Group): mesos.ExecutorInf
     executor_id: { value: executorIdOf(name) },
     resources: [
       ...take(room, { ...pod.executorResources, gpus: 0 }),
-      ...order.resources.filter((resource) => resource.name === 'ports'),
+      ...order.resources.filter((resource) => resource.name === 'ports' || isVolume(resource)),
     ],
     ...(container === undefined ? {} : { container }),
     ...(Object.keys(spec.labels).length === 0 ? {} : { labels: labelsOf(spec.labels) }),
@@ -97,9 +106,10 @@ function inPod({ network_infos: _, ...container }: mesos.ContainerInfo, pod: Pod
 
 function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSpec): mesos.Volume {
   const mount = { container_path: mountPath, mode: readOnly === true ? 'RO' : 'RW' } as const;
-  const host = volumes.find((volume) => volume.name === name)?.host;
+  const { host, persistent } = volumes.find((volume) => volume.name === name) ?? {};
   if (host !== undefined) return { ...mount, host_path: host };
-  return { ...mount, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: `volumes/${name}` } } };
+  const path = persistent === undefined ? `volumes/${name}` : name;
+  return { ...mount, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } };
 }
 
 /** In Marathon's order: later ones win, so unlike an app a pod cannot set those that tell what it is. */

@@ -64,17 +64,19 @@ export function appShape({ fields }: Kit) {
     networkNames: z.array(someText).optional(),
   });
 
+  const persistent = {
+    size: count,
+    type: z.enum(['root', 'path', 'mount']).optional(),
+    maxSize: count.optional(),
+    profileName: someText.optional(),
+    constraints: z.array(constraint).default([]),
+  };
+
   const volume = fields({
     containerPath: someText,
     mode: z.enum(['RO', 'RW']).optional(),
     hostPath: someText.optional(),
-    persistent: fields({
-      size: count,
-      type: z.enum(['root', 'path', 'mount']).optional(),
-      maxSize: count.optional(),
-      profileName: someText.optional(),
-      constraints: z.array(constraint).default([]),
-    }).optional(),
+    persistent: fields(persistent).optional(),
     external: fields({
       name: someText,
       provider: someText,
@@ -220,7 +222,7 @@ export function appShape({ fields }: Kit) {
     version: text.optional(),
     versionInfo: z.unknown().optional(),
   };
-  return { app, container, constraint, env, fetch, network, secrets, volume };
+  return { app, container, constraint, env, fetch, network, persistent, secrets, volume };
 }
 
 /** What clients send. */

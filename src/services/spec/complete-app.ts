@@ -9,6 +9,7 @@ import type {
   Constraint,
   ConstraintOperator,
   HealthCheck,
+  PersistentVolume,
   PortDefinition,
   PortMapping,
   UpgradeStrategy,
@@ -131,6 +132,11 @@ function mappingsOf(
   return mappings.map((mapping) => (isBridge ? { ...mapping, hostPort: mapping.hostPort ?? 0 } : mapping));
 }
 
+export function persistentOf(given: NonNullable<VolumeJson['persistent']>): PersistentVolume {
+  const type = given.type ?? (given.profileName === undefined ? 'root' : 'mount');
+  return { ...given, type, constraints: given.constraints.map(constraintOf) };
+}
+
 export function volumeOf({
   containerPath,
   mode = 'RW',
@@ -139,14 +145,7 @@ export function volumeOf({
   external,
   secret,
 }: VolumeJson): AppVolume {
-  if (persistent !== undefined) {
-    const type = persistent.type ?? (persistent.profileName === undefined ? 'root' : 'mount');
-    return {
-      containerPath,
-      mode,
-      persistent: { ...persistent, type, constraints: persistent.constraints.map(constraintOf) },
-    };
-  }
+  if (persistent !== undefined) return { containerPath, mode, persistent: persistentOf(persistent) };
   if (external !== undefined)
     return {
       containerPath,

@@ -1,9 +1,10 @@
 /**
  * A pod in the words of apps, so that nothing is decided or built twice. The whole is an app that needs what all containers need together, with
- * their endpoints as its ports and their health checks as its own, each in the order of the containers; one container is an app by itself. Pure.
+ * their endpoints as its ports and their health checks as its own, each in the order of the containers, and the persistent volumes
+ * under their names; one container is an app by itself. Pure.
  */
 import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from './app-spec.js';
-import { isOnHostNetwork } from './app-traits.js';
+import { isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
 import type { Endpoint, PodCheck, PodContainer, PodHealthCheck, PodResources, PodSpec } from './pod-spec.js';
 
 const MILLI = 1000;
@@ -17,13 +18,16 @@ export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
     parts.reduce((all, part) => all + Math.round(part[name] * MILLI), 0) / MILLI;
   const endpoints = containers.flatMap((container) => container.endpoints);
   const graces = containers.flatMap(({ lifecycle }) => lifecycle?.killGracePeriodSeconds ?? []);
+  const { container, ...ports } = portsOf(app, endpoints);
+  const volumes = persistentVolumesOf(app);
   return {
     ...app,
     cpus: sum('cpus'),
     mem: sum('mem'),
     disk: sum('disk'),
     gpus: sum('gpus'),
-    ...portsOf(app, endpoints),
+    ...ports,
+    container: volumes.length === 0 ? container : { ...container, type: 'MESOS', volumes },
     healthChecks: containers.flatMap(({ healthCheck }) => (healthCheck ? [healthCheckOf(healthCheck, endpoints)] : [])),
     taskKillGracePeriodSeconds: graces.length === 0 ? undefined : Math.max(...graces),
     pod,

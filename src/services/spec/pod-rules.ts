@@ -6,6 +6,7 @@ import { isOnHostNetwork } from './app-traits.js';
 import { containerAsApp } from './pod-as-app.js';
 import type { PodJson } from './pod-shape.js';
 import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js';
+import { residentChangeFaults } from './resident-rules.js';
 import type { Fault, Place } from './spec-errors.js';
 
 /** By the key of an app: where a pod says the same. */
@@ -30,6 +31,9 @@ const IN_CONTAINER: Readonly<Record<string, Place>> = {
   resourceLimits: ['resourceLimits'],
 };
 
+/** Of the executor, where persistent volumes are under their names. */
+const IN_SANDBOX: ReadonlySet<string> = new Set(['containers', 'tasks', 'volumes']);
+
 /** `app`: what `pod` has become. `roles`: those that it may take. */
 export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly Fault[] {
   const ofContainers = pod.containers.flatMap((container, i) =>
@@ -38,7 +42,39 @@ export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]
       ...containerFaults(container, pod, app),
     ].map(({ at, why }) => ({ at: ['containers', i, ...at], why })),
   );
-  return [...moved(faultsOfApp(app, roles), IN_POD), ...ofContainers, ...wholeFaults(pod), ...volumeFaults(pod)];
+  const ofApp = faultsOfApp(app, roles);
+  return [
+    ...moved(ofApp, IN_POD),
+    ...ofContainers,
+    ...wholeFaults(pod),
+    ...volumeFaults(pod),
+    ...ofPersistent(ofApp, pod),
+  ];
+}
+
+/** Of one with persistent volumes. What is reserved is the sum: containers may come and go, and share it otherwise. */
+export function podChangeFaults(app: AppSpec, before: AppSpec): readonly Fault[] {
+  return residentChangeFaults(app, before).map(({ at: [key, below], why }) => {
+    if (key === 'role') return { at: [key], why };
+    if (below === 'volumes') return { at: [below], why };
+    if (key === 'requirePorts') return { at: ['networks'], why };
+    const what =
+      key === 'container' || key === 'portDefinitions'
+        ? 'the list of their ports on the agent'
+        : `the sum of their "${key}"`;
+    return { at: ['containers'], why: `${what} is reserved: ${why}` };
+  });
+}
+
+/** Those in `container.volumes` of the app, which has the persistent ones alone. */
+function ofPersistent(faults: readonly Fault[], { volumes }: PodJson): Fault[] {
+  const places = volumes.flatMap(({ persistent }, i) => (persistent === undefined ? [] : [i]));
+  return faults.flatMap(({ at: [key, list, i, part = '', ...below], why }) => {
+    const place = key === 'container' && list === 'volumes' ? places[Number(i)] : undefined;
+    return place === undefined
+      ? []
+      : { at: ['volumes', place, part === 'containerPath' ? 'name' : part, ...below], why };
+  });
 }
 
 /** What has no place is judged by the rules below, or is nothing that a pod could say. */
@@ -67,12 +103,13 @@ function* wholeFaults({ containers, instances, linuxInfo, scaling }: PodJson): I
 function* volumeFaults({ containers, volumes }: PodJson): Iterable<Fault> {
   if (hasTwice(volumes.map(({ name }) => name))) yield { at: ['volumes'], why: 'volume names must be unique' };
   const mounted = new Set(containers.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
-  for (const [i, { name, persistent, secret }] of volumes.entries()) {
+  for (const [i, { host, name, persistent, secret }] of volumes.entries()) {
     const at = ['volumes', i];
     if (!mounted.has(name)) yield { at, why: 'volume must be referenced by at least one container' };
     if (secret !== undefined) yield { at, why: 'this version has no secrets' };
-    if (persistent !== undefined)
-      yield { at, why: 'pods have no persistent volumes in this version: use "host" with a path of the agent' };
+    if (persistent !== undefined && host !== undefined) yield { at, why: 'it takes one of "host" and "persistent"' };
+    if (persistent !== undefined && IN_SANDBOX.has(name))
+      yield { at: [...at, 'name'], why: 'the sandbox of a pod has a directory that is called so: take another name' };
   }
 }
 

@@ -14,7 +14,7 @@ const path = someText.max(1024);
 /** `size`: how megabytes are written. */
 export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   const { fields } = kit;
-  const { app, env, fetch } = appShape(kit);
+  const { app, env, fetch, persistent } = appShape(kit);
   const command = fields({ shell: someText.optional(), argv: z.array(text).min(1).optional() });
 
   const check = {
@@ -81,6 +81,14 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     linuxInfo: linuxInfo.optional(),
   });
 
+  const wholeSize = size.transform(Math.ceil).pipe(count);
+  const volume = fields({
+    name,
+    host: someText.optional(),
+    persistent: fields({ ...persistent, size: wholeSize, maxSize: wholeSize.optional() }).optional(),
+    secret: text.optional(),
+  });
+
   const scheduling = fields({
     backoff: fields({
       backoff: amount.optional(),
@@ -103,9 +111,7 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     environment: app.env,
     containers: z.array(container).min(1).max(MAX_CONTAINERS),
     secrets: app.secrets,
-    volumes: z
-      .array(fields({ name, host: someText.optional(), persistent: z.unknown().optional(), secret: text.optional() }))
-      .default([]),
+    volumes: z.array(volume).default([]),
     networks: app.networks,
     scaling: fields({ kind: z.literal('fixed').optional(), instances: app.instances }).optional(),
     scheduling: scheduling.optional(),

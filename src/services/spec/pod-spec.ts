@@ -2,7 +2,7 @@
  * What a pod has beyond the app that it is to the core (`AppSpec.pod`): its containers, and what they share. Names and units are those of
  * Marathon's JSON, with every default filled in.
  */
-import type { AppSpec, FetchUri, ResourceLimits, SecretReference } from './app-spec.js';
+import type { AppSpec, FetchUri, PersistentVolume, ResourceLimits, SecretReference } from './app-spec.js';
 
 export interface PodSpec {
   readonly containers: readonly PodContainer[];
@@ -74,8 +74,9 @@ export interface PodHealthCheck extends PodCheck {
 
 export interface PodVolume {
   readonly name: string;
-  /** A path of the agent; undefined: a directory that lasts as long as the tasks of the instance. */
+  /** A path of the agent. With neither of the two it is a directory that lasts as long as the tasks of the instance. */
   readonly host?: string | undefined;
+  readonly persistent?: PersistentVolume | undefined;
 }
 
 export interface VolumeMount {

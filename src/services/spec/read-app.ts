@@ -95,9 +95,9 @@ export function rolesFor(
 }
 
 /** It needs one to reserve for, and keeps it. Unless its group decides it may name any: that of another Marathon is whatever its flags said. */
-function rolesOfResident(
+export function rolesOfResident(
   usual: ReturnType<typeof rolesFor>,
-  { role: named }: AppJson,
+  { role: named }: Pick<AppJson, 'role'>,
   existing: AppSpec | undefined,
 ): ReturnType<typeof rolesFor> {
   const role =

@@ -2,12 +2,12 @@
 import { absoluteId } from './app-id.js';
 import type { AppJson } from './app-shape.js';
 import type { AppNetwork, AppSpec } from './app-spec.js';
-import { completeApp } from './complete-app.js';
+import { completeApp, persistentOf } from './complete-app.js';
 import { podAsApp } from './pod-as-app.js';
-import { faultsOfPod } from './pod-rules.js';
+import { faultsOfPod, podChangeFaults } from './pod-rules.js';
 import { type PodJson, sentPod } from './pod-shape.js';
 import type { PodContainer } from './pod-spec.js';
-import { type ReadAppOptions, readApp, rolesFor, rolloutOf } from './read-app.js';
+import { type ReadAppOptions, readApp, rolesFor, rolesOfResident, rolloutOf } from './read-app.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
 import { writePod } from './write-pod.js';
@@ -25,13 +25,18 @@ export function readPod(
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
-  const { role, roles } = rolesFor(id, existing, enforceRole);
-  const app = completeApp(appKeysOf(pod, existing), { id, base: '/', role });
-  const { executorResources, legacySharedCgroups, volumes } = pod;
+  const keys = appKeysOf(pod, existing);
+  const usual = rolesFor(id, existing, enforceRole);
+  const { role, roles } = keys.container === undefined ? usual : rolesOfResident(usual, pod, existing);
+  const app = completeApp(keys, { id, base: '/', role });
+  const { executorResources, legacySharedCgroups } = pod;
+  const volumes = pod.volumes.map(({ persistent, ...volume }) =>
+    persistent === undefined ? volume : { ...volume, persistent: persistentOf(persistent) },
+  );
   const containers = pod.containers.map((container) => withHostPorts(container, app.networks));
   const whole = podAsApp(app, { containers, volumes, executorResources, legacySharedCgroups });
   const spec = { ...whole, rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }) };
-  const faults = faultsOfPod(pod, spec, roles);
+  const faults = [...faultsOfPod(pod, spec, roles), ...(existing ? podChangeFaults(spec, existing) : [])];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 
@@ -60,7 +65,11 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
 function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
   const { backoff, killSelection, placement, unreachableStrategy, upgrade } = pod.scheduling ?? {};
   const { acceptedResourceRoles = [], constraints = [] } = placement ?? {};
+  const volumes = pod.volumes.flatMap(({ name, persistent }) =>
+    persistent ? { containerPath: name, persistent } : [],
+  );
   return {
+    container: volumes.length === 0 ? undefined : { type: 'MESOS', volumes },
     labels: pod.labels,
     user: pod.user,
     env: pod.environment,

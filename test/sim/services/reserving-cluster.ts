@@ -23,6 +23,16 @@ export function volumeIdsIn(resources: readonly mesos.Resource[] = []): readonly
   return resources.flatMap(({ disk }) => disk?.persistence?.id ?? []);
 }
 
+/** From the end of the last task of a pod to that of its executor. */
+const EXECUTOR_LINGERS_MS = 3_000;
+
+interface Executor {
+  readonly agentId: string;
+  readonly resources: Resources;
+  readonly taskIds: readonly string[];
+  endsAt?: number;
+}
+
 export class ReservingCluster extends FakeCluster {
   /** By agent. */
   readonly totals = new Map<string, Resources>();
@@ -35,6 +45,7 @@ export class ReservingCluster extends FakeCluster {
   #isSuppressed = false;
   #serial = 0;
   readonly #used = new Map<string, Resources>();
+  readonly #executors = new Set<Executor>();
   readonly #offered = new Map<string, { readonly agentId: string; readonly resources: Resources }>();
   readonly #filters = new Map<string, { readonly resources: Resources; readonly until: number }>();
   /** Not acknowledged yet, by their ids. */
@@ -78,6 +89,7 @@ export class ReservingCluster extends FakeCluster {
   }
 
   override offer(): void {
+    this.#endExecutors();
     if (this.scheduler === undefined || this.#isSuppressed || !this.roles.includes(ROLE)) return;
     const offers = [...this.agents.values()].flatMap(({ attributes, id: agentId, standing }): mesos.Offer[] => {
       if (standing !== 'registered' || [...this.#offered.values()].some((out) => out.agentId === agentId)) return [];
@@ -105,8 +117,10 @@ export class ReservingCluster extends FakeCluster {
     const agentId = this.#offered.get(offerId)?.agentId;
     this.#offered.delete(offerId);
     for (const operation of operations) {
-      if (operation.launch === undefined) this.#convert(agentId, operation);
-      for (const task of operation.launch?.task_infos ?? []) this.#launch(agentId, task);
+      const { launch, launch_group: group } = operation;
+      if (group !== undefined) this.#launch(agentId, group.task_group.tasks ?? [], group.executor);
+      else if (launch === undefined) this.#convert(agentId, operation);
+      for (const task of launch?.task_infos ?? []) this.#launch(agentId, [task]);
     }
   }
 
@@ -134,7 +148,16 @@ export class ReservingCluster extends FakeCluster {
   #freeOn(agentId: string): Resources {
     const live = [...this.tasks.values()].filter((task) => task.agentId === agentId && !isTerminal(task.state));
     const used = Resources.sum(live.map(({ id }) => present(this.#used.get(id), id)));
-    return present(this.totals.get(agentId), agentId).subtract(used);
+    const held = [...this.#executors].filter((one) => one.agentId === agentId).map(({ resources }) => resources);
+    return present(this.totals.get(agentId), agentId).subtract(used).subtract(Resources.sum(held));
+  }
+
+  #endExecutors(): void {
+    for (const executor of this.#executors) {
+      if (executor.taskIds.some((id) => !isTerminal(this.tasks.get(id)?.state ?? 'TASK_GONE'))) continue;
+      executor.endsAt ??= this.unixMs + EXECUTOR_LINGERS_MS;
+      if (executor.endsAt <= this.unixMs) this.#executors.delete(executor);
+    }
   }
 
   #convert(agentId: string | undefined, operation: mesos.Offer_Operation): void {
@@ -160,18 +183,26 @@ export class ReservingCluster extends FakeCluster {
     this.scheduler?.operation(status);
   }
 
-  #launch(agentId: string | undefined, { agent_id, resources = [], task_id }: mesos.TaskInfo): void {
-    const id = task_id.value;
-    const wanted = Resources.of(resources).unallocated();
-    this.launches.set(id, (this.launches.get(id) ?? 0) + 1);
-    if (agentId === undefined || !this.#freeOn(agentId).contains(wanted)) {
+  /** All of them or none. */
+  #launch(agentId: string | undefined, tasks: readonly mesos.TaskInfo[], executor?: mesos.ExecutorInfo): void {
+    const neededBy = ({ resources = [] }: Pick<mesos.TaskInfo, 'resources'> = {}) =>
+      Resources.of(resources).unallocated();
+    const taskIds = tasks.map(({ task_id }) => task_id.value);
+    for (const id of taskIds) this.launches.set(id, (this.launches.get(id) ?? 0) + 1);
+    if (agentId === undefined || !this.#freeOn(agentId).contains(Resources.sum([...tasks, executor].map(neededBy)))) {
       const state = agentId === undefined ? 'TASK_DROPPED' : 'TASK_ERROR';
-      this.scheduler?.status({ task_id, agent_id, state, source: 'SOURCE_MASTER' });
+      for (const { agent_id, task_id } of tasks)
+        this.scheduler?.status({ task_id, agent_id, state, source: 'SOURCE_MASTER' });
       return;
     }
-    this.#used.set(id, wanted);
-    this.tasks.set(id, { id, agentId, cpus: wanted.scalar('cpus'), state: 'TASK_STAGING', updates: [] });
-    for (const volume of volumeIdsIn(resources)) this.users.set(volume, [...(this.users.get(volume) ?? []), id]);
+    if (executor !== undefined) this.#executors.add({ agentId, resources: neededBy(executor), taskIds });
+    for (const task of tasks) {
+      const [id, wanted] = [task.task_id.value, neededBy(task)];
+      this.#used.set(id, wanted);
+      this.tasks.set(id, { id, agentId, cpus: wanted.scalar('cpus'), state: 'TASK_STAGING', updates: [] });
+      for (const volume of volumeIdsIn((executor ?? task).resources))
+        this.users.set(volume, [...(this.users.get(volume) ?? []), id]);
+    }
   }
 
   #tellEnds(): void {

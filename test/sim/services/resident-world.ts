@@ -3,6 +3,8 @@ import { present } from '../../../src/base/assert.js';
 import type { AgentFacts } from '../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../src/services/placement/match-offers.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readPod } from '../../../src/services/spec/read-pod.js';
+import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { ReservingCluster, ROLE } from './reserving-cluster.js';
 import { appSpec } from './specs.js';
 import { World, type WorldOptions } from './world.js';
@@ -18,6 +20,22 @@ export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec 
     unreachableStrategy: 'disabled',
     ...given,
   });
+}
+
+/** The same for two containers. Each version has other names for them. */
+export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
+  const container = (name: string) => ({
+    name: `${name}${String(given.env?.VERSION ?? '')
+      .slice(-3)
+      .replace('.', '')}`,
+    exec: { command: { shell: 'sleep 1000' } },
+    resources: { cpus: 0.2, mem: 32 },
+    volumeMounts: [{ name: 'data', mountPath: 'data' }],
+  });
+  const containers = [{ ...container('main'), endpoints: [{ name: 'http' }] }, container('side')];
+  const spec = readPod({ id, role: ROLE, containers, volumes: [{ name: 'data', persistent: { size: 100 } }] });
+  if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
+  return { ...spec, ...given };
 }
 
 export class ResidentWorld extends World {

@@ -4,16 +4,16 @@
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import { appIdOf, parseTaskId } from '../../../src/services/core/instance-id.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
+import { taskIdsOf } from '../../../src/services/core/model.js';
 import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { Violation } from './chaos.js';
 import { volumeIdsIn } from './reserving-cluster.js';
-import { ResidentWorld, residentSpec } from './resident-world.js';
+import { ResidentWorld, residentPodSpec, residentSpec } from './resident-world.js';
 import type { WorldOptions } from './world.js';
 
 const AGENTS = ['a0', 'a1', 'a2', 'a3'];
-const APPS = ['/db', '/shop/unique'];
+const APPS = ['/db', '/shop/unique', '/pod'];
 const ROUNDS = 50;
 const PEACE_ROUNDS = 25;
 
@@ -55,16 +55,21 @@ export class VolumeRules {
       if (effect.kind === 'put' && effect.record.kind === 'app' && effect.record.app.isDeleting)
         this.#doom(effect.record.app.spec.id);
       if (effect.kind === 'remove' && effect.name.kind === 'app') this.#doom(effect.name.id);
+      if (effect.kind === 'remove' && effect.name.kind === 'reservation') this.#checkForgotten(effect.name.id);
       return;
     }
     if (effect.kind !== 'accept') return;
-    for (const { create, destroy, launch } of effect.operations) {
+    for (const { create, destroy, launch, launch_group: group } of effect.operations) {
       for (const id of volumeIdsIn(destroy?.volumes)) this.#checkDestroy(id);
       for (const id of volumeIdsIn(create?.volumes)) this.#checkCreate(id);
-      for (const { resources, task_id } of launch?.task_infos ?? []) {
+      for (const { resources, task_id } of launch?.task_infos ?? group?.task_group.tasks ?? []) {
         const taskId = task_id.value;
         if (this.world.cluster.launches.has(taskId)) throw new Violation(`${taskId} is launched twice`);
-        if (volumeIdsIn(resources).map(instanceOf).join() !== parseTaskId(taskId)?.instanceId)
+        if (
+          volumeIdsIn(group?.executor.resources ?? resources)
+            .map(instanceOf)
+            .join() !== parseTaskId(taskId)?.instanceId
+        )
           throw new Violation(`${taskId} starts without its volume`);
       }
     }
@@ -78,6 +83,12 @@ export class VolumeRules {
   #stateOf(volumeId: string): string | undefined {
     const record = this.world.stored.get(`reservation ${instanceOf(volumeId)}`);
     return record?.kind === 'reservation' ? record.reservation.state : undefined;
+  }
+
+  /** Nobody would ask for offers of it any more. */
+  #checkForgotten(instanceId: string): void {
+    if (volumeIdsIn(this.world.cluster.reserved().toWire()).map(instanceOf).includes(instanceId))
+      throw new Violation(`${instanceId} is forgotten, and its volume is still there`);
   }
 
   #checkDestroy(id: string): void {
@@ -108,7 +119,7 @@ export class VolumeRules {
       const instances = [...core.view.instancesOf(spec.id).values()];
       if (isDeleting || instances.length !== spec.instances || instances.some(({ isReady }) => !isReady))
         throw new Violation(`${spec.id} wants ${spec.instances}: ${JSON.stringify(instances)}`);
-      wanted.push(...instances.map(taskIdOf));
+      wanted.push(...instances.flatMap(taskIdsOf));
       const homes = core.view.reservationsOf(spec.id).filter(({ state }) => state === 'created');
       kept.push(...homes.map(({ instanceId }) => instanceId));
       const hosts = new Set(homes.map(({ place }) => place.host));
@@ -208,10 +219,10 @@ export class VolumeChaos {
       const instances = ids.length === 0 ? [] : [this.#pick(ids)];
       return { type: 'kill', instances, scale: how === 'scale', wipe: how === 'wipe', force: true };
     }
-    const spec = residentSpec(id, {
+    const spec = (id === '/pod' ? residentPodSpec : residentSpec)(id, {
       instances: Math.floor(this.#random.next() * 4),
       env: app !== undefined && dice < 0.7 ? app.spec.env : { VERSION: String(dice) },
-      constraints: id === '/db' ? [] : [['hostname', 'UNIQUE']],
+      constraints: id === '/shop/unique' ? [['hostname', 'UNIQUE']] : [],
     });
     return { type: 'apps', apps: [{ id, spec, basedOn }], force: true };
   }

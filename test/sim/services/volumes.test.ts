@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isKept } from '../../../src/services/core/reservation-book.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { type PlantedBug, plant } from './planted-bugs.js';
-import { residentSpec } from './resident-world.js';
+import { residentPodSpec, residentSpec } from './resident-world.js';
 import { VolumeChaos, VolumeRules } from './volume-chaos.js';
 
 const DEADLINE_MS = 300_000;
@@ -11,7 +11,7 @@ const SEEDS = 40;
 const DB = '/db';
 
 /** The life of an app, with one crash before the effect of that number. Returns whether there was such an effect. */
-function live(crashAt: number): boolean {
+function live(specOf: typeof residentSpec, crashAt: number): boolean {
   let effects = 0;
   const rules = new VolumeRules({ splitsWrites: true, crashes: () => ++effects === crashAt });
   const { world } = rules;
@@ -32,7 +32,7 @@ function live(crashAt: number): boolean {
   const want = (given: Partial<AppSpec> | null): void =>
     twice(() => {
       const basedOn = world.core.view.apps.get(DB)?.version ?? null;
-      rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && residentSpec(DB, given), basedOn }], force: true });
+      rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && specOf(DB, given), basedOn }], force: true });
     });
   const homes = () => world.core.view.reservationsOf(DB).filter(isKept);
   const ids = () => homes().map(({ instanceId }) => instanceId);
@@ -82,14 +82,23 @@ const BUGS = [
     'homes.length + Math.max(0, room - spares.length)',
     '9',
   ),
+  bug(
+    'a pod is forgotten before its executor has ended',
+    'volume-keeper.ts',
+    'isEnding(reservation, resources) || ',
+    '',
+  ),
 ];
 
 describe('persistent volumes', () => {
-  it(
-    'outlast a crash of the scheduler before each single effect',
-    () => {
+  it.each([
+    ['an app', residentSpec],
+    ['a pod', residentPodSpec],
+  ])(
+    'of %s outlast a crash of the scheduler before each single effect',
+    (_kind, specOf) => {
       let crashAt = 1;
-      while (live(crashAt)) crashAt++;
+      while (live(specOf, crashAt)) crashAt++;
       expect(crashAt).toBeGreaterThan(100);
     },
     DEADLINE_MS,

@@ -69,11 +69,15 @@ test('import takes the pods of groups, and says what is against one', () => {
     containers: [{ ...INIT, volumeMounts: [{ name: 'v', mountPath: 'v' }] }],
     volumes: [{ name: 'v', persistent: { size: 1 } }],
   };
-  const found = findDefinitions({ id: '/', pods: [pod, { ...pod, id: '/new' }, kept] }, 'marathon');
+  const found = findDefinitions(
+    { id: '/', pods: [pod, { ...pod, id: '/new' }, kept, { ...kept, id: '/bad', volumes: [] }] },
+    'marathon',
+  );
   const here = { apps: [report], groups: [], jobs: [], defaultUser: 'nobody', nowMs: 0 };
   expect(found.map((one) => planOf(one, here))).toMatchObject([
     { kind: 'pod', id: '/web', fate: 'same' },
     { kind: 'pod', id: '/new', fate: 'new', json: { containers: pod.containers } },
-    { kind: 'pod', id: '/kept', fate: 'impossible', text: expect.stringContaining('no persistent volumes') },
+    { kind: 'pod', id: '/kept', fate: 'new', notes: [expect.stringContaining('volumes begin empty')] },
+    { kind: 'pod', id: '/bad', fate: 'impossible', text: expect.stringContaining('should exist') },
   ]);
 });

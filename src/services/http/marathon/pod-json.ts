@@ -8,6 +8,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { hostPortsOf } from '../../spec/pod-as-app.js';
 import type { PodContainer, PodSpec } from '../../spec/pod-spec.js';
 import { writePod } from '../../spec/write-pod.js';
+import { writeLocalVolumes } from './task-json.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
 type InstanceState = 'PENDING' | 'STAGING' | 'STABLE' | 'DEGRADED' | 'TERMINAL';
@@ -21,9 +22,11 @@ export function writePodStatus(view: ServicesView, app: App): object {
   const { id } = app.spec;
   const all = [...view.instancesOf(id).values()];
   const versions = view.versionsOf(id);
-  const instances = all.map((instance) =>
-    writeInstanceStatus(instance, versions.find((one) => one.lastConfigChangeAt === instance.version) ?? app),
-  );
+  const homes = new Map(view.reservationsOf(id).map(({ instanceId, place }) => [instanceId, place]));
+  const instances = all.map((instance) => ({
+    ...writeInstanceStatus(instance, versions.find((one) => one.lastConfigChangeAt === instance.version) ?? app),
+    localVolumes: writeLocalVolumes(id, homes.get(instance.id)),
+  }));
   const stable = instances.filter(({ status }) => status === 'STABLE').length;
   const changedAt = all.reduce((at, { phaseSince }) => Math.max(at, phaseSince), Date.parse(app.version));
   const failure = view.lastFailureOf(id);

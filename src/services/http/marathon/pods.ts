@@ -12,6 +12,7 @@ import { invalid, isRefusal, json, notAnObject, Refusal, type Reply } from '../r
 import { findAppOrPod } from './apps.js';
 import { change, deploymentHeader, replyTo } from './change.js';
 import { writeKilled, writePodStatus, writePodVersion } from './pod-json.js';
+import { runningOf } from './tasks.js';
 
 const INSTANCE_ID = /^.+\.(?:instance|marathon)-[^.]+$/;
 
@@ -121,12 +122,11 @@ async function kill(
   let killed: readonly object[] = [];
   return change(
     request,
-    (view) => {
+    () => {
       const pod = findPod(request, id);
       if (pod === undefined) return unknownPod(id);
-      const found = [...new Set(ids)]
-        .flatMap((one) => view.instancesOf(id).get(one) ?? [])
-        .filter(({ phase }) => phase !== 'waiting' && phase !== 'stopping');
+      const running = new Map(runningOf(request, pod).map(({ instance }) => [instance.id, instance]));
+      const found = [...new Set(ids)].flatMap((one) => running.get(one) ?? []);
       killed = found.map((instance) => writeKilled(pod, instance));
       const instances = found.map((instance) => instance.id);
       const wipe = request.flag('wipe');

@@ -1,5 +1,5 @@
 /** Tasks as Marathon shows them. An instance that waits for an offer has none. Pure. */
-import type { App, HealthResult, Instance, TaskFailure } from '../../core/model.js';
+import type { App, HealthResult, Instance, Place, TaskFailure } from '../../core/model.js';
 import { taskIdOf } from '../../core/model.js';
 import { servicePortsOf } from '../../placement/service-ports.js';
 import { maybeTimestamp, timestamp } from './times.js';
@@ -53,16 +53,20 @@ export function writeTask({ spec }: Pick<App, 'spec'>, instance: Instance): obje
     ipAddresses: task?.addresses,
     healthCheckResults: health.length === 0 ? undefined : health.map((result) => writeHealth(id, result)),
     checkResult: task?.checkResult,
-    localVolumes: place.volumes?.map(({ containerPath, id: persistenceId }) => ({
-      runSpecId: spec.id,
-      containerPath,
-      uuid: persistenceId.slice(persistenceId.lastIndexOf('#') + 1),
-      persistenceId,
-    })),
+    localVolumes: writeLocalVolumes(spec.id, place),
     region: place.region,
     zone: place.zone,
     role: spec.role,
   };
+}
+
+export function writeLocalVolumes(runSpecId: string, place: Place | undefined): readonly object[] | undefined {
+  return place?.volumes?.map(({ containerPath, id: persistenceId }) => ({
+    runSpecId,
+    containerPath,
+    uuid: persistenceId.slice(persistenceId.lastIndexOf('#') + 1),
+    persistenceId,
+  }));
 }
 
 export function writeTasks(app: Pick<App, 'spec'>, instances: Iterable<Instance>): object[] {

@@ -123,7 +123,7 @@ async function kill(
 }
 
 /** For `wipe` also those that have volumes and no task, as their last one was. */
-function runningOf(request: ApiRequest, app: App): Found[] {
+export function runningOf(request: ApiRequest, app: App): Found[] {
   const { view } = request.services;
   const running = [...view.instancesOf(app.spec.id).values()].filter(
     ({ phase, place }) => place !== undefined && phase !== 'waiting' && phase !== 'stopping',

@@ -138,8 +138,8 @@ describe('a pod', () => {
     ['/containers(0)/volumeMounts(0)/name: Referenced', {}, { volumeMounts: [{ name: 'v', mountPath: 'v' }] }],
     ['/volumes(0): volume must be referenced', { volumes: [{ name: 'v' }] }],
     [
-      '/volumes(0): pods have no persistent volumes',
-      { volumes: [{ name: 'v', persistent: { size: 1 } }] },
+      '/volumes(0): it takes one of "host" and "persistent"',
+      { volumes: [{ name: 'v', host: '/v', persistent: { size: 1 } }] },
       { volumeMounts: [{ name: 'v', mountPath: 'v' }] },
     ],
     ['/id: "Web" is no part of an id', { id: 'Web' }],

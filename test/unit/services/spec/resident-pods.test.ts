@@ -1,0 +1,60 @@
+/** Pods with persistent volumes: the rules are those of apps, told at the places of a pod. */
+import { expect, test } from 'vitest';
+import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { readPod } from '../../../../src/services/spec/read-pod.js';
+import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
+import { writePod } from '../../../../src/services/spec/write-pod.js';
+
+const exec = { command: { shell: 'true' } };
+const volumeMounts = [
+  { name: 'tmp', mountPath: 'tmp' },
+  { name: 'data', mountPath: 'data' },
+];
+const main = { name: 'main', exec, resources: { cpus: 1 }, volumeMounts };
+const volumesOf = (persistent: object | undefined, name = 'data') => [{ name: 'tmp' }, { name, persistent }];
+const DB = { id: '/db', containers: [main], volumes: volumesOf({ size: 10 }) };
+
+function specOf(json: object, existing?: AppSpec): AppSpec {
+  const spec = readPod(json, { existing });
+  if (isSpecErrors(spec)) throw new Error(spec.details.map(({ errors, path }) => `${path}: ${errors}`).join('\n'));
+  return spec;
+}
+
+test('it has the role and the strategies of such an app, and can be sent back as it was read', () => {
+  const spec = specOf(DB);
+  expect(spec).toMatchObject({
+    role: 'marathon',
+    upgradeStrategy: { maximumOverCapacity: 0 },
+    unreachableStrategy: 'disabled',
+    container: { volumes: [{ containerPath: 'data', persistent: { size: 10, type: 'root' } }] },
+  });
+  expect(specOf(writePod(spec), spec)).toEqual(spec);
+});
+
+test.each([
+  ['/volumes(1)/persistent/size: it must be more than 0', { volumes: volumesOf({ size: 0 }) }],
+  ['/volumes(1)/name: it is a new name in the sandbox', { volumes: volumesOf({ size: 1 }, 'stdout') }],
+  ['/volumes(1)/name: the sandbox of a pod has', { volumes: volumesOf({ size: 1 }, 'volumes') }],
+  ['/role: nothing can be reserved', { role: '*' }],
+  [
+    '/scheduling/upgrade/maximumOverCapacity: with',
+    { scheduling: { upgrade: { minimumHealthCapacity: 1, maximumOverCapacity: 1 } } },
+  ],
+])('refused: %s', (why, given) => {
+  expect(() => specOf({ ...DB, ...given })).toThrow(why);
+});
+
+test.each([
+  ['/volumes: it cannot change', { volumes: volumesOf({ size: 11 }) }],
+  ['/volumes: it cannot change', { volumes: volumesOf(undefined) }],
+  ['/containers: the sum of their "cpus" is reserved', { containers: [{ ...main, resources: { cpus: 2 } }] }],
+  ['/containers: the list of their ports', { containers: [{ ...main, endpoints: [{ name: 'http' }] }] }],
+])('refused as a change: %s', (why, given) => {
+  expect(() => specOf({ ...DB, ...given }, specOf(DB))).toThrow(why);
+});
+
+test('other containers may share what is reserved; a pod without such volumes gets none', () => {
+  const containers = ['a', 'b'].map((name) => ({ ...main, name, resources: { cpus: 0.5, mem: 64 } }));
+  expect(specOf({ ...DB, containers }, specOf(DB)).pod?.containers).toHaveLength(2);
+  expect(() => specOf(DB, specOf({ ...DB, volumes: volumesOf(undefined) }))).toThrow('cannot be added');
+});
