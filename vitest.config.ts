@@ -9,6 +9,7 @@ export default defineConfig({
     // Far beyond what they need: other tiers run beside them, and nothing timed decides a test.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
     pool: 'forks',
     maxWorkers: 3,
     env: { MESOCTL_SEED: String(commitSeed()) },

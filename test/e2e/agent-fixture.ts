@@ -55,7 +55,7 @@ export class Task {
   }
 
   /** The first status in that state; acknowledges whatever comes. */
-  async reaches(state: string, deadlineMs = 20_000): Promise<Json> {
+  async reaches(state: string, deadlineMs = 60_000): Promise<Json> {
     return until(
       `${this.id} reaches ${state}`,
       async () => {
@@ -67,7 +67,7 @@ export class Task {
   }
 
   /** The terminal status, the only one; acknowledged. */
-  async ended(deadlineMs = 20_000): Promise<Json> {
+  async ended(deadlineMs = 60_000): Promise<Json> {
     return until(
       `${this.id} ends`,
       async () => {

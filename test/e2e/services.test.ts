@@ -331,7 +331,7 @@ describe('the process of services ends with its master', () => {
       const pid = await pidBeside(master);
       master.signal(signal);
       await master.exited;
-      await until('it is gone', () => !isAlive(pid), { deadlineMs: 5_000 });
+      await until('it is gone', () => !isAlive(pid));
       await sweep(master.scratchDir);
     },
   );
@@ -341,7 +341,7 @@ describe('the process of services ends with its master', () => {
     const pid = await pidBeside(master);
     process.kill(pid, 'SIGSTOP');
     await master.kill();
-    await until('it is gone', () => !isAlive(pid), { deadlineMs: 5_000 });
+    await until('it is gone', () => !isAlive(pid));
     await sweep(master.scratchDir);
   });
 });

@@ -9,7 +9,7 @@ import { CliRun } from './cli-process.js';
 
 if (!isRoot) console.log('web UI on a cluster: skipped, containers need root');
 
-const soon = { timeout: 30_000, interval: 50 };
+const soon = { timeout: 60_000, interval: 50 };
 
 describe.skipIf(!isRoot)('a tab of a follower', () => {
   let cluster: Cluster;

@@ -18,7 +18,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-const soon = { timeout: 20_000, interval: 50 };
+const soon = { timeout: 60_000, interval: 50 };
 
 test('parts come whole, then follow the cluster', async () => {
   const onChange = vi.fn();

@@ -23,7 +23,7 @@ import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-conta
 export const isRoot = process.geteuid?.() === 0;
 export const NAMESPACES = ['namespaces/pid', 'namespaces/mnt', 'namespaces/ipc', 'namespaces/uts'] as const;
 export const ACCOUNTING = ['posix/cpu', 'posix/mem'] as const;
-const DEADLINE_MS = 20_000;
+const DEADLINE_MS = 60_000;
 
 /** Compiles the supervisor if its sources are newer. */
 export function buildSupervisor(): void {

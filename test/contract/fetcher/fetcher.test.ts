@@ -358,7 +358,7 @@ describe('a fetch that fails says what, why and after what time, and leaves noth
     for (const uri of [`${url}/slow`, 'wait://x/y']) {
       const giveUp = new AbortController();
       const fetching = fetchInto(fetcher, [{ value: uri, cache: true }], { signal: giveUp.signal });
-      await expect.poll(() => fetcher.progressOf(`c${made}`)?.uri, { timeout: 10_000 }).toBe(uri);
+      await expect.poll(() => fetcher.progressOf(`c${made}`)?.uri).toBe(uri);
       giveUp.abort();
       await expect(fetching).rejects.toThrow('the fetch was given up');
       expect(fetcher.progressOf(`c${made}`)).toBeUndefined();

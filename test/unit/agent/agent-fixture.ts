@@ -110,7 +110,7 @@ export class FakeMaster {
   }
 
   waitFor(taskId: string, state: mesos.TaskState): Promise<void> {
-    return until(`${taskId} is ${state}`, () => this.states(taskId).includes(state), 20_000);
+    return until(`${taskId} is ${state}`, () => this.states(taskId).includes(state));
   }
 
   findStatus(taskId: string, state: mesos.TaskState): mesos.TaskStatus | undefined {

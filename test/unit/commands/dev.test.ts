@@ -1,5 +1,5 @@
 /** What `mesoctl dev --local --fault` is asked for, and what it says of what happens. */
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseFaults } from '../../../src/cli/dev/fault-plan.js';
 import { runFaults } from '../../../src/cli/dev/run-faults.js';
 import { checkLocal } from '../../../src/cli/dev/run-local.js';
@@ -35,7 +35,7 @@ describe('planned faults', () => {
       replaceLeader: () => Promise.reject(new Error('no room')),
     } as unknown as DevFaults;
     const run = runFaults(parseFaults('rescind@0s,leader@20ms,agent@1h'), faults, (line) => said.push(line));
-    await vi.waitFor(() => expect(said).toHaveLength(3));
+    await expect.poll(() => said).toHaveLength(3);
     run.stop();
     const lines = said.map((line) => line.replace(/^after \S+: /, ''));
     expect(lines).toEqual([

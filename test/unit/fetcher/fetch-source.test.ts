@@ -14,12 +14,12 @@ test('all of a pipeline is given up', async () => {
   const startedAt = performance.now();
   const giveUp = new AbortController();
   setTimeout(() => giveUp.abort(new Error('it stalls')), 200);
-  await expect(run('sleep 4 | cat', giveUp.signal)).rejects.toThrow('it stalls');
-  expect(performance.now() - startedAt).toBeLessThan(3000);
+  await expect(run('sleep 30 | cat', giveUp.signal)).rejects.toThrow('it stalls');
+  expect(performance.now() - startedAt).toBeLessThan(25_000);
 });
 
 test('what a command leaves running is not waited for', async () => {
   const startedAt = performance.now();
-  expect(await run('sleep 4 >&2 & echo file')).toBe('file\n');
-  expect(performance.now() - startedAt).toBeLessThan(3000);
+  expect(await run('sleep 30 >&2 & echo file')).toBe('file\n');
+  expect(performance.now() - startedAt).toBeLessThan(25_000);
 });

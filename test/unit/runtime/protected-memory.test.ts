@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { ProtectedMemory } from '../../../src/runtime/cgroups/protected-memory.js';
 
@@ -27,12 +27,12 @@ describe('protected memory', () => {
     const memory = open('mesos');
     memory.set('a', 16 * MB);
     memory.set('b', 32 * MB);
-    await vi.waitFor(() => expect(low('mesos')).toBe(48 * MB));
+    await expect.poll(() => low('mesos')).toBe(48 * MB);
     memory.set('a', 24 * MB);
     memory.delete('unknown');
-    await vi.waitFor(() => expect(low('mesos')).toBe(56 * MB));
+    await expect.poll(() => low('mesos')).toBe(56 * MB);
     memory.delete('b');
-    await vi.waitFor(() => expect(low('mesos')).toBe(24 * MB));
+    await expect.poll(() => low('mesos')).toBe(24 * MB);
   });
 
   it('is carried by those above, who keep what they have', async () => {
@@ -42,10 +42,10 @@ describe('protected memory', () => {
     make('top/slice/mesos', 0);
     const memory = open('top/slice/mesos');
     memory.set('a', 40 * MB);
-    await vi.waitFor(() => expect(low('top')).toBe(64 * MB));
+    await expect.poll(() => low('top')).toBe(64 * MB);
     expect([low('top/slice/mesos'), low('top/slice')]).toEqual([40 * MB, 64 * MB]);
     memory.set('b', 32 * MB);
-    await vi.waitFor(() => expect(low('top')).toBe(88 * MB));
+    await expect.poll(() => low('top')).toBe(88 * MB);
     expect(low('top/slice')).toBe(88 * MB);
   });
 
@@ -55,7 +55,7 @@ describe('protected memory', () => {
     make('mesos/supervisors', 0);
     const memory = open('mesos');
     memory.set('a', 16 * MB);
-    await vi.waitFor(() => expect(low('mesos')).toBe(48 * MB));
+    await expect.poll(() => low('mesos')).toBe(48 * MB);
   });
 
   it('does without where it may not write', async () => {
@@ -63,8 +63,8 @@ describe('protected memory', () => {
     rmSync(join(mount, 'top/memory.low'), { force: true });
     const memory = open('top/mesos');
     memory.set('a', 40 * MB);
-    await vi.waitFor(() => expect(low('top/mesos')).toBe(40 * MB));
+    await expect.poll(() => low('top/mesos')).toBe(40 * MB);
     memory.set('a', 48 * MB);
-    await vi.waitFor(() => expect(low('top/mesos')).toBe(48 * MB));
+    await expect.poll(() => low('top/mesos')).toBe(48 * MB);
   });
 });

@@ -180,9 +180,9 @@ describe('SandboxCollector', () => {
   }
 
   async function eventually(condition: () => boolean): Promise<void> {
-    const deadline = performance.now() + 5000;
+    const deadline = performance.now() + 60_000;
     while (!condition()) {
-      if (performance.now() > deadline) throw new Error('condition not met within 5 s');
+      if (performance.now() > deadline) throw new Error('condition not met within a minute');
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }

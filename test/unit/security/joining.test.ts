@@ -230,7 +230,7 @@ async function agentOf(days: number, authority = keys.authority, age = 365): Pro
 }
 
 async function until(what: string, holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + 10_000;
+  const endMs = performance.now() + 60_000;
   while (!holds()) {
     if (performance.now() > endMs) throw new Error(`waited for: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 5));

@@ -6,7 +6,7 @@ import { createPart } from '../../../../src/views/tabs/create-part.js';
 import type { TabWorld } from '../../../../src/views/tabs/live-part.js';
 import { FakeServices, fillServices } from '../../../harness/fake-services.js';
 
-const SOON = { timeout: 10_000 };
+const SOON = { timeout: 60_000 };
 const ending: (() => unknown)[] = [];
 
 afterEach(async () => {

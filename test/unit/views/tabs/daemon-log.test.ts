@@ -1,5 +1,5 @@
 /** The log of a daemon: its end, what comes, and why there is none. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
@@ -25,9 +25,9 @@ test('the log of the leader is followed', async () => {
     { part: 'daemonLog' },
   );
   const rows = () => (part.value()?.rows ?? []) as readonly string[];
-  await vi.waitFor(() => expect(rows()).toContain('{"msg":"elected"}'));
+  await expect.poll(() => rows()).toContain('{"msg":"elected"}');
   text += '{"msg":"an agent came"}\n';
-  await vi.waitFor(() => expect(rows()).toContain('{"msg":"an agent came"}'), 5_000);
+  await expect.poll(() => rows()).toContain('{"msg":"an agent came"}');
   part.close();
 });
 
@@ -37,13 +37,13 @@ function missing(): never {
 
 test('a daemon without a file says where its log is', async () => {
   const part = daemonLogPart(worldOf(missing), { part: 'daemonLog' });
-  await vi.waitFor(() => expect(part.value()).toMatchObject({ status: 'failed' }));
+  await expect.poll(() => part.value()).toMatchObject({ status: 'failed' });
   expect(part.value()?.note).toMatch(/the leader was started without --external-log-file/);
   part.close();
 });
 
 test('an agent whose address is not known says so', async () => {
   const part = daemonLogPart(worldOf(missing), { part: 'daemonLog', agent: 'S1' });
-  await vi.waitFor(() => expect(part.value()).toMatchObject({ status: 'failed', note: 'its address is not known' }));
+  await expect.poll(() => part.value()).toMatchObject({ status: 'failed', note: 'its address is not known' });
   part.close();
 });
