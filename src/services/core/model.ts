@@ -117,6 +117,8 @@ export interface Reservation {
   readonly state: ReservationState;
   /** Its app was scaled down: it is kept for when it grows again. */
   readonly isSpare?: boolean | undefined;
+  /** When it last became spare that way. */
+  readonly usedUntil?: number | undefined;
   readonly createdAt: number;
   /** Of a pod, whose tasks and executor end one after the other: those of all of them. */
   readonly cpus?: number | undefined;

@@ -47,7 +47,9 @@ export function addResidents(context: Context, book: AppBook, launch: Decision['
   setAsideSurplus(context, book);
   const kept = keptOf(books, book);
   const isVacant = ({ instanceId }: Reservation): boolean => !book.instances.has(instanceId);
-  const [needed, spares] = [kept.filter(({ isSpare }) => isSpare !== true), kept.filter(({ isSpare }) => isSpare)];
+  const needed = kept.filter(({ isSpare }) => isSpare !== true);
+  // An app that rests and comes back has the data that it had, not what was put aside long before.
+  const spares = kept.filter(({ isSpare }) => isSpare).sort((a, b) => (b.usedUntil ?? 0) - (a.usedUntil ?? 0));
   const room = Math.max(0, book.app.spec.instances - needed.length - homelessOf(books, book).length);
   const homes = [...needed.filter(isVacant), ...spares.slice(0, room).filter(isVacant)];
   const versions = launch.flatMap(({ version, count }) => Array.from({ length: count }, () => version));
@@ -66,7 +68,8 @@ function setAsideSurplus(context: Context, book: AppBook): void {
   const surplus = needed.length - book.app.spec.instances;
   if (surplus <= 0) return;
   const idle = needed.filter(({ instanceId }) => (book.instances.get(instanceId)?.phase ?? 'stopping') === 'stopping');
-  for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true });
+  const usedUntil = context.now.unixMs;
+  for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true, usedUntil });
 }
 
 /** Oldest first. */

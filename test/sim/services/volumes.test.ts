@@ -67,7 +67,7 @@ const BUGS = [
   bug(
     'who is scaled away loses its data',
     'residents.ts',
-    '{ ...reservation, isSpare: true }',
+    '{ ...reservation, isSpare: true, usedUntil }',
     "{ ...reservation, state: 'released' }",
   ),
   bug(
