@@ -107,9 +107,13 @@ describe('mesoctl dev', () => {
     const api = /apps and jobs (\S+)\/v2\/apps/.exec(dev.stderr)?.[1] ?? '';
     await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4, env: { MARK } });
     await running(api, '/web', 4);
+    // Apps and jobs of root's cluster run as nobody.
+    const master = /--master (\S+)/.exec(dev.stderr)?.[1] ?? '';
+    const listed = await mesoctl(['job', 'run', 'look', '--master', master, '--', 'ls "$MESOS_SANDBOX"']);
     expect(findProcesses(MARK).length).toBeGreaterThanOrEqual(4);
     dev.child.kill('SIGINT');
     expect((await dev.done).status).toBe(130);
+    expect(listed).toMatchObject({ status: 0, stdout: expect.stringContaining('stdout\n') });
   });
 
   it('runs a local command beside the cluster, with its address, input and exit status', async () => {

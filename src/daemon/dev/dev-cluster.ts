@@ -6,7 +6,7 @@
  * container runs with less isolation than `isolation` says.
  */
 
-import { mkdtemp, rm, rmdir } from 'node:fs/promises';
+import { chmod, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -94,6 +94,8 @@ async function startParts(
     () => rm(directory, { recursive: true, force: true, maxRetries: 3 }),
     REMOVE_DEADLINE_MS,
   );
+  // Tasks of other users, as apps are, have to reach their sandboxes by their paths.
+  if (process.geteuid?.() === 0) await chmod(directory, 0o711);
   const cgroupsRoot = `mesoctl-dev-${process.pid}`;
   lifecycle.defer('cgroups', () => removeCgroup(cgroupsRoot));
   const patience = isImpatient === true ? IMPATIENCE : {};
