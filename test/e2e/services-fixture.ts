@@ -86,8 +86,8 @@ export async function ask(
     const response = await fetch(`${api}${path}`, {
       method,
       ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-      // A change that is only slow must not be sent twice: the second one would be refused.
-      signal: AbortSignal.timeout(method === 'GET' ? 5_000 : 40_000),
+      // These must not be sent twice for being slow: the second one would be refused.
+      signal: AbortSignal.timeout(method === 'POST' || method === 'DELETE' ? 40_000 : 5_000),
     }).catch(() => undefined);
     if (response === undefined || response.status >= 500) return undefined;
     if (response.ok) return response;

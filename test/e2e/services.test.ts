@@ -10,6 +10,7 @@ import {
   apiBeside,
   ask,
   idsOf,
+  lastApiOf,
   running,
   type SeenApp,
   type SeenTask,
@@ -220,11 +221,13 @@ describe('who schedules', () => {
     const after = idsOf(await running(other, '/web', 3));
     const newer = (await store.holderOf('scheduler'))?.value;
     if (isAlive(pid)) process.kill(pid, 'SIGCONT');
-    await until(
-      'it passes on again',
-      async () => (await ask(leader, '/v2/apps')).headers.get('x-marathon-leader') === `http://${newer}`,
-    );
-    expect(idsOf(await running(leader, '/web', 3))).toEqual(after);
+    // On a slow machine its master has replaced it by now, with one at another port.
+    const woken = await until('it passes on again', async () => {
+      const api = master && lastApiOf(master);
+      const answer = await fetch(`${api}/v2/apps`, { signal: AbortSignal.timeout(5_000) }).catch(() => undefined);
+      return answer?.headers.get('x-marathon-leader') === `http://${newer}` ? api : undefined;
+    });
+    expect(idsOf(await running(woken, '/web', 3))).toEqual(after);
     expect(after).toEqual(expect.arrayContaining([...before]));
     store.close();
   });
