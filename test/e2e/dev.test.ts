@@ -1,32 +1,26 @@
 /** `mesoctl dev` as on the README's first line: exact output, exit statuses, and nothing left behind. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { findProcesses, mesoctlPath } from '../harness/process.mjs';
 import { CliRun, mesoctl } from './cli-process.js';
 import { ask, running, SLEEP } from './services-fixture.js';
 
+const PREFIX = 'mesoctl-dev-';
 const CGROUP_MOUNTS = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified'];
 /** In the environment of every process of a run, tasks included only if they inherit it. */
 const MARK = `dev-test-${process.pid}`;
 
-function leftovers() {
-  const named = (dir: string) =>
-    existsSync(dir) ? readdirSync(dir).filter((name) => name.startsWith('mesoctl-dev-')) : [];
-  return {
-    directories: named(tmpdir()),
-    cgroups: CGROUP_MOUNTS.flatMap(named),
-    mounts: readFileSync('/proc/mounts', 'utf8')
-      .split('\n')
-      .filter((line) => line.includes('mesoctl-dev-')),
-    processes: findProcesses('mesoctl-dev-'),
-    marked: findProcesses(MARK),
-  };
-}
+/** Tests in other files run `dev` at the same time: these have a directory of their own. */
+const scratch = mkdtempSync(join(tmpdir(), 'dev-'));
+chmodSync(scratch, 0o1777);
+vi.stubEnv('TMPDIR', scratch);
 
-const before = leftovers();
+const named = (dir: string) => (existsSync(dir) ? readdirSync(dir).filter((name) => name.startsWith(PREFIX)) : []);
+const cgroupsBefore = CGROUP_MOUNTS.flatMap(named);
 
 const schedulerPath = fileURLToPath(new URL('./faulted-scheduler.mjs', import.meta.url));
 const NOBODY = 65534;
@@ -41,9 +35,20 @@ function othersCanRunIt(): boolean {
   );
 }
 
-afterEach(() => {
-  expect(leftovers()).toEqual(before);
+afterEach(async () => {
+  const ours = join(scratch, PREFIX);
+  const mounts = readFileSync('/proc/mounts', 'utf8').split('\n');
+  expect({
+    directories: named(scratch),
+    mounts: mounts.filter((line) => line.includes(ours)),
+    processes: findProcesses(ours),
+    marked: findProcesses(MARK),
+  }).toEqual({ directories: [], mounts: [], processes: [], marked: [] });
+  // Those of the others go when they end; nobody would remove one of ours any more.
+  await expect.poll(() => CGROUP_MOUNTS.flatMap(named).filter((name) => !cgroupsBefore.includes(name))).toEqual([]);
 });
+
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 describe('mesoctl dev', () => {
   it('runs the command of the README: its output on stdout, ours on stderr', async () => {
