@@ -100,7 +100,8 @@ describe('a layer', () => {
     const given = new AbortController();
     await layerThat([(_request, response) => response.write(DATA.subarray(0, 7))]);
     const fetched = collect(source.openLayer(layer, given.signal));
-    setTimeout(() => given.abort(), 50);
+    await expect.poll(() => ranges).toHaveLength(1);
+    given.abort();
     await expect(fetched).rejects.toThrow();
     expect(ranges).toHaveLength(1);
   });
