@@ -3,15 +3,15 @@
  * rules. Pure.
  */
 
-import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
-import { absoluteId, segmentsOf } from './app-id.js';
+import { absoluteId } from './app-id.js';
+import { rolesFor } from './app-roles.js';
 import { faultsOfApp } from './app-rules.js';
 import { type AppJson, sent } from './app-shape.js';
 import type { AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { withNewKeys } from './old-keys.js';
-import { RESIDENT_ROLE, residentChangeFaults } from './resident-rules.js';
+import { residentChangeFaults } from './resident-rules.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
 
@@ -39,9 +39,8 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'it is missing' }]);
   const { app, faults } = withNewKeys(read);
   const whole = isPartial && existing !== undefined ? { ...keptFor(app, existing), ...app } : app;
-  const usual = rolesFor(absoluteId(id, base), existing, enforceRole);
-  const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined);
-  const { role, roles } = isResident === true ? rolesOfResident(usual, whole, existing) : usual;
+  const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
+  const { role, roles } = rolesFor(absoluteId(id, base), whole, { enforceRole, existing, isResident });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
   const spec: AppSpec = {
     ...complete,
@@ -78,29 +77,4 @@ function keptFor(given: AppJson, existing: AppSpec): AppJson {
       ? { portDefinitions }
       : {}),
   };
-}
-
-/** The role of an app that names none, and those that it may name. */
-export function rolesFor(
-  id: string,
-  existing: AppSpec | undefined,
-  enforceRole: boolean,
-): { role: string; roles: string[] } {
-  const [top, ...below] = segmentsOf(id);
-  const ofGroup = top === undefined || below.length === 0 ? undefined : top;
-  const role = enforceRole && ofGroup !== undefined ? ofGroup : DEFAULT_ROLE;
-  const others = enforceRole ? [] : [ofGroup];
-  const roles = [role, ...others, existing?.role].filter((name) => name !== undefined);
-  return { role, roles: [...new Set(roles)] };
-}
-
-/** It needs one to reserve for, and keeps it. Unless its group decides it may name any: that of another Marathon is whatever its flags said. */
-export function rolesOfResident(
-  usual: ReturnType<typeof rolesFor>,
-  { role: named }: Pick<AppJson, 'role'>,
-  existing: AppSpec | undefined,
-): ReturnType<typeof rolesFor> {
-  const role =
-    [existing?.role, usual.role].find((name) => name !== undefined && name !== DEFAULT_ROLE) ?? RESIDENT_ROLE;
-  return { role, roles: usual.role === DEFAULT_ROLE ? [named ?? role] : usual.roles };
 }

@@ -1,5 +1,6 @@
 /** A pod as JSON to the one form that everything else works with: an app with `pod`. Pure. */
 import { absoluteId } from './app-id.js';
+import { rolesFor } from './app-roles.js';
 import type { AppJson } from './app-shape.js';
 import type { AppNetwork, AppSpec } from './app-spec.js';
 import { completeApp, persistentOf } from './complete-app.js';
@@ -7,7 +8,7 @@ import { podAsApp } from './pod-as-app.js';
 import { faultsOfPod, podChangeFaults } from './pod-rules.js';
 import { type PodJson, sentPod } from './pod-shape.js';
 import type { PodContainer } from './pod-spec.js';
-import { type ReadAppOptions, readApp, rolesFor, rolesOfResident, rolloutOf } from './read-app.js';
+import { type ReadAppOptions, readApp, rolloutOf } from './read-app.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
 import { writePod } from './write-pod.js';
@@ -26,8 +27,7 @@ export function readPod(
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
   const keys = appKeysOf(pod, existing);
-  const usual = rolesFor(id, existing, enforceRole);
-  const { role, roles } = keys.container === undefined ? usual : rolesOfResident(usual, pod, existing);
+  const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident: keys.container !== undefined });
   const app = completeApp(keys, { id, base: '/', role });
   const { executorResources, legacySharedCgroups } = pod;
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>

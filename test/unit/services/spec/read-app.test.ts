@@ -175,6 +175,12 @@ describe('ids and roles', () => {
     expect(faults({ id, cmd: 'x' })).toEqual([expect.stringMatching(/^\/id: /)]);
   });
 
+  test('the role of another Marathon is taken, also where only the accepted ones name it', () => {
+    expect(read({ ...web, role: 'slave_public' }).role).toBe('slave_public');
+    expect(read({ ...web, acceptedResourceRoles: ['*', 'slave_public'] }).role).toBe('slave_public');
+    expect(faults({ ...web, acceptedResourceRoles: ['a', 'b'] })).toEqual([expect.stringMatching(/^\/accepted/)]);
+  });
+
   test('a group can be the only role', () => {
     expect(read(web, { enforceRole: true }).role).toBe('shop');
     expect(read({ ...web, role: 'shop' }).role).toBe('shop');
@@ -215,7 +221,7 @@ describe('rules', () => {
     ['GPUs for Docker', { gpus: 1, container: image }, '/gpus: '],
     ['a name with =', { env: { 'A=B': 'x' } }, '/env/A=B: '],
     ['a secret', { env: { A: { secret: 's' } } }, '/env/A: this version has no secrets'],
-    ['foreign offers', { acceptedResourceRoles: ['other'] }, '/acceptedResourceRoles: '],
+    ['foreign offers', { role: 'shop', acceptedResourceRoles: ['other'] }, '/acceptedResourceRoles: '],
     ['no offers', { acceptedResourceRoles: [] }, '/acceptedResourceRoles: '],
     ['a pattern without end', { constraints: [['rack', 'LIKE', '(']] }, '/constraints(0): '],
     ['UNIQUE with a value', { constraints: [['rack', 'UNIQUE', '1']] }, '/constraints(0): '],
