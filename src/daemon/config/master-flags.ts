@@ -112,7 +112,7 @@ export const MASTER_FLAGS = {
   ),
   roles: optionalFlag<readonly string[]>({
     name: 'roles',
-    summary: 'the only roles that frameworks may use (default: any)',
+    summary: 'the only roles that frameworks may use, besides * (default: any)',
     kind: kinds.list('ROLE,...', checkRoles),
     group: 'cluster',
   }),

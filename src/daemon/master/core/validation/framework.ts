@@ -30,7 +30,8 @@ export function checkedFacts(
 }
 
 function flagsRejection({ roles, rootSubmissions }: Rules, info: mesos.FrameworkInfo): Rejection | undefined {
-  const unlisted = roles === undefined ? undefined : rolesOfFramework(info).find((role) => !roles.includes(role));
+  // As in Mesos, the default role need not be listed.
+  const unlisted = rolesOfFramework(info).find((role) => role !== '*' && roles?.includes(role) === false);
   if (unlisted !== undefined)
     return reject('invalid', `role '${unlisted}' is not among the roles of this master (--roles)`);
   return info.user === 'root' && !rootSubmissions
