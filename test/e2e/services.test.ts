@@ -102,6 +102,22 @@ test('without services a command about apps says how to start them', async () =>
   }
 });
 
+test('an app of a role that the masters do not list waits, and keeps no other from running', async () => {
+  cluster = await startServicesCluster({ masterArgs: ['--roles', 'web'] });
+  const {
+    apis: [api = ''],
+    master,
+  } = cluster;
+  await ask(api, '/v2/apps', { ...SLEEP, id: '/unlisted', role: 'hr' });
+  await ask(api, '/v2/apps', { ...SLEEP, id: '/listed', role: 'web' });
+  await running(api, '/listed', 1);
+  process.kill(await pidBeside(master), 'SIGKILL');
+  await ask(api, '/v2/apps', { ...SLEEP, id: '/usual' });
+  await running(api, '/usual', 1);
+  expect(await (await ask(api, '/v2/apps/unlisted/tasks')).json()).toEqual({ tasks: [] });
+  expect(master.log()).toContain('their roles are not among --roles');
+});
+
 describe('health checks', () => {
   test('see an app that answers, and end one that does not, again and again', async () => {
     cluster = await startServicesCluster();

@@ -14,11 +14,12 @@ import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ServicesEvent } from '../core/protocol.js';
 import type { ShellEffect } from './event-loop.js';
+import { askListedRoles } from './listed-roles.js';
 
 export interface FrameworkOptions {
   /** How masters are reached. */
   readonly client: Pick<SchedulerClientOptions, 'access' | 'lease' | 'masters'>;
-  readonly operator: Pick<OperatorClient, 'callExtension' | 'getFrameworks'>;
+  readonly operator: Pick<OperatorClient, 'call' | 'callExtension' | 'getFrameworks'>;
   /** Of tasks that name none. */
   readonly user: string;
   /** Where we are. */
@@ -60,7 +61,10 @@ export class Framework {
   #id: string | undefined;
   /** The masters give the framework that of our login. */
   #principal: string | undefined;
+  /** Of all that is wanted. */
   #roles: readonly string[] = ['*'];
+  /** undefined: the masters take any. */
+  #listed: ReadonlySet<string> | undefined;
   readonly #suppressed = new Set<string>();
   #client: SchedulerClient | undefined;
   /** What the masters have been told of them. */
@@ -72,8 +76,9 @@ export class Framework {
 
   /** Until the signal. `id`: of a framework that there is. Rejects where the masters do not have us. */
   async run(id: string | undefined): Promise<void> {
-    const { logger, signal } = this.#options;
+    const { logger, operator, signal } = this.#options;
     this.#id = id;
+    this.#listed = await this.#insist(() => askListedRoles(operator, signal));
     if (this.#options.client.access !== undefined) this.#principal = await this.#whoAmI();
     while (!signal.aborted) {
       try {
@@ -101,6 +106,11 @@ export class Framework {
     if (effect.kind === 'revive') for (const role of effect.roles) this.#suppressed.delete(role);
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
+    else if (effect.kind === 'suppress' || effect.kind === 'revive') {
+      // Without any it would be about all.
+      const roles = this.#onlyListed(effect.roles);
+      if (client !== undefined && roles.length > 0) this.#send(effect.kind, call(client, { ...effect, roles }));
+    }
     // Whatever of these is lost comes again: offers are void after a reconnection, updates and kills are repeated.
     else if (client !== undefined) this.#send(effect.kind, call(client, effect));
   }
@@ -111,7 +121,7 @@ export class Framework {
     this.#client = new SchedulerClient({
       ...client,
       framework: { ...this.#info(), id: this.#id === undefined ? undefined : { value: this.#id } },
-      suppressedRoles: [...this.#suppressed],
+      suppressedRoles: this.#suppressedRoles(),
       waitForMaster: true,
       signal,
     });
@@ -119,7 +129,10 @@ export class Framework {
   }
 
   #info(): mesos.FrameworkInfo {
-    const { hostname, url, user } = this.#options;
+    const { hostname, logger, url, user } = this.#options;
+    const roles = this.#onlyListed(this.#roles);
+    const unlisted = this.#roles.filter((role) => !roles.includes(role));
+    if (unlisted.length > 0) logger.warn({ roles: unlisted }, 'apps and jobs wait: their roles are not among --roles');
     return {
       name: NAME,
       user,
@@ -127,7 +140,7 @@ export class Framework {
       webui_url: url,
       checkpoint: true,
       failover_timeout: FAILOVER_TIMEOUT_SECONDS,
-      roles: [...this.#roles],
+      roles: roles.length === 0 ? ['*'] : roles,
       capabilities: CAPABILITIES.map((type) => ({ type })),
     };
   }
@@ -173,10 +186,17 @@ export class Framework {
   }
 
   #tellRoles(client: SchedulerClient): void {
-    const roles = this.#roles;
-    this.#toldRoles = roles;
-    const suppressed_roles = roles.filter((role) => this.#suppressed.has(role));
+    this.#toldRoles = this.#roles;
+    const suppressed_roles = this.#suppressedRoles();
     this.#send('roles', client.updateFramework({ framework_info: this.#info(), suppressed_roles }));
+  }
+
+  #suppressedRoles(): string[] {
+    return this.#onlyListed(this.#roles).filter((role) => this.#suppressed.has(role));
+  }
+
+  #onlyListed(roles: readonly string[]): string[] {
+    return roles.filter((role) => this.#listed?.has(role) !== false);
   }
 
   #send(what: string, sent: Promise<void>): void {
