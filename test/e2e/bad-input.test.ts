@@ -496,12 +496,14 @@ function surplusOf(after: Readonly<Record<string, number>>, before: Readonly<Rec
 test('after all of this no socket and no timer is left over', async () => {
   const before = openHandles();
   const streams = await Promise.all(Array.from({ length: 50 }, () => subscribe()));
-  const operators = Array.from({ length: 50 }, (_, i) => {
-    const path = i % 2 === 0 ? OPERATOR : EXTENSION;
-    return new Subscriber(port, path, { type: 'SUBSCRIBE' });
-  });
-  // The extension stream beats only in a second without news.
-  await Promise.all(operators.map((operator, i) => operator.waitFor(i % 2 === 0 ? 'HEARTBEAT' : 'SNAPSHOT_END')));
+  // One after the other: each is sent the whole state, and while the master writes fifty of them the headers of others come too late.
+  const operators: Subscriber[] = [];
+  for (let i = 0; i < 50; i++) {
+    const operator = new Subscriber(port, i % 2 === 0 ? OPERATOR : EXTENSION, { type: 'SUBSCRIBE' });
+    operators.push(operator);
+    // The extension stream beats only in a second without news.
+    await operator.waitFor(i % 2 === 0 ? 'HEARTBEAT' : 'SNAPSHOT_END');
+  }
   const agents = Array.from({ length: 20 }, (_, i) => new LinkedAgent(port, 'cpus:1;mem:64', 6000 + i));
   const ids = await Promise.all(agents.map((agent) => agent.registered()));
   const bad = Array.from({ length: 100 }, (_, i) => post(port, SCHEDULER, `{"broken":${i}`));
