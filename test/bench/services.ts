@@ -101,8 +101,12 @@ async function large(site: ServicesSite): Promise<void> {
   });
   await sleep(10_000);
   const { pid } = site;
-  const share = await shareOf(() => usageOf(pid).cpuSeconds);
-  console.log(`at rest: ${share.toFixed(1)} % of a core, ${usageOf(pid).rssMb.toFixed(0)} MB`);
+  // Several: a full collection falls into one of them.
+  const shares: string[] = [];
+  while (shares.length < 4) shares.push((await shareOf(() => usageOf(pid).cpuSeconds)).toFixed(1));
+  console.log(
+    `at rest, ${WATCH_SECONDS} s each: ${shares.join(', ')} % of a core, ${usageOf(pid).rssMb.toFixed(0)} MB`,
+  );
 
   const { launched } = site.tasks;
   const startedMs = performance.now();
@@ -124,7 +128,7 @@ async function large(site: ServicesSite): Promise<void> {
   );
 }
 
-/** The server is in this process, and so is the bare client, whose share is that of both less the server's alone. */
+/** Server and bare client are in this process: what the client costs is what both do, less the server alone. */
 async function checks(site: ServicesSite): Promise<void> {
   let served = 0;
   const server = createServer((_, response) => response.end(`${++served}`)).listen(0, '127.0.0.1');
