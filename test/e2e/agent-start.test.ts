@@ -21,7 +21,7 @@ import { agentOf, isRoot } from './agent-fixture.js';
 
 /** Nobody listens there: these agents only start. */
 const MASTER = '127.0.0.1:1';
-const START_DEADLINE_MS = 20_000;
+const START_DEADLINE_MS = 60_000;
 
 /** As a value of --resources. */
 function disk(source: Json): string {

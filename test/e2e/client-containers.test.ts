@@ -2,12 +2,14 @@
  * Containers that clients launch by an agent's API, with a real agent that is killed and started again: their files, their ends, and what
  * mesoctl tells of them.
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Json, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
+import { postAhead } from '../harness/post-ahead.js';
 import { until } from '../harness/process.mjs';
 import { agentOf, Framework, findMarked, isRoot, startAgentCluster } from './agent-fixture.js';
 import { mesoctl } from './cli-process.js';
@@ -119,10 +121,11 @@ describe.skipIf(!isRoot)('containers of clients', () => {
     await agentOf(cluster).restart();
     expect(await wait({ value: 'short', parent })).toEqual({ exit_status: 4 << 8 });
     expect(findMarked(mark)).not.toEqual([]);
-    const waited = wait({ value: 'long', parent });
+    const wait_container = { container_id: { value: 'long', parent } };
+    const waited = await postAhead(`${agentOf(cluster).url}/api/v1`, { type: 'WAIT_CONTAINER', wait_container });
     await task.kill();
     await task.ended();
-    expect(await waited).toEqual({ exit_status: 9 });
+    expect(JSON.parse(await waited.answer).wait_container).toEqual({ exit_status: 9 });
     expect([findMarked(mark), await wait({ value: 'short', parent })]).toEqual([[], 404]);
   });
 });

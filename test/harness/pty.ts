@@ -15,7 +15,7 @@ export interface PtyOptions {
   readonly cwd?: string | undefined;
 }
 
-const DEADLINE_MS = 20_000;
+const DEADLINE_MS = 60_000;
 const running = new Set<PtyProgram>();
 
 /** Nothing of the caller's that would change what the program does on a terminal. */

@@ -6,6 +6,7 @@ import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
 import type * as agent from '../../../src/wire/gen/agent.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { buildSupervisor, findProcesses, isRoot } from '../../contract/containerizer/fixture.js';
+import { postAhead } from '../../harness/post-ahead.js';
 import { until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';
 import { FRAMEWORK_ID } from './core-harness.js';
@@ -159,10 +160,13 @@ describe.skipIf(!isRoot)('containers of clients on this machine', () => {
       await start();
       for (let i = 0; i < 2; i++) expect(await wait(short)).toEqual({ exit_status: 6 << 8 });
       expect(findProcesses(`sleep ${mark}`)).toHaveLength(2);
-      const waited = wait(long);
+      const waited = await postAhead(`${running.url}/api/v1`, {
+        type: 'WAIT_CONTAINER',
+        wait_container: { container_id: long },
+      });
       writeFileSync(join(sandboxOf(), '../go'), '');
       await fixture.master.waitFor('t1', 'TASK_FINISHED');
-      expect(await waited).toEqual({ exit_status: 9 });
+      expect(JSON.parse(await waited.answer).wait_container).toEqual({ exit_status: 9 });
       expect(findProcesses(mark)).toEqual([]);
       expect(await wait(short)).toBeUndefined();
     });
