@@ -65,6 +65,7 @@ class Daemon {
         this.binPath,
         ...spec.command,
         ...['--port', String(port), '--ready-file', spec.readyFile, '--work-dir', spec.workDir],
+        ...this.#raftPortArgs([...spec.args, ...extraArgs]),
         ...spec.args,
         ...extraArgs,
       ],
@@ -81,6 +82,13 @@ class Daemon {
     this.address = `${this.ip}:${this.port}`;
     this.url = this.ready.url ?? `http://${this.address}`;
     return this;
+  }
+
+  /** A master that began on any port is given that one again, and would take the tenth above it for Raft, which anybody may have. */
+  #raftPortArgs(given) {
+    const isChosen = this.#spec.port !== 0 || given.some((arg) => /^--(raft.port|peers)/.test(arg));
+    const before = this.ready?.raftAddress;
+    return isChosen || before === undefined ? [] : ['--raft-port', before.slice(before.lastIndexOf(':') + 1)];
   }
 
   log() {
