@@ -132,7 +132,7 @@ describe('the first hour', () => {
     const args = ['app', 'run', 'shown', '--port', 'http', '--', 'python3 -m http.server $PORT'];
     const terminal = new PtyProgram({ command: process.execPath, args: [mesoctlPath, ...args], columns: 120, env });
     expect(await terminal.exited).toMatchObject({ code: 0 });
-    const lines = (await terminal.screen())
+    const lines = (await terminal.waitForText('http://'))
       .split('\n')
       .map((line) => words(line.trimEnd()))
       .filter((line) => line !== '');

@@ -45,11 +45,16 @@ describe.skipIf(!isRoot)('output of tasks', () => {
   it('loses nothing to a follower that reads across rotations', async () => {
     await agent.dispose();
     agent = await Agent.open({ maxLogSizeBytes: 4000, maxLogFiles: 5 });
+    // It waits for its reader after each half of a file: of two rotations at once this one would miss the first.
+    const wait = '[ $((i % 100)) = 0 ] && until [ -e read-$i ]; do sleep 0.01; done';
     const launched = await agent.shell(
-      'i=0; while [ $i -lt 600 ]; do echo "line $i of the task"; i=$((i+1)); [ $((i % 20)) = 0 ] && sleep 0.01; done',
+      `i=0; while [ $i -lt 600 ]; do echo "line $i of the task"; i=$((i+1)); ${wait}; done`,
     );
     const dir = launched.checkpoint.sandboxDir;
-    const text = await follow(join(dir, 'stdout'), () => agent.ends.has(launched.containerId));
+    const text = await follow(join(dir, 'stdout'), (read) => {
+      writeFileSync(join(dir, `read-${read.split('\n').length - 1}`), '');
+      return agent.ends.has(launched.containerId);
+    });
     expect(text).toBe(Array.from({ length: 600 }, (_, i) => `line ${i} of the task\n`).join(''));
     expect(existsSync(join(dir, 'stdout.2'))).toBe(true);
   });
@@ -115,17 +120,17 @@ describe.skipIf(!isRoot)('output of tasks', () => {
 });
 
 /** As a follower does: reads an open file to its end, then the file that took its name. */
-async function follow(path: string, isOver: () => boolean): Promise<string> {
+async function follow(path: string, isOver: (read: string) => boolean): Promise<string> {
   let text = '';
-  let fd = await until('the log', () => (existsSync(path) ? openSync(path, 'r') : undefined));
+  let fd = await until('the log', () => openIfThere(path));
   const chunk = Buffer.alloc(65536);
   const drain = (): void => {
     for (let got = readSync(fd, chunk); got > 0; got = readSync(fd, chunk)) text += chunk.toString('utf8', 0, got);
   };
   await until('the end of the task', () => {
-    const over = isOver();
+    const over = isOver(text);
     drain();
-    for (let next = openSync(path, 'r'); ; next = openSync(path, 'r')) {
+    for (let next = openIfThere(path); next !== undefined; next = openIfThere(path)) {
       if (fstatSync(next).ino === fstatSync(fd).ino) {
         closeSync(next);
         break;
@@ -139,4 +144,14 @@ async function follow(path: string, isOver: () => boolean): Promise<string> {
   });
   closeSync(fd);
   return text;
+}
+
+/** In the middle of a rotation no file has the name. */
+function openIfThere(path: string): number | undefined {
+  try {
+    return openSync(path, 'r');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
 }
