@@ -6,7 +6,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { isRejection } from '../base/rejection.js';
-import { nameIn, verifyNode } from '../security/certificates/verify-node.js';
+import { fingerprintOfAuthority, isOf, nameIn, verifyNode } from '../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../security/identity.js';
 import type { KeyRing } from './key-ring.js';
 import { serverOf } from './trust.js';
@@ -35,6 +35,16 @@ export function peerOf(socket: Socket): NodeName | undefined {
   const node = found === undefined || isRejection(found) || identity.revoked?.has(found.id) ? undefined : found;
   known.set(socket, { identity, node });
   return node;
+}
+
+/** Fingerprint of the authority by which `peerOf` knows the node. */
+export function authorityOfPeer(socket: Socket): string | undefined {
+  if (peerOf(socket) === undefined) return undefined;
+  const authorities = rings.get(socket)?.identity.authorities ?? [];
+  // Only during a rotation is the signature checked once more.
+  const certificate = authorities.length > 1 ? certificateOf(socket) : undefined;
+  const found = authorities.find((one) => certificate === undefined || isOf(certificate, [one]));
+  return found && fingerprintOfAuthority(found);
 }
 
 /** What the client has shown, whoever signed it. It has proved that it has the key. */

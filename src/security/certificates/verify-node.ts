@@ -56,6 +56,11 @@ export function fingerprintOf(certificate: X509Certificate): string {
   return certificate.fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
+/** The same of an authority, PEM. */
+export function fingerprintOfAuthority(authority: string): string {
+  return fingerprintOf(authorityOf(authority));
+}
+
 /** Whether `key` is that of `certificate`; false as well for what is neither. */
 export function isKeyOf(key: string, certificate: string): boolean {
   try {

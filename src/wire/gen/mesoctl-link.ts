@@ -100,11 +100,14 @@ export interface TrunkRecord_Open {
   is_encrypted: boolean;
   /** whose certificate the agent has shown */
   node_id?: string | undefined;
+  /** that has signed it: SHA-256 of its certificate, in hexadecimal */
+  authority?: string | undefined;
 }
 export const TrunkRecord_Open: MessageType<TrunkRecord_Open> = messageType('mesoctl.link.v1.TrunkRecord.Open', () => [
   { no: 1, name: "remote_ip", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "is_encrypted", label: 'required', kind: 'scalar', scalar: 'bool' },
   { no: 3, name: "node_id", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "authority", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Hello {

@@ -406,6 +406,21 @@ describe('in a secured cluster', () => {
     expect(agent.events).toEqual(['up 1 carried', 'lost term-over']);
   });
 
+  test('nor one that has not heard of the end of an authority', async () => {
+    const { agent, change, masters } = await startSecured();
+    const [a, b] = masters;
+    const next = newAuthority();
+    change(0, { authorities: [next.certificate] });
+    change(1, { authorities: [next.certificate, authority.certificate] });
+    const through = (keys: Trust['keys']) => new FakeAgent([b, b], { trust: { keys, role: 'master' } });
+    await up(through(ringOf(next, 'agent', { authorities: [authority.certificate] })), 'up 1 carried');
+    const before = b.sockets.links.length;
+    const late = through(ringOf(authority, 'agent'));
+    await until('an answer', () => late.last !== undefined || b.sockets.links[before]?.destroyed === true);
+    expect(late.events).toEqual([]);
+    await pong(agent, a);
+  });
+
   test('all links of a standby end when that is revoked', async () => {
     const { agent, change, masters } = await startSecured();
     const { connectionId } = await pong(agent, masters[0]);

@@ -7,7 +7,7 @@
  */
 import type { Socket } from 'node:net';
 import { isRejection } from '../../../base/rejection.js';
-import { certificateOf, peerOf } from '../../../net/peer.js';
+import { authorityOfPeer, certificateOf, peerOf } from '../../../net/peer.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import { LinkRecord } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkPeer } from '../link-acceptor.js';
@@ -68,6 +68,11 @@ export class HeldLink implements Passage {
 
   get state(): HeldState {
     return this.#state;
+  }
+
+  /** Fingerprint of the one that has signed the agent's certificate, while this master counts it. */
+  get authority(): string | undefined {
+    return authorityOfPeer(this.#socket);
   }
 
   /** Hands its Hello to a leader, or to who will refuse it. */

@@ -149,7 +149,8 @@ export class LinkRelay {
     const { trunk, isPatient } = this.#dialer;
     const acceptor = this.#parts.acceptor();
     if (trunk !== undefined) {
-      const agent = { remote_ip: peer.remoteIp, is_encrypted: peer.isEncrypted, node_id: peer.nodeId };
+      const { authority } = link;
+      const agent = { remote_ip: peer.remoteIp, is_encrypted: peer.isEncrypted, node_id: peer.nodeId, authority };
       link.begin('carried', (toAgent) => trunk.open(agent, toAgent));
     } else if (acceptor.leadership.leading || !(this.#trunks.isElected || isPatient))
       link.begin('own', (toAgent) => acceptor.open(peer, toAgent));

@@ -1,13 +1,15 @@
 /**
  * The leader's end of trunks: takes them from masters of its cluster, and hands their links to the acceptor of its term.
  *
- * Invariants: a trunk belongs to one term; in a secured cluster whose link it is, is believed only from a master's certificate, and never of a node that was revoked.
+ * Invariants: a trunk belongs to one term; in a secured cluster whose link it is, is believed only from a master's certificate, and never of a node that was revoked
+ * or whose authority counts no more.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { UpgradeRefusal } from '../../../http/server.js';
 import { isRevoked, peerOf } from '../../../net/peer.js';
 import { type Caller, NOBODY } from '../../../security/caller.js';
+import { fingerprintOfAuthority } from '../../../security/certificates/verify-node.js';
 import type { TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkPeer } from '../link-acceptor.js';
 import { isForLinkPath, LINK_PATH, switchingTo } from '../link-protocol.js';
@@ -94,12 +96,14 @@ export class TrunkAcceptor {
     return isMeant ? undefined : { status: 409, message: `This master leads term ${term} of cluster ${clusterId}` };
   }
 
-  /** The standby may not have heard of a revocation yet. Where nobody has a certificate, nobody is a node. */
-  #peerOf({ is_encrypted, node_id, remote_ip }: TrunkRecord_Open): LinkPeer | undefined {
+  /** The standby may not have heard of a revocation yet, or of the end of an authority. Where nobody has a certificate, nobody is a node. */
+  #peerOf({ authority, is_encrypted, node_id, remote_ip }: TrunkRecord_Open): LinkPeer | undefined {
     const { keys } = this.#parts;
     const seen = { remoteIp: remote_ip, isEncrypted: is_encrypted, isCarried: true };
     if (keys === undefined) return { nodeId: undefined, caller: NOBODY, ...seen };
-    if (node_id === undefined || keys.identity.revoked?.has(node_id) === true) return undefined;
+    const { authorities, revoked } = keys.identity;
+    if (node_id === undefined || revoked?.has(node_id) === true) return undefined;
+    if (!authorities.some((one) => fingerprintOfAuthority(one) === authority)) return undefined;
     return { nodeId: node_id, caller: CERTIFIED, ...seen };
   }
 }
