@@ -16,6 +16,8 @@ export interface ClusterModel {
   /** Grows with every change that a view could show. */
   readonly version: number;
   readonly connection: Connection;
+  /** A snapshot has come to its end. Before that, what is empty here may not be so in the cluster. */
+  readonly hasSnapshot: boolean;
   readonly cluster: ClusterFacts;
   readonly totals: Totals;
   readonly history: History;

@@ -27,6 +27,7 @@ const MOST_COMPLETED_IN_SYNC = 3 * MOST_COMPLETED;
 export class StreamModel implements ClusterModel {
   #version = 0;
   #connection: Connection = { kind: 'connecting' };
+  #hasSnapshot = false;
   #cluster: ClusterFacts = { name: '', info: undefined, leader: '', term: 0, sight: '' };
   #totals: { readonly version: number; readonly value: Totals } | undefined;
   #history: { readonly version: number; readonly value: History } | undefined;
@@ -61,6 +62,10 @@ export class StreamModel implements ClusterModel {
 
   get connection(): Connection {
     return this.#connection;
+  }
+
+  get hasSnapshot(): boolean {
+    return this.#hasSnapshot;
   }
 
   get cluster(): ClusterFacts {
@@ -238,6 +243,7 @@ export class StreamModel implements ClusterModel {
     for (const key of tables.roles.notOf(generation)) this.#roles.remove(key);
     this.#tasks.bound(MOST_COMPLETED);
     this.#staleSinceUnixMs = undefined;
+    this.#hasSnapshot = true;
     this.#connection = { kind: 'live', lastEventUnixMs: nowUnixMs };
   }
 

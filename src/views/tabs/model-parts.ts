@@ -10,7 +10,7 @@ const SECONDS_PER_POINT = 5;
 /** `make` gets the value before. */
 export function followModel<Value extends object>(
   model: ClusterModel,
-  make: (before: Value | undefined) => Value,
+  make: (before: Value | undefined) => Value | undefined,
 ): LivePart {
   let version: number | undefined;
   let value: Value | undefined;
@@ -56,7 +56,9 @@ function connectionOf(model: ClusterModel, connection: Connection): ClusterConne
   }
 }
 
-export function totalsPart({ totals }: ClusterModel): TotalsPart {
+/** undefined: pages would say that the cluster is empty, and nobody knows that yet. */
+export function totalsPart({ hasSnapshot, totals }: ClusterModel): TotalsPart | undefined {
+  if (!hasSnapshot && totals.agentCount === 0) return undefined;
   const { agents, frameworks, tasks, oldestOffer, ...rest } = totals;
   return {
     ...rest,

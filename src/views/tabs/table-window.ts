@@ -60,8 +60,9 @@ export class TableWindow<Name extends TableName> implements LivePart {
     return true;
   }
 
-  value(): PartValue {
+  value(): PartValue | undefined {
     const { size: total } = this.#model.tables[this.#name];
+    if (total === 0 && !this.#model.hasSnapshot) return undefined;
     const madeOf = `${this.#picture.view.version} ${total}`;
     if (this.#value === undefined || this.#madeOf !== madeOf) this.#value = this.#make(total);
     this.#madeOf = madeOf;

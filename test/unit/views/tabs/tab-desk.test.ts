@@ -28,7 +28,7 @@ class World {
   retries = 0;
   #leave: (() => void)[] = [];
 
-  constructor() {
+  constructor({ hasSnapshot = true } = {}) {
     const nobody = () => {
       throw new Error('nobody is asked');
     };
@@ -47,7 +47,8 @@ class World {
       onRetry: () => this.retries++,
       onFault: (tab) => this.faults.push(tab),
     });
-    this.apply({ type: 'SUBSCRIBED', subscribed: { info, heartbeat_interval_seconds: 1 } }, { type: 'SNAPSHOT_END' });
+    this.apply({ type: 'SUBSCRIBED', subscribed: { info, heartbeat_interval_seconds: 1 } });
+    if (hasSnapshot) this.apply({ type: 'SNAPSHOT_END' });
     this.desk.open(1);
   }
 
@@ -116,6 +117,26 @@ describe('when a tab is told', () => {
     expect(world.sent).toHaveLength(before);
     await world.turn(500);
     expect(world.sent.slice(before)).toEqual([{ type: 'update', now: START + 1, heard: START }]);
+  });
+
+  it('that there is nothing, only when the first snapshot has said so', async () => {
+    world = new World({ hasSnapshot: false });
+    world.open({ part: 'totals' }, 1);
+    world.open(byHost, 2);
+    await world.turn();
+    expect([...world.parts.keys()]).toEqual([]);
+    world.apply({ type: 'SNAPSHOT_END' });
+    await world.turn();
+    expect([...world.parts.values()]).toMatchObject([{ agentCount: 0 }, { total: 0 }]);
+  });
+
+  it('of what the first snapshot has brought so far', async () => {
+    world = new World({ hasSnapshot: false });
+    world.agents('a');
+    world.open({ part: 'totals' }, 1);
+    world.open(byHost, 2);
+    await world.turn();
+    expect([...world.parts.values()]).toMatchObject([{ agentCount: 1 }, { total: 1 }]);
   });
 
   it('not before it has taken what it was told; then of everything since, once', async () => {
