@@ -25,6 +25,9 @@ export interface HttpLimits {
   readonly maxHeaderBytes: number;
 }
 
+/** Connections that wait to be accepted; the most that Linux allows by default (`net.core.somaxconn`). */
+export const ACCEPT_QUEUE = 4_096;
+
 /**
  * What an operator's call may have: an entry of the masters' log takes 4 MiB as protobuf, which are about twice as many bytes
  * of JSON. More could never be carried out.

@@ -28,7 +28,7 @@ import { type Diversion, sortConnection } from './diversion.js';
 import { refusalAtDoor } from './door.js';
 import { type AnswerForm, Exchange, type ExchangeOptions, type Target, TEXT_PLAIN } from './exchange.js';
 import type { HostGuard } from './host-guard.js';
-import { DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
+import { ACCEPT_QUEUE, DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
 import { Lanes } from './lanes/lanes.js';
 import type { LaneRule } from './lanes/plain-head.js';
 import { CallDecoder } from './large/call-decoder.js';
@@ -163,7 +163,7 @@ export class HttpServer {
 
   /** Binds; resolves with the address in use. Rejects with PORT_IN_USE (naming the owner, if it can be seen) or BAD_INPUT. */
   async listen(at: Endpoint): Promise<Endpoint> {
-    return await listen(this.#server, { ...at, backlog: 4096 }, (error) =>
+    return await listen(this.#server, { ...at, backlog: ACCEPT_QUEUE }, (error) =>
       this.#options.logger.error({ error }, 'accepting connections failed'),
     ).catch((error) => {
       throw listenError(error, at);

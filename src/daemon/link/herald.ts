@@ -2,6 +2,7 @@
  * The pace at which agents dial a new leader. Each does as soon as it hears of it, so those that watch are told a few at a time: all at once would fill the
  * queue of the leader's port, and schedulers would stand behind them.
  */
+import { ACCEPT_QUEUE } from '../../http/http-limits.js';
 
 /** 3,200 a second: two masters together send about as many as the leader can accept. */
 export const ROUND = { count: 32, intervalMs: 10 };
@@ -25,8 +26,6 @@ export class Herald {
   }
 }
 
-/** What the queue of a master's port holds (http/server.ts). */
-const ACCEPT_QUEUE = 4_096;
 /** To accept and welcome an agent without TLS, and some time for others. Ms. */
 const DIAL_SHARE_MS = 0.5;
 
