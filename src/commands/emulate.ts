@@ -24,7 +24,7 @@ export default class Emulate extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl simulate · mesoctl top',
     exits:
-      '1 tasks that ran were lost, or a size of --ladder failed · 5 no master · 6 the cluster has agents, or refuses these',
+      '1 tasks were lost or ran twice, or a size of --ladder failed · 5 no master · 6 the cluster has agents, or refuses these or their tasks',
   };
   static override strict = false;
   static override flags = {

@@ -117,10 +117,12 @@ describe('mesoctl emulate', () => {
     const record = JSON.parse(stdout);
     expect(schemaErrors('emulate', record)).toEqual([]);
     expect([exitCode, record.secured, record.tasks.started, record.failovers.length]).toEqual([0, true, 20, 1]);
+    expect(record.tasks.seconds).toBeLessThan(record.work.seconds);
     expect(record.recovery_seconds.agents_back.max).toBe(record.failovers[0].agents_back_seconds);
     expect(record.joining.longest_pause_seconds).toEqual({
       collector: expect.any(Number),
       event_loop: expect.any(Number),
+      has_gap: false,
     });
   });
 
@@ -158,6 +160,26 @@ describe('mesoctl emulate', () => {
     first.kill('SIGTERM');
     expect((await first).stdout).toContain('20 agents, 3 frameworks');
     await expect.poll(count).toBe('0 agents, 0 frameworks');
+  });
+
+  it.each<[string, NodeJS.Signals[]]>([
+    ['its terminal goes away', ['SIGHUP']],
+    ['a second signal ends it at once', ['SIGINT', 'SIGTERM']],
+  ])('leaves nothing behind when %s', async (_, signals) => {
+    const directory = scratch();
+    const running = emulate(...SMALL, '--duration', '1hrs', '--work-dir', directory);
+    await until('a master', () => findProcesses(`--work-dir=${directory}`).length > 0, { deadlineMs: 110_000 });
+    // Stopped, so that both signals are there before it can act on the first.
+    for (const signal of ['SIGSTOP', ...signals, 'SIGCONT'] as const) running.kill(signal);
+    await running;
+    await until('no process', () => findProcesses(directory).length === 0, { deadlineMs: 110_000 });
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  it('says why a master takes none of its tasks', async () => {
+    const acls = JSON.stringify({ run_tasks: [{ principals: { type: 'ANY' }, users: { type: 'NONE' } }] });
+    const { exitCode, stderr } = await emulate(...SMALL, '--work-dir', scratch(), '--', '--acls', acls);
+    expect([exitCode, stderr]).toEqual([6, expect.stringContaining('refuses an emulated task')]);
   });
 
   it('says what a master says of a wrong flag', async () => {

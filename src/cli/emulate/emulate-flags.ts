@@ -38,7 +38,7 @@ export const emulateFlags = {
   ),
   churn: text('so often an agent is drained, one reactivated, a quota and a weight changed', 'WORK', 'DURATION'),
   rate: count('launches a second (default: as many as the masters take)', 'WORK', 1, 1_000_000),
-  'in-flight': count('launches that may be on their way (1000)', 'WORK', 1, 1_000_000),
+  'in-flight': count('launches on their way, above which no further offer is used (1000)', 'WORK', 1, 1_000_000),
   duration: text(
     'of the work, after the agents have joined (30secs); of the rest at each size of a --ladder (15secs)',
     'WORK',

@@ -61,6 +61,7 @@ const NOT_OF_LADDERS = [
   'tasks-per-framework',
   'probes',
   'churn',
+  'rate',
   'kill-leader',
   'stop-leader',
   'kills',
@@ -186,10 +187,14 @@ function workloadOf(flags: EmulateFlags, agent: Resources, random: Random): Work
   const tasks = flags.tasks ?? (tasksPerFramework && tasksPerFramework * frameworks);
   const task = resourcesOf('task-resources', flags['task-resources'] ?? 'cpus:1;mem:2048');
   const names = task.entries.map(({ kind }) => kind.name);
+  if (task.entries.some(({ kind }) => kind.reservations.length > 0))
+    throw new MesoError('BAD_INPUT', '--task-resources may name no role');
   if (names.some((name) => !TASK_NAMES.includes(name) || task.scalarMilli(name) <= 0))
     throw new MesoError('BAD_INPUT', `--task-resources may have amounts of ${TASK_NAMES.join(', ')}`);
-  const slots = agents * Math.min(...names.map((name) => Math.floor(agent.scalarMilli(name) / task.scalarMilli(name))));
-  if (slots === 0) throw new MesoError('BAD_INPUT', 'a task of --task-resources fits on no agent of --agent-resources');
+  const free = agent.unreserved();
+  const slots = agents * Math.min(...names.map((name) => Math.floor(free.scalarMilli(name) / task.scalarMilli(name))));
+  if (slots === 0 && frameworks > 0)
+    throw new MesoError('BAD_INPUT', 'a task of --task-resources fits on no agent of --agent-resources');
   const mean = length === 'forever' ? undefined : durationOf('task-length', length);
   if (mean === undefined && tasks !== undefined && tasks > slots)
     throw new MesoError('BAD_INPUT', `the agents have room for ${formatCount(slots)} tasks that run for ever`, {

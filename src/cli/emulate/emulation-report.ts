@@ -1,19 +1,25 @@
 /** What an emulation has shown: for programs and for people. Pure. */
 import { formatBytes, formatCount, formatCounted, formatPercent, formatRate } from '../../base/text/format.js';
-import { Durations, type Quantiles } from '../../daemon/emulator/durations.js';
+import { Durations, type Outstanding, type Quantiles } from '../../daemon/emulator/durations.js';
 import type { EmulationResult, Failover, Moment } from '../../daemon/emulator/emulation.js';
 import type { Pauses } from '../../daemon/emulator/pauses.js';
 import { formatTable } from '../table.js';
 import type { EmulationPlan } from './emulation-plan.js';
-import { pausesRecord, rounded, seconds, span } from './figures.js';
+import { pauseSpans, pausesRecord, rounded, seconds, span } from './figures.js';
 
 export type EmulationRecord = ReturnType<typeof emulationRecord>;
 
 /** Of one core; above it the emulator has been the limit at times. */
 const BUSY = 0.85;
+/** Of the room on the agents; above it launches wait for tasks to end. */
+const FULL = 0.95;
 
 function quantilesRecord({ longestMs, p50Ms, p99Ms }: Quantiles) {
   return { p50: seconds(p50Ms), p99: seconds(p99Ms), max: seconds(longestMs) };
+}
+
+function outstandingRecord({ count, longestMs }: Outstanding) {
+  return { count, max_seconds: seconds(longestMs) };
 }
 
 function recoveryRecord(failovers: readonly Failover[]) {
@@ -34,6 +40,7 @@ function phaseRecord(from: Moment, to: Moment, pauses: Pauses) {
     seconds: seconds(to.atMs - from.atMs) ?? 0,
     masters_cpu_seconds: rounded(to.masters && to.masters.cpuSeconds - (from.masters?.cpuSeconds ?? 0)),
     master_memory_bytes: to.masters === undefined ? null : Math.max(...to.masters.memoryBytes),
+    master_peak_bytes: to.masters?.peakBytes ?? null,
     emulator_cpu_seconds: rounded(to.ownCpuSeconds - from.ownCpuSeconds) ?? 0,
     longest_pause_seconds: pausesRecord(pauses),
   };
@@ -41,9 +48,10 @@ function phaseRecord(from: Moment, to: Moment, pauses: Pauses) {
 
 /** docs/schemas/emulate.json */
 export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
-  const { changes, failovers, moments, pauses, probes, tasks } = result;
+  const { changes, elections, failovers, moments, pauses, probes, startingMs, tasks } = result;
   const [start, joined, end] = moments;
-  const { drained, dropped, finished, launchTimes, lost, running, started } = tasks;
+  const { drained, dropped, finished, launchTimes, lost, running, started, twice, unanswered } = tasks;
+  const { slots, tasks: wanted } = plan.workload;
   const work = phaseRecord(joined, end, pauses.work);
   return {
     masters: plan.masters ?? null,
@@ -55,12 +63,16 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
     work,
     tasks: {
       started,
-      per_second: rounded(started && started / work.seconds) ?? 0,
+      seconds: seconds(startingMs) ?? 0,
+      per_second: rounded(started && (1000 * started) / startingMs) ?? 0,
+      lacked_room: running > FULL * slots && started !== wanted,
       running,
       finished,
       drained,
       dropped,
       lost,
+      twice,
+      unanswered: outstandingRecord(unanswered),
     },
     launch_seconds: quantilesRecord(launchTimes),
     probes:
@@ -69,6 +81,7 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
         : {
             count: probes.count,
             delay_seconds: quantilesRecord(probes.delays),
+            overdue: outstandingRecord(probes.overdue),
             cluster_full: rounded(probes.fullness),
           },
     changes: changes ?? null,
@@ -77,8 +90,10 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
       first_offer_seconds: seconds(failover.firstOfferMs),
       frameworks_back_seconds: seconds(failover.frameworksBackMs),
       agents_back_seconds: seconds(failover.agentsBackMs),
+      cut_short_seconds: seconds(failover.cutShortMs),
       longest_pause_seconds: pausesRecord(failover.pauses),
     })),
+    unprovoked_elections: elections,
     recovery_seconds: recoveryRecord(failovers),
   };
 }
@@ -94,26 +109,24 @@ export function emulationTitle(record: EmulationRecord): string {
 }
 
 export function emulationText(record: EmulationRecord): string {
-  const { joining, launch_seconds: launch, tasks, work } = record;
-  const pause = work.longest_pause_seconds;
+  const { joining, launch_seconds: launch, tasks, unprovoked_elections: elections, work } = record;
+  const [loop, collector] = pauseSpans(work.longest_pause_seconds);
+  const rate = `${formatRate(tasks.per_second)} a second${tasks.lacked_room ? ', all that the agents had room for' : ''}`;
   const fates = (['running', 'finished', 'drained', 'lost'] as const).filter(
     (fate) => fate !== 'drained' || tasks.drained > 0,
   );
   const rows = [
     ['agents joined', `in ${span(joining.seconds)}`],
-    [
-      'tasks started',
-      `${formatCount(tasks.started)} in ${span(work.seconds)}: ${formatRate(tasks.per_second)} a second`,
-    ],
+    ['tasks started', `${formatCount(tasks.started)} in ${span(tasks.seconds)}: ${rate}`],
     ['ACCEPT to RUNNING', quantilesText(launch)],
+    ...outstandingRows('no answer', tasks.unanswered, launch),
     ['tasks at the end', fates.map((fate) => `${formatCount(tasks[fate])} ${fate}`).join(', ')],
     ...(tasks.dropped === 0 ? [] : [['launches dropped', `${formatCount(tasks.dropped)}, and made again`]]),
+    ...(tasks.twice === 0 ? [] : [['ran twice', formatCount(tasks.twice)]]),
     ...probeRows(record),
     ...changeRows(record),
-    [
-      'longest pause',
-      `${span(pause.event_loop)} of the leader's event loop, ${span(pause.collector)} of its collector`,
-    ],
+    ...(elections === 0 ? [] : [['leader changed', `${formatCounted(elections, 'time')} without a kill`]]),
+    ['longest pause', `${loop} of the leader's event loop, ${collector} of its collector`],
     ...costRows(record),
   ];
   const lines = [emulationTitle(record), '', ...rows.map(([name = '', value]) => `${name.padEnd(19)}${value}`)];
@@ -124,14 +137,27 @@ function quantilesText({ max, p50, p99 }: EmulationRecord['launch_seconds']): st
   return `p50 ${span(p50)}, p99 ${span(p99)}, longest ${span(max)}`;
 }
 
+/** Only where the quantiles above it would flatter: some are on their way at any end. */
+function outstandingRows(
+  name: string,
+  { count, max_seconds: oldest }: ReturnType<typeof outstandingRecord>,
+  { max }: EmulationRecord['launch_seconds'],
+): string[][] {
+  if (oldest === null || oldest <= (max ?? 0)) return [];
+  return [[name, `${formatCount(count)} at the end, the oldest for ${span(oldest)}`]];
+}
+
 function probeRows({ probes }: EmulationRecord): string[][] {
   if (probes === null) return [];
-  const { cluster_full: full, count, delay_seconds: delay } = probes;
+  const { cluster_full: full, count, delay_seconds: delay, overdue } = probes;
   const where =
     full === null
       ? 'the cluster was not filled twice'
       : `${formatCount(count)} in a cluster that was ${formatPercent(full, 1)} full`;
-  return [['delay of probes', count === 0 ? where : `${quantilesText(delay)}: ${where}`]];
+  return [
+    ['delay of probes', count === 0 ? where : `${quantilesText(delay)}: ${where}`],
+    ...outstandingRows('probes overdue', overdue, delay),
+  ];
 }
 
 function changeRows({ changes }: EmulationRecord): string[][] {
@@ -148,21 +174,26 @@ function costRows({ joining, tasks, work }: EmulationRecord): string[][] {
   if (work.masters_cpu_seconds === null) return [emulator];
   const each =
     tasks.started === 0 ? '' : `, ${formatCount((1e6 * work.masters_cpu_seconds) / tasks.started)}us for each task`;
-  const [before, after] = [joining, work].map((phase) => formatBytes(phase.master_memory_bytes ?? 0));
+  const [before, after, most] = [joining.master_memory_bytes, work.master_memory_bytes, work.master_peak_bytes].map(
+    (bytes) => formatBytes(bytes ?? 0),
+  );
   return [
     ['the masters', `${formatPercent(work.masters_cpu_seconds, work.seconds)} of a core${each}`],
-    ['memory of a master', `${before} with the agents, ${after} at the end`],
+    ['memory of a master', `${before} with the agents, ${after} at the end, ${most} at most`],
     emulator,
   ];
 }
 
 function failoverLines({ failovers, recovery_seconds: recovery }: EmulationRecord): readonly string[] {
   if (failovers.length === 0) return [];
-  const rows = failovers.map(({ longest_pause_seconds: pause, ...one }, at) => [
+  const rows = failovers.map(({ cut_short_seconds: cut, ...one }, at) => [
     String(at + 1),
     formatCount(one.running),
-    ...[one.first_offer_seconds, one.frameworks_back_seconds, one.agents_back_seconds].map(span),
-    ...[pause.event_loop, pause.collector].map(span),
+    span(one.first_offer_seconds),
+    ...[one.frameworks_back_seconds, one.agents_back_seconds].map((back) =>
+      back === null ? `>${span(cut)}` : span(back),
+    ),
+    ...pauseSpans(one.longest_pause_seconds),
   ]);
   const quantiles = (['p50', 'p99'] as const).map((name) => [
     name,

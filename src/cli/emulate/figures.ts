@@ -10,8 +10,13 @@ export function seconds(ms: number | undefined): number | null {
   return rounded(ms && ms / 1000);
 }
 
-export function pausesRecord({ collectorMs, eventLoopMs }: Pauses = {}) {
-  return { collector: seconds(collectorMs), event_loop: seconds(eventLoopMs) };
+export function pausesRecord({ collectorMs, eventLoopMs, hasGap = false }: Pauses = {}) {
+  return { collector: seconds(collectorMs), event_loop: seconds(eventLoopMs), has_gap: hasGap };
+}
+
+/** Of the event loop and of the collector. */
+export function pauseSpans({ collector, event_loop, has_gap }: ReturnType<typeof pausesRecord>): readonly string[] {
+  return [event_loop, collector].map((one) => (has_gap && one !== null ? `>=${span(one)}` : span(one)));
 }
 
 /** Of seconds: `38ms`, `2.4s`, `104s`. */

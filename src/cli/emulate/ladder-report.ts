@@ -3,7 +3,7 @@ import { formatBytes, formatCount, formatCounted, formatPercent } from '../../ba
 import type { Kind, RungResult } from '../../daemon/emulator/rung.js';
 import { formatTable } from '../table.js';
 import type { EmulationPlan } from './emulation-plan.js';
-import { pausesRecord, rounded, seconds, span } from './figures.js';
+import { pauseSpans, pausesRecord, rounded, seconds, span } from './figures.js';
 
 export type RungRecord = ReturnType<typeof rungRecord>;
 
@@ -24,10 +24,11 @@ export function rungRecord(plan: EmulationPlan, { costs, heapBytes, memoryBytes,
     const cost = costs[kind];
     // What goes on anyway, which is mostly pings; while agents join, it has not begun.
     const rests = kind === 'agent' ? 0 : cost.ms / rest.ms;
-    const each = (all: number) => rounded(Math.max(0, all) / cost.count) ?? 0;
+    // Nothing is added for free: what does not stand out from the rest was not measured.
+    const each = (all: number) => (all > 0 ? rounded(all / cost.count) : null);
     return {
       cpu_seconds: each(cost.cpuSeconds - rests * rest.cpuSeconds),
-      heap_bytes: each(cost.heapBytes),
+      heap_bytes: each(cost.heapBytes) ?? 0,
       traffic_bytes: each(cost.trafficBytes - rests * rest.trafficBytes),
     };
   };
@@ -74,7 +75,7 @@ function sizeLines(rungs: readonly RungRecord[]): readonly string[] {
     formatPercent(rung.cores_at_rest, 1),
     span(rung.joining_seconds),
     ...[rung.launches_per_second, rung.updates_per_second].map(formatCount),
-    ...[rung.longest_pause_seconds.event_loop, rung.longest_pause_seconds.collector].map(span),
+    ...pauseSpans(rung.longest_pause_seconds),
   ]);
   return formatTable(heads.map(onTheRight), rows);
 }
@@ -84,8 +85,8 @@ function costLines(rungs: readonly RungRecord[]): readonly string[] {
     rungs.map(({ agents, one_more: { [kind]: cost } }) => [
       kind,
       formatCount(agents),
-      `${formatCount(cost.cpu_seconds * 1e6)}us`,
-      ...[cost.heap_bytes, cost.traffic_bytes].map((bytes) => formatBytes(Math.round(bytes))),
+      cost.cpu_seconds === null ? '-' : `${formatCount(cost.cpu_seconds * 1e6)}us`,
+      ...[cost.heap_bytes, cost.traffic_bytes].map((bytes) => (bytes === null ? '-' : formatBytes(Math.round(bytes)))),
     ]),
   );
   return formatTable(['ONE MORE', ...['AT AGENTS', 'CPU', 'HEAP', 'TRAFFIC'].map(onTheRight)], rows);

@@ -34,7 +34,10 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
     openFiles: findOpenFileLimit() ?? USUAL_OPEN_FILES,
     ending,
   };
-  const removeHandlers = onTerminationSignal(() => ending.abort());
+  const end = () => ending.abort();
+  const removeHandlers = onTerminationSignal(end);
+  // The terminal of a long run may go away.
+  process.on('SIGHUP', end);
   try {
     return await (options.ladder === undefined ? runOne : runLadder)(options, stage);
   } catch (error) {
@@ -44,6 +47,7 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
   } finally {
     stage.progress.end();
     removeHandlers();
+    process.off('SIGHUP', end);
   }
 }
 
@@ -79,7 +83,7 @@ async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
     const record = emulationRecord(plan, result);
     await console.print(options.json ? `${JSON.stringify(record, null, 2)}\n` : emulationText(record));
     series.drawChart(emulationTitle(record));
-    return record.tasks.lost === 0 ? 0 : 1;
+    return record.tasks.lost + record.tasks.twice === 0 ? 0 : 1;
   } finally {
     await own?.stop();
   }

@@ -26,7 +26,7 @@ export async function runLadder(options: EmulateOptions, stage: Stage): Promise<
     } catch (error) {
       const isOfSize = error instanceof MesoError && error.code !== 'BAD_INPUT';
       if (isOfSize) failure = `With ${formatCounted(plan.agents.count, 'agent')}: ${error.message}`;
-      else if (error instanceof MesoError || !stage.ending.signal.aborted) throw error;
+      else if (error instanceof MesoError || !stage.ending.signal.aborted || rungs.length === 0) throw error;
       break;
     }
   stage.progress.end();

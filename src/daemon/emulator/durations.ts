@@ -5,6 +5,12 @@ const SHORTEST_MS = 0.01;
 /** undefined: there are none. */
 export type Quantiles = Readonly<Record<'p50Ms' | 'p99Ms' | 'longestMs', number | undefined>>;
 
+/** Of what had not come to its end when the run did, and is in no quantile. */
+export interface Outstanding {
+  readonly count: number;
+  readonly longestMs: number | undefined;
+}
+
 export class Durations {
   readonly #counts: number[] = [];
   #count = 0;
@@ -19,6 +25,10 @@ export class Durations {
     this.#counts[place] = (this.#counts[place] ?? 0) + 1;
     this.#count += 1;
     this.#longestMs = Math.max(this.#longestMs, ms);
+  }
+
+  outstanding(): Outstanding {
+    return { count: this.#count, longestMs: this.quantile(1) };
   }
 
   quantiles(): Quantiles {

@@ -168,6 +168,8 @@ export class EmulatedAgent {
     const framework = frameworks.get(frameworkId) ?? framework_info;
     frameworks.set(frameworkId, framework);
     for (const info of tasks) {
+      const key = keyOf(frameworkId, info.task_id.value);
+      if (this.#tasks.has(key)) continue;
       const task: EmulatedTask = {
         agent: this,
         framework,
@@ -178,7 +180,7 @@ export class EmulatedAgent {
         updates: undefined,
         end: undefined,
       };
-      this.#tasks.set(keyOf(frameworkId, task.id), task);
+      this.#tasks.set(key, task);
       if (this.#drain !== undefined) {
         this.report(task, 'TASK_LOST');
         continue;
@@ -260,7 +262,7 @@ export class EmulatedAgent {
     this.#send({ operation_update: { framework_id, uuid, status, total_resources: this.#world.resources } });
   }
 
-  /** With all that a real agent says of a command: it is half of an update's bytes. */
+  /** With all that a real agent says of a command: executor and container are a quarter of an update's frame. */
   #statusOf({ id, serial }: EmulatedTask, state: mesos.TaskState, uuid?: Uint8Array): mesos.TaskStatus {
     return {
       task_id: { value: id },

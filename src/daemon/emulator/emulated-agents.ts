@@ -17,6 +17,7 @@ import type { HeldToken } from '../security/join-token.js';
 import { persist } from '../security/persist.js';
 import { type AgentWorld, EmulatedAgent, type EmulatedTask } from './emulated-agent.js';
 import type { Masters } from './masters.js';
+import type { HeldTasks } from './task-book.js';
 import { TaskShapes } from './task-shapes.js';
 import type { Vigil } from './vigil.js';
 
@@ -50,7 +51,7 @@ export class EmulatedAgents {
   readonly #registrations = new Timers<EmulatedAgent>();
   readonly #timer: DeadlineTimer;
   readonly #sweep: NodeJS.Timeout;
-  /** How many each master has, by its MasterInfo.id. */
+  /** How many each master has, by its MasterInfo.id, which is another in each term. */
   readonly #registered = new Map<string, number>();
   readonly #closing = new AbortController();
 
@@ -97,6 +98,19 @@ export class EmulatedAgents {
   /** All that they have not forgotten. */
   *tasks(): Iterable<EmulatedTask> {
     for (const agent of this.#agents) yield* agent.tasks();
+  }
+
+  /** The same by the name of their framework. */
+  heldTasks(): ReadonlyMap<string, HeldTasks> {
+    const held = new Map<string, Map<string, mesos.TaskState>>();
+    for (const { framework, id, state } of this.tasks())
+      held.set(framework.name, (held.get(framework.name) ?? new Map()).set(id, state));
+    return held;
+  }
+
+  /** Those of which an agent has heard. */
+  get changesOfLeader(): number {
+    return Math.max(0, this.#registered.size - 1);
   }
 
   /** Updates that are on their way. */

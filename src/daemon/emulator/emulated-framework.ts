@@ -3,12 +3,13 @@
  * and after a change of leader asks about the launches that it has not heard of.
  */
 import type { Clock } from '../../base/clock.js';
+import { MesoError } from '../../base/error.js';
 import { OfferRoom } from '../../client/offer-room.js';
 import { SchedulerClient } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isTerminal } from '../../wire/task-state.js';
 import type { Masters } from './masters.js';
+import { type HeldTasks, TaskBook } from './task-book.js';
 import type { Workload } from './workload.js';
 
 export interface EmulatedFrameworkOptions {
@@ -21,11 +22,6 @@ export interface EmulatedFrameworkOptions {
   /** It has new offers, or the workload has room again. */
   onChance(): void;
   onOffers(leaderId: string | undefined): void;
-}
-
-interface Launch {
-  readonly agent_id: mesos.AgentID;
-  readonly atMs: number;
 }
 
 /** What is left of an offer is wanted again as soon as there is more. */
@@ -41,15 +37,13 @@ const FRAMEWORK = {
 const MAX_ASKED = 10_000;
 
 export class EmulatedFramework {
-  /** Rejects when the master ends the subscription. */
+  /** Rejects when the master ends the subscription, or finds a task invalid. */
   readonly ended: Promise<void>;
   readonly #options: EmulatedFrameworkOptions;
   readonly #client: SchedulerClient;
   /** By id, oldest first. */
   readonly #offers = new Map<string, mesos.Offer>();
-  /** By task id, as the next. */
-  readonly #launches = new Map<string, Launch>();
-  readonly #running = new Set<string>();
+  readonly #book: TaskBook;
   #leaderId: string | undefined;
   #subscribedMs = 0;
   #count = 0;
@@ -60,6 +54,7 @@ export class EmulatedFramework {
     const { format, masters, name, roles } = options;
     const account = masters.credentials?.frameworks;
     this.#options = options;
+    this.#book = new TaskBook(options.workload);
     this.#unlaunched = options.workload.options.tasksPerFramework ?? Number.POSITIVE_INFINITY;
     this.#client = new SchedulerClient({
       masters: masters.addresses.join(','),
@@ -93,8 +88,7 @@ export class EmulatedFramework {
       const value = `${name}.${++this.#count}`;
       const command = { value: `sleep ${lengthMs === undefined ? 'infinity' : (lengthMs / 1000).toFixed(3)}` };
       tasks.push({ name, task_id: { value }, agent_id, resources, command, labels: workload.options.labels });
-      this.#launches.set(value, { agent_id, atMs: nowMs });
-      workload.onLaunch(nowMs);
+      this.#book.onLaunch(value, agent_id, nowMs);
     }
     const sent =
       tasks.length === 0 ? this.#client.decline([offer.id]) : this.#client.launch([offer.id], tasks, NO_FILTER);
@@ -108,18 +102,14 @@ export class EmulatedFramework {
 
   /** Now and then: a leader says nothing of tasks whose agent has not returned. */
   askAboutLaunches(): void {
-    const tasks: { task_id: mesos.TaskID; agent_id: mesos.AgentID }[] = [];
-    for (const [value, { agent_id, atMs }] of this.#launches) {
-      if (atMs >= this.#subscribedMs || tasks.length === MAX_ASKED) break;
-      tasks.push({ task_id: { value }, agent_id });
-    }
+    const tasks = this.#book.launchedBefore(this.#subscribedMs, MAX_ASKED);
     if (tasks.length > 0 && this.#client.isSubscribed) this.#client.reconcile(tasks).catch(ignore);
   }
 
-  /** A task that it believes to run is lost if no agent has it: agents forget a task only when its end is acknowledged. */
-  audit(held: ReadonlySet<string>): void {
-    for (const id of this.#running)
-      if (!held.has(id) && this.#running.delete(id)) this.#options.workload.onEnd({ state: 'TASK_LOST' });
+  /** `held`: by the name of their framework. */
+  audit(held: ReadonlyMap<string, HeldTasks>): void {
+    const { clock, name } = this.#options;
+    this.#book.audit(held.get(name) ?? new Map(), clock.now().monotonicMs);
   }
 
   /** `leaves`: the master removes it with its tasks. */
@@ -148,25 +138,17 @@ export class EmulatedFramework {
   }
 
   #onUpdate(status: mesos.TaskStatus): void {
-    const { clock, onChance, workload } = this.#options;
-    const { state, task_id } = status;
+    const { clock, onChance } = this.#options;
+    // The next would fare no better.
+    if (status.state === 'TASK_ERROR')
+      throw new MesoError('REFUSED', `a master refuses an emulated task: ${status.message ?? status.reason}`);
     this.#client.acknowledge(status).catch(ignore);
-    const launch = this.#launches.get(task_id.value);
-    if (launch !== undefined && (state === 'TASK_RUNNING' || isTerminal(state))) {
-      this.#launches.delete(task_id.value);
-      workload.underWay -= 1;
-      if (state === 'TASK_RUNNING' || state === 'TASK_FINISHED') {
-        workload.launchTimes.add(clock.now().monotonicMs - launch.atMs);
-        workload.started += 1;
-        this.#running.add(task_id.value);
-      } else this.#onDropped();
-      onChance();
-    }
-    if (isTerminal(state) && this.#running.delete(task_id.value)) workload.onEnd(status);
+    const outcome = this.#book.onUpdate(status, clock.now().monotonicMs);
+    if (outcome === 'dropped') this.#onDropped();
+    if (outcome !== undefined) onChance();
   }
 
   #onDropped(): void {
-    this.#options.workload.dropped += 1;
     this.#unlaunched += 1;
     if (this.#unlaunched === 1) this.#client.revive().catch(ignore);
   }

@@ -1,5 +1,6 @@
 /** The frameworks of an emulation. They take turns with their offers whenever the workload has room. */
 import { EmulatedFramework, type EmulatedFrameworkOptions } from './emulated-framework.js';
+import type { HeldTasks } from './task-book.js';
 
 export interface EmulatedFrameworksOptions
   extends Omit<EmulatedFrameworkOptions, 'name' | 'onChance' | 'onOffers' | 'roles'> {
@@ -9,7 +10,7 @@ export interface EmulatedFrameworksOptions
   /** Of each; default: its name. */
   readonly roles?: readonly string[] | undefined;
   readonly onOffers?: EmulatedFrameworkOptions['onOffers'] | undefined;
-  /** A master has ended a subscription for good. */
+  /** A master has ended a subscription for good, or finds a task invalid. */
   onFailed(error: unknown): void;
 }
 
@@ -59,8 +60,8 @@ export class EmulatedFrameworks {
     return this.#frameworks.filter(({ leaderId }) => leaderId !== undefined && leaderId !== formerId).length;
   }
 
-  /** `held`: the ids of all tasks that agents have. */
-  audit(held: ReadonlySet<string>): void {
+  /** `held`: by the name of their framework. */
+  audit(held: ReadonlyMap<string, HeldTasks>): void {
     for (const framework of this.#frameworks) framework.audit(held);
   }
 

@@ -3,7 +3,7 @@
  * for, leaders are killed, an operator changes things and probes are launched.
  */
 import type { Clock } from '../../base/clock.js';
-import type { Quantiles } from './durations.js';
+import type { Outstanding, Quantiles } from './durations.js';
 import { EmulatedAgents, type EmulatedAgentsOptions } from './emulated-agents.js';
 import { EmulatedFrameworks, nameOf } from './emulated-frameworks.js';
 import { type Changes, EmulatedOperator } from './emulated-operator.js';
@@ -56,6 +56,8 @@ export interface Failover {
   firstOfferMs?: number | undefined;
   frameworksBackMs?: number | undefined;
   agentsBackMs?: number | undefined;
+  /** When the run ended, if not all were back. */
+  cutShortMs?: number | undefined;
   /** Of the new leader, until then. */
   pauses?: Pauses | undefined;
 }
@@ -64,11 +66,20 @@ export interface EmulationResult {
   /** At the start, when the agents had joined, and at the end. */
   readonly moments: readonly [Moment, Moment, Moment];
   readonly tasks: Tally;
+  /** From the second moment until the last of the tasks that were counted out had started, or to the end. */
+  readonly startingMs: number;
   readonly failovers: readonly Failover[];
+  /** Changes of leader for which nobody was killed. */
+  readonly elections: number;
   /** Of whoever led: while the agents joined, and during the work but for fail-overs. */
   readonly pauses: { readonly joining: Pauses; readonly work: Pauses };
   readonly probes:
-    | { readonly count: number; readonly delays: Quantiles; readonly fullness: number | undefined }
+    | {
+        readonly count: number;
+        readonly delays: Quantiles;
+        readonly overdue: Outstanding;
+        readonly fullness: number | undefined;
+      }
     | undefined;
   readonly changes: Changes | undefined;
 }
@@ -122,13 +133,21 @@ export class Emulation {
     await this.#killLeaders();
     await this.#vigil.until(() => false, this.#headway);
     const end = this.#moment();
-    this.#frameworks?.audit(new Set(Array.from(this.#agents.tasks(), ({ id }) => id)));
+    this.#frameworks?.audit(this.#agents.heldTasks());
+    const { doneMs = this.#startMs + end.atMs } = this.#workload;
     const probes = this.#probes;
     const result = {
       moments: [start, joined, end] as const,
       tasks: this.#workload.tally(),
+      startingMs: doneMs - this.#startMs - joined.atMs,
       failovers: this.#failovers,
-      probes: probes && { count: probes.delays.count, delays: probes.delays.quantiles(), fullness: probes.fullness },
+      elections: Math.max(0, this.#agents.changesOfLeader - this.#failovers.length),
+      probes: probes && {
+        count: probes.delays.count,
+        delays: probes.delays.quantiles(),
+        overdue: probes.overdue(),
+        fullness: probes.fullness,
+      },
       changes: this.#operator && { ...this.#operator.changes },
     };
     // Last: the work goes on while the masters are asked.
@@ -202,10 +221,11 @@ export class Emulation {
       note('agentsBackMs', agentsBack() === agents.count);
       return failover.frameworksBackMs !== undefined && failover.agentsBackMs !== undefined;
     };
-    await vigil.until(isRecovered, () => ({
+    const isBack = await vigil.until(isRecovered, () => ({
       count: agentsBack() + frameworksBack(),
       what: 'agents and frameworks have come back',
     }));
+    if (!isBack) failover.cutShortMs = vigil.nowMs - killedMs;
     // One that was stopped would not answer. One that has no others leads again, and measures only from now on.
     const others = masters.addresses.filter((one) => one !== leader.address);
     if (others.length === 0) await readPauses(masters);

@@ -43,4 +43,6 @@ export interface Usage {
   readonly cpuSeconds: number;
   /** Resident, of each. */
   readonly memoryBytes: readonly number[];
+  /** The most that any has had so far. */
+  readonly peakBytes: number;
 }

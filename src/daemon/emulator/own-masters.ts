@@ -54,6 +54,7 @@ export class OwnMasters implements Masters {
   readonly #directory: string;
   /** Of processes that were killed. */
   #pastCpuSeconds = 0;
+  #peakBytes = 0;
   #failure: MesoError | undefined;
   #isStopped = false;
 
@@ -85,6 +86,7 @@ export class OwnMasters implements Masters {
         suggestions: ['--work-dir DIR'],
       });
     }
+    process.once('exit', this.#sweep);
   }
 
   get addresses(): readonly string[] {
@@ -99,8 +101,9 @@ export class OwnMasters implements Masters {
       member.cpuSeconds = now?.cpuSeconds ?? member.cpuSeconds;
       cpuSeconds += member.cpuSeconds;
       memoryBytes.push(now?.memoryBytes ?? 0);
+      this.#peakBytes = Math.max(this.#peakBytes, now?.peakBytes ?? 0);
     }
-    return { cpuSeconds, memoryBytes };
+    return { cpuSeconds, memoryBytes, peakBytes: this.#peakBytes };
   }
 
   async weighHeap(signal: AbortSignal): Promise<number> {
@@ -144,8 +147,15 @@ export class OwnMasters implements Masters {
     this.#isStopped = true;
     const children = this.#members.flatMap(({ child }) => child ?? []);
     await Promise.all(children.filter((child) => child.kill('SIGKILL')).map((child) => once(child, 'exit')));
-    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+    process.off('exit', this.#sweep);
+    this.#sweep();
   }
+
+  /** Also where this process ends without `stop`: at a second signal, or when nobody reads its output. */
+  readonly #sweep = (): void => {
+    for (const { child } of this.#members) child?.kill('SIGKILL');
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+  };
 
   async #found(signal: AbortSignal): Promise<void> {
     const { enrol } = this.#options;

@@ -9,6 +9,8 @@ import type { Masters } from './masters.js';
 export interface Pauses {
   readonly collectorMs?: number | undefined;
   readonly eventLoopMs?: number | undefined;
+  /** For a part of the time none has told, perhaps because of a longer one. */
+  readonly hasGap?: boolean | undefined;
 }
 
 const PATIENCE_MS = 10_000;
@@ -25,13 +27,13 @@ export function readPauses({ addresses, credentials }: Masters): Promise<Pauses>
     };
     return { collectorMs: ms('nodejs_gc_pause_max_seconds'), eventLoopMs: ms('nodejs_eventloop_lag_max_seconds') };
   };
-  return Promise.any(addresses.map(ofLeader)).catch(() => ({}));
+  return Promise.any(addresses.map(ofLeader)).catch(() => ({ hasGap: true }));
 }
 
 export function longerPauses(one: Pauses, other: Pauses): Pauses {
-  const longer = (kind: keyof Pauses) =>
+  const longer = (kind: 'collectorMs' | 'eventLoopMs') =>
     one[kind] === undefined ? other[kind] : Math.max(one[kind], other[kind] ?? 0);
-  return { collectorMs: longer('collectorMs'), eventLoopMs: longer('eventLoopMs') };
+  return { collectorMs: longer('collectorMs'), eventLoopMs: longer('eventLoopMs'), hasGap: one.hasGap ?? other.hasGap };
 }
 
 async function scrape(master: string, credentials: Masters['credentials']): Promise<string> {

@@ -2,7 +2,7 @@
  * What a busy cluster adds to a short job, as the Mesos paper measures it (NSDI 2011, figure 11): a new framework subscribes, launches one task on its
  * first offer, and sees it finish. The time of all that, less the length of the task, is the delay.
  */
-import { Durations } from './durations.js';
+import { Durations, type Outstanding } from './durations.js';
 import { EmulatedFrameworks, type EmulatedFrameworksOptions } from './emulated-frameworks.js';
 import { Workload } from './workload.js';
 
@@ -17,7 +17,8 @@ const EVERY_MS = 500;
 export class Probes {
   readonly delays = new Durations();
   readonly #options: ProbesOptions;
-  readonly #underWay = new Set<EmulatedFrameworks>();
+  /** With the time at which each would end without a delay. */
+  readonly #underWay = new Map<EmulatedFrameworks, number>();
   readonly #timer: NodeJS.Timeout;
   #begun = 0;
   /** Over the beginnings of all. */
@@ -39,23 +40,32 @@ export class Probes {
     return this.haveBegun ? this.#runningSum / this.#begun / this.#options.workload.options.slots : undefined;
   }
 
+  /** Those that should have ended by now, with their delays so far. */
+  overdue(): Outstanding {
+    const nowMs = this.#options.clock.now().monotonicMs;
+    const delays = new Durations();
+    for (const dueMs of this.#underWay.values()) if (nowMs > dueMs) delays.add(nowMs - dueMs);
+    return delays.outstanding();
+  }
+
   async close(how: { readonly leaves: boolean }): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.all([...this.#underWay].map((probe) => probe.close(how)));
+    await Promise.all([...this.#underWay.keys()].map((probe) => probe.close(how)));
   }
 
   #begin(): void {
     const { clock, count, lengthMs, workload: others } = this.#options;
     if (others.started < 2 * others.options.slots || this.delays.count + this.#underWay.size >= count) return;
     this.#runningSum += others.running;
-    const beganMs = clock.now().monotonicMs;
+    const dueMs = clock.now().monotonicMs + lengthMs;
     const one = { tasks: 1, tasksPerFramework: 1, rate: undefined, lengthMs: () => lengthMs };
     // One whose task is ended otherwise counts for nothing, and another takes its place.
     const workload = new Workload({ ...others.options, ...one }, (hasFinished) => {
-      if (hasFinished) this.delays.add(Math.max(0, clock.now().monotonicMs - beganMs - lengthMs));
+      if (hasFinished) this.delays.add(Math.max(0, clock.now().monotonicMs - dueMs));
       // A task that was lost counts, whoever's it is.
       others.started += workload.lost;
       others.lost += workload.lost;
+      others.twice += workload.twice;
       this.#underWay.delete(probe);
       void probe.close({ leaves: true });
     });
@@ -66,6 +76,6 @@ export class Probes {
       name: () => name,
       workload,
     });
-    this.#underWay.add(probe);
+    this.#underWay.set(probe, dueMs);
   }
 }

@@ -2,6 +2,8 @@
  * One size of a ladder. Agents, tasks, updates, frameworks and roles are added one kind after the other, and each time the masters are measured before and
  * after: the difference is what that kind costs at this size.
  */
+import { MesoError } from '../../base/error.js';
+import { formatCounted } from '../../base/text/format.js';
 import { EmulatedAgents } from './emulated-agents.js';
 import { EmulatedFrameworks, type EmulatedFrameworksOptions, nameOf } from './emulated-frameworks.js';
 import type { EmulationOptions } from './emulation.js';
@@ -35,7 +37,7 @@ export interface Cost {
 
 export interface RungResult {
   readonly costs: Readonly<Record<Step, Cost>>;
-  /** Of the largest master: the most that was resident after any step, and what is kept at the end. */
+  /** Of the largest master: the most that was ever resident, and what is kept at the end. */
   readonly memoryBytes: number;
   readonly heapBytes: number;
   readonly pauses: Pauses;
@@ -51,10 +53,11 @@ const AFTERMATH_MS = 2_000;
 export class Rung {
   readonly #options: RungOptions;
   readonly #vigil: Vigil;
+  /** Of the first group, which fills the cluster. */
+  readonly #workload: Workload;
   readonly #groups: EmulatedFrameworks[] = [];
   #agents: EmulatedAgents | undefined;
   #heapBytes = 0;
-  #memoryBytes = 0;
   #pauses: Pauses = {};
 
   /** Rejects with the reason of the signal, too. */
@@ -71,6 +74,7 @@ export class Rung {
   private constructor(options: RungOptions) {
     this.#options = options;
     this.#vigil = new Vigil(options.clock, options.signal);
+    this.#workload = new Workload({ ...options.workload, tasks: options.workload.slots });
   }
 
   async #run(): Promise<RungResult> {
@@ -86,7 +90,19 @@ export class Rung {
       framework: await this.#measure('framework', FRAMEWORKS, () => this.#subscribe(FRAMEWORKS, [nameOf(0)])),
       role: await this.#measure('role', ROLES, () => this.#subscribe(1, roles)),
     };
-    return { costs, memoryBytes: this.#memoryBytes, heapBytes: this.#heapBytes, pauses: this.#pauses };
+    this.#audit();
+    return { costs, memoryBytes: masters.own.usage().peakBytes, heapBytes: this.#heapBytes, pauses: this.#pauses };
+  }
+
+  /** Figures of masters that have lost tasks or their leader are not those of this size. */
+  #audit(): void {
+    const held = this.#agents?.heldTasks() ?? new Map();
+    this.#groups[0]?.audit(held);
+    const { running, twice } = this.#workload;
+    const gone = this.#workload.options.slots - running;
+    if (gone > 0) throw new MesoError('OVERLOADED', `the masters have lost ${formatCounted(gone, 'task')}`);
+    if (twice > 0) throw new MesoError('OVERLOADED', `${formatCounted(twice, 'task')} ran twice`);
+    if (this.#agents?.changesOfLeader !== 0) throw new MesoError('OVERLOADED', 'the masters have changed their leader');
   }
 
   /** What it takes to ask the masters, and the pause of weighing them, count for no step. */
@@ -99,7 +115,6 @@ export class Rung {
     await add();
     signal.throwIfAborted();
     const after = read();
-    this.#memoryBytes = Math.max(this.#memoryBytes, ...after.memoryBytes);
     this.#pauses = longerPauses(this.#pauses, await readPauses(masters));
     this.#heapBytes = await masters.own.weighHeap(signal);
     return {
@@ -118,9 +133,8 @@ export class Rung {
   }
 
   async #fill(): Promise<void> {
-    const { frameworks, workload: options } = this.#options;
-    const workload = new Workload({ ...options, tasks: options.slots });
-    this.#addFrameworks({ count: frameworks.count, workload });
+    const workload = this.#workload;
+    this.#addFrameworks({ count: this.#options.frameworks.count, workload });
     const isFull = () => workload.isDone && this.#agents?.unacknowledged === 0;
     await this.#vigil.until(isFull, () => ({ count: workload.started, what: 'tasks have started' }));
   }

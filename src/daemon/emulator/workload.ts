@@ -1,7 +1,7 @@
 /** What the emulated frameworks launch, how fast they may together, and what has become of it. */
 import type { ScalarName } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { Durations, type Quantiles } from './durations.js';
+import { Durations, type Outstanding, type Quantiles } from './durations.js';
 
 export interface WorkloadOptions {
   /** Of each task, in thousandths. */
@@ -29,16 +29,19 @@ export interface WorkloadOptions {
 
 /** What has become of the tasks until some moment. */
 export interface Tally
-  extends Readonly<Pick<Workload, 'drained' | 'dropped' | 'finished' | 'lost' | 'running' | 'started'>> {
+  extends Readonly<Pick<Workload, 'drained' | 'dropped' | 'finished' | 'lost' | 'running' | 'started' | 'twice'>> {
   readonly launchTimes: Quantiles;
+  readonly unanswered: Outstanding;
 }
 
-/** After a pause, the rate is made up for as far as this. */
-const CATCH_UP_MS = 1_000;
+/** After a pause, the rate is made up for as far as this; to fill an offer, launches are ahead of it by as much. */
+const SLACK_MS = 1_000;
 
 export class Workload {
   /** From ACCEPT to TASK_RUNNING. */
   readonly launchTimes = new Durations();
+  /** From ACCEPT to the audit, of those that were still on their way. */
+  readonly unansweredTimes = new Durations();
   /** Launched, and not seen running yet. */
   underWay = 0;
   /** Seen running, in all. */
@@ -50,6 +53,10 @@ export class Workload {
   dropped = 0;
   /** Ran, and were said to have ended otherwise, or are gone without a word. */
   lost = 0;
+  /** Ran although their framework had been told of their end, or on a second agent. */
+  twice = 0;
+  /** When the last of `options.tasks` started. */
+  doneMs: number | undefined;
   /** When the next launch is due. */
   #dueMs = Number.NEGATIVE_INFINITY;
 
@@ -68,14 +75,27 @@ export class Workload {
   }
 
   tally(): Tally {
-    const { drained, dropped, finished, launchTimes, lost, running, started } = this;
-    return { started, running, finished, drained, dropped, lost, launchTimes: launchTimes.quantiles() };
+    const { drained, dropped, finished, launchTimes, lost, running, started, twice, unansweredTimes } = this;
+    const times = { launchTimes: launchTimes.quantiles(), unanswered: unansweredTimes.outstanding() };
+    return { started, running, finished, drained, dropped, lost, twice, ...times };
   }
 
   /** For one more launch. `isFilling`: on an offer that is being used anyway, whose rest would come back only at the next allocation. */
   hasRoom(nowMs: number, { isFilling = false } = {}): boolean {
     const { inFlight, tasks = Number.POSITIVE_INFINITY } = this.options;
-    return this.started + this.underWay < tasks && (isFilling || (this.underWay < inFlight && nowMs >= this.#dueMs));
+    if (this.started + this.underWay >= tasks) return false;
+    return isFilling ? nowMs + SLACK_MS > this.#dueMs : this.underWay < inFlight && nowMs >= this.#dueMs;
+  }
+
+  onStarted(nowMs: number): void {
+    this.underWay -= 1;
+    this.started += 1;
+    if (this.isDone) this.doneMs ??= nowMs;
+  }
+
+  onDropped(): void {
+    this.underWay -= 1;
+    this.dropped += 1;
   }
 
   /** Of a task that ran. */
@@ -90,7 +110,7 @@ export class Workload {
     const { rate } = this.options;
     this.underWay += 1;
     if (rate === undefined) return;
-    const fromMs = Number.isFinite(this.#dueMs) ? Math.max(this.#dueMs, nowMs - CATCH_UP_MS) : nowMs;
+    const fromMs = Number.isFinite(this.#dueMs) ? Math.max(this.#dueMs, nowMs - SLACK_MS) : nowMs;
     this.#dueMs = fromMs + 1000 / rate;
   }
 }

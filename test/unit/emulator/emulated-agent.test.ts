@@ -116,6 +116,13 @@ describe('an emulated agent', () => {
     ]);
   });
 
+  it('ignores a task that it has already', () => {
+    const { run, states, world } = start({ reportsStarting: false });
+    run('sleep 9');
+    run('sleep 9');
+    expect([states(), world.ends.size]).toEqual([['TASK_RUNNING'], 1]);
+  });
+
   it('denies the tasks that it does not have', () => {
     const { run, tell, updates } = start({ reportsStarting: false });
     run('sleep 9');

@@ -34,6 +34,10 @@ describe('the plan of an emulation', () => {
     });
   });
 
+  it('has agents of any size for the framework of somebody else', () => {
+    expect(plan({ frameworks: 0, 'agent-resources': 'cpus:0.5;mem:512' }).workload.slots).toBe(0);
+  });
+
   it.each<[Partial<EmulateFlags>, RegExp]>([
     [{ words: ['5000'] }, /is no flag/],
     [{ master: 'm:1', 'kill-leader': '5s' }, /--kill-leader is for masters/],
@@ -42,6 +46,8 @@ describe('the plan of an emulation', () => {
     [{ agents: 30_000, 'agents-per-connection': 1 }, /room for 12,000 connections/],
     [{ 'task-resources': 'cpus:9' }, /fits on no agent/],
     [{ 'task-resources': 'ports:[1-2]' }, /may have amounts/],
+    [{ 'task-resources': 'cpus(web):1' }, /may name no role/],
+    [{ 'agent-resources': 'cpus(web):8;mem:32768' }, /fits on no agent/],
     [{ 'agent-resources': 'cpus' }, /--agent-resources/],
     [{ 'task-length': 'forever', tasks: 8_001 }, /room for 8,000 tasks/],
     [{ master: 'm:1', secured: true }, /--secured is for masters/],
@@ -73,6 +79,7 @@ describe('the plan of a ladder', () => {
     [{ ladder: '10k' }, /'10k' is no number/],
     [{ ladder: '2000000' }, /is no number/],
     [{ ladder: '10', agents: 5 }, /--ladder and --agents/],
+    [{ ladder: '10', rate: 5 }, /--ladder and --rate/],
     [{ ladder: '10', frameworks: 0 }, /takes frameworks/],
   ])('refuses %j', (flags, message) => {
     expect(() => ladder(flags)).toThrow(message);
@@ -88,6 +95,12 @@ describe('a workload', () => {
   it('keeps its rate, and makes up for one second of a pause', () => {
     const workload = new Workload(plan({ rate: 100 }).workload);
     expect([0, 95, 10_000].map((nowMs) => launchAll(workload, nowMs))).toEqual([1, 10, 111]);
+  });
+
+  it('is ahead of its rate by a second at most, however many tasks an offer holds', () => {
+    const workload = new Workload(plan({ rate: 10, tasks: 8_000 }).workload);
+    while (workload.hasRoom(0, { isFilling: true })) workload.onLaunch(0);
+    expect(workload.underWay).toBe(10);
   });
 
   it('counts as lost what ends otherwise than by finishing or by a drain', () => {

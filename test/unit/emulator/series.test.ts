@@ -10,7 +10,7 @@ function runFor(seconds: number) {
   const files = { csv: join(directory, 'series.csv'), chart: join(directory, 'series.svg') };
   const series = new Series(files, 2);
   for (let at = 1; at <= seconds; at++) {
-    const masters = { cpuSeconds: at / 2, memoryBytes: [2 ** 20, 2 ** 30] };
+    const masters = { cpuSeconds: at / 2, memoryBytes: [2 ** 20, 2 ** 30], peakBytes: 2 ** 30 };
     const tasks = { started: 100 * at, running: 3_000, lost: 0 };
     series.add({ atMs: 1_000 * at, agents: 20, ...tasks, kills: Math.floor(at / 1_000), masters, ownCpuSeconds: 0 });
   }

@@ -1,0 +1,83 @@
+/** What one framework knows of its tasks. It tells the workload what becomes of each, once. Pure. */
+import type * as mesos from '../../wire/gen/mesos.js';
+import { isTerminal } from '../../wire/task-state.js';
+import type { Workload } from './workload.js';
+
+interface Launch {
+  readonly agent_id: mesos.AgentID;
+  readonly atMs: number;
+  /** Its agent has said TASK_STARTING. */
+  hasBegun: boolean;
+}
+
+/** The tasks that agents have of a framework: their states by their ids. */
+export type HeldTasks = ReadonlyMap<string, mesos.TaskState>;
+
+export class TaskBook {
+  readonly #workload: Workload;
+  /** By task id, as the others; oldest first. */
+  readonly #launches = new Map<string, Launch>();
+  readonly #running = new Map<string, mesos.AgentID>();
+  readonly #twice = new Set<string>();
+
+  constructor(workload: Workload) {
+    this.#workload = workload;
+  }
+
+  onLaunch(id: string, agent_id: mesos.AgentID, nowMs: number): void {
+    this.#launches.set(id, { agent_id, atMs: nowMs, hasBegun: false });
+    this.#workload.onLaunch(nowMs);
+  }
+
+  /** Returns what has become of a launch by it. */
+  onUpdate(status: mesos.TaskStatus, nowMs: number): 'started' | 'dropped' | undefined {
+    const { agent_id, state, task_id, uuid } = status;
+    const id = task_id.value;
+    const launch = this.#launches.get(id);
+    const outcome = launch && this.#answer(id, launch, state, nowMs);
+    // Without a uuid it is the master's word, not that of an agent.
+    if (state === 'TASK_RUNNING' && uuid !== undefined && this.#running.get(id)?.value !== agent_id?.value)
+      this.#ranTwice(id);
+    if (isTerminal(state) && this.#running.delete(id)) this.#workload.onEnd(status);
+    return outcome;
+  }
+
+  /** Those that it has not heard of, oldest first. */
+  launchedBefore(ms: number, most: number): { task_id: mesos.TaskID; agent_id: mesos.AgentID }[] {
+    const tasks = [];
+    for (const [value, { agent_id, atMs }] of this.#launches) {
+      if (atMs >= ms || tasks.length === most) break;
+      tasks.push({ task_id: { value }, agent_id });
+    }
+    return tasks;
+  }
+
+  /** At the end. A task that it believes to run is lost if no agent has it: agents forget a task only when its end is acknowledged. */
+  audit(held: HeldTasks, nowMs: number): void {
+    for (const id of this.#running.keys())
+      if (!held.has(id) && this.#running.delete(id)) this.#workload.onEnd({ state: 'TASK_LOST' });
+    for (const [id, state] of held)
+      if (!isTerminal(state) && !this.#running.has(id) && !this.#launches.has(id)) this.#ranTwice(id);
+    for (const { atMs } of this.#launches.values()) this.#workload.unansweredTimes.add(nowMs - atMs);
+  }
+
+  #answer(id: string, launch: Launch, state: mesos.TaskState, nowMs: number): 'started' | 'dropped' | undefined {
+    launch.hasBegun ||= state === 'TASK_STARTING';
+    if (state !== 'TASK_RUNNING' && !isTerminal(state)) return undefined;
+    const hasRun = state === 'TASK_RUNNING' || state === 'TASK_FINISHED';
+    this.#launches.delete(id);
+    if (hasRun) this.#workload.launchTimes.add(nowMs - launch.atMs);
+    else if (!launch.hasBegun) {
+      this.#workload.onDropped();
+      return 'dropped';
+    }
+    this.#workload.onStarted(nowMs);
+    this.#running.set(id, launch.agent_id);
+    return 'started';
+  }
+
+  #ranTwice(id: string): void {
+    if (!this.#twice.has(id)) this.#workload.twice += 1;
+    this.#twice.add(id);
+  }
+}

@@ -1,0 +1,89 @@
+/** A report says what its figures leave out. */
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/random.js';
+import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
+import { emulationRecord, emulationText } from '../../../src/cli/emulate/emulation-report.js';
+import { ladderText, rungRecord } from '../../../src/cli/emulate/ladder-report.js';
+import type { EmulationResult } from '../../../src/daemon/emulator/emulation.js';
+import { longerPauses, readPauses } from '../../../src/daemon/emulator/pauses.js';
+import type { Tally } from '../../../src/daemon/emulator/workload.js';
+import { schemaErrors } from '../../harness/schemas.js';
+
+const plan = planEmulation({ words: [], masterArgs: [], agents: 10 }, 20_000, seededRandom(1));
+const times = { p50Ms: 10, p99Ms: 90, longestMs: 100 };
+const pauses = { collectorMs: 5, eventLoopMs: 20 };
+const masters = { cpuSeconds: 1, memoryBytes: [2 ** 30], peakBytes: 2 ** 31 };
+const momentAt = (atMs: number) => ({
+  atMs,
+  agents: 10,
+  started: 0,
+  running: 0,
+  lost: 0,
+  kills: 0,
+  masters,
+  ownCpuSeconds: 0,
+});
+
+function report(result: Partial<EmulationResult>, tasks: Partial<Tally> = {}): string {
+  const counts = { started: 200, running: 40, finished: 160, drained: 0, dropped: 0, lost: 0, twice: 0 };
+  const record = emulationRecord(plan, {
+    moments: [momentAt(0), momentAt(1_000), momentAt(11_000)],
+    tasks: { ...counts, launchTimes: times, unanswered: { count: 3, longestMs: 50 }, ...tasks },
+    startingMs: 10_000,
+    failovers: [],
+    elections: 0,
+    pauses: { joining: pauses, work: pauses },
+    probes: undefined,
+    changes: undefined,
+    ...result,
+  });
+  expect(schemaErrors('emulate', record)).toEqual([]);
+  return emulationText(record);
+}
+
+describe('the report of a run', () => {
+  it('has no warning where there is nothing to warn of', () => {
+    expect(report({}).split('\n').slice(2, -1)).toEqual([
+      'agents joined      in 1s',
+      'tasks started      200 in 10s: 20 a second',
+      'ACCEPT to RUNNING  p50 10ms, p99 90ms, longest 100ms',
+      'tasks at the end   40 running, 160 finished, 0 lost',
+      "longest pause      20ms of the leader's event loop, 5ms of its collector",
+      'the masters        0% of a core, 0us for each task',
+      'memory of a master 1G with the agents, 1G at the end, 2G at most',
+      'the emulator       0% of a core',
+    ]);
+  });
+
+  const overdue = { count: 2, longestMs: 9_000 };
+  it.each<[string, Partial<EmulationResult>, Partial<Tally>?]>([
+    ['no answer          2 at the end, the oldest for 9s', {}, { unanswered: overdue }],
+    [
+      'probes overdue     2 at the end, the oldest for 9s',
+      { probes: { count: 1, delays: times, overdue, fullness: 1 } },
+    ],
+    ['ran twice          4', {}, { twice: 4 }],
+    ['20 a second, all that the agents had room for', {}, { running: 80 }],
+    ['200 in 2s: 100 a second', { startingMs: 2_000 }],
+    ['leader changed     2 times without a kill', { elections: 2 }],
+    ['>7s', { failovers: [{ running: 1, frameworksBackMs: 500, cutShortMs: 7_000 }] }],
+  ])('says: %s', (words, result, tasks) => {
+    expect(report(result, tasks)).toContain(words);
+  });
+
+  it('does not call a pause the longest if a leader could not be asked', async () => {
+    const work = longerPauses(longerPauses(pauses, await readPauses({ addresses: [] })), pauses);
+    expect(report({ pauses: { joining: pauses, work } })).toContain(">=20ms of the leader's event loop");
+  });
+});
+
+it('a ladder does not call free what has vanished in the work at rest', () => {
+  const cost = { count: 100, ms: 1_000, cpuSeconds: 0.2, heapBytes: 1_000, trafficBytes: 2_000 };
+  const rest = { ...cost, cpuSeconds: 0.1, trafficBytes: 1_000 };
+  const role = { ...cost, cpuSeconds: 0.05, trafficBytes: 500 };
+  const costs = { agent: cost, task: cost, rest, update: cost, framework: cost, role };
+  const rungs = [rungRecord(plan, { costs, memoryBytes: 1, heapBytes: 1, pauses })];
+  const record = { masters: 1, secured: false, rungs, failure: null };
+  expect(schemaErrors('emulate-ladder', record)).toEqual([]);
+  expect(ladderText(record)).toMatch(/^framework +100 +1,000us .*\nrole +100 +- +10B +-$/m);
+});
