@@ -14,10 +14,11 @@
  * - Placement. Their servers score nodes for each task. Our master shares out offers, and ten emulated frameworks fill each as it comes,
  *   at the cost of the emulator. They know no jobs; nor does Kubernetes here, whose pods the benchmark makes in place of a controller.
  * - Nomad signs an identity for each task with RSA, which cannot be switched off. A node has two connections to it, not one with streams.
+ * - A node of Nomad gathers its reports for 200 ms, as real ones do; the others report at once.
  * - Kubernetes speaks TLS, the others do not, and stores an event for each pod. Its kubelets renew no leases; the other nodes heartbeat.
  * - C1M's jobs had constraints; these have none. conda-forge's etcd is 3.4, older than what Kubernetes is released with.
  * - Our clock stops when the framework has heard of the last task, theirs when the node has its answer.
- * - Peak memory is the kernel's mark for them, mapped files of their stores included; for us the most of a look each second.
+ * - Peak memory is the kernel's mark: for them it includes the mapped files of their stores.
  *
  * Published (https://www.hashicorp.com/c1m, /c2m), with real Docker containers and constraints: five servers of Nomad 0.3.1 scheduled
  * 1,000 jobs of 1,000 tasks on 5,000 hosts in under five minutes, 3,750 a second; three of Nomad 1.0 two million on 6,100 hosts in

@@ -1,22 +1,19 @@
 /** Ours: `mesoctl emulate` starts the master, and is its agents and frameworks. */
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { EmulationRecord } from '../../../../src/cli/emulate/emulation-report.js';
 import { mesoctlPath } from '../../../harness/process.mjs';
 import { type Launches, roomOf, TASK, tasksOf, type Work } from './work.js';
 
 /** What docs/scale.md advises for a large cluster. */
-const NODE_OPTIONS = '--max-semi-space-size=64 --max-old-space-size=8192';
+const NODE_OPTIONS = '--max-semi-space-size=32 --max-old-space-size=8192';
 
 export async function launchOnMesoctl(work: Work, directory: string): Promise<Launches> {
   const resources = ({ cpu, memoryMb }: typeof TASK) => `cpus:${cpu / 1000};mem:${memoryMb}`;
-  const csv = join(directory, 'seconds.csv');
   const args = [
     ...['--agents', String(work.nodes), '--agent-resources', resources(roomOf(work))],
     ...['--tasks', String(tasksOf(work)), '--task-resources', resources(TASK), '--task-length', 'forever'],
-    ...['--skip-starting', '--work-dir', directory, '--csv', csv, '--json', '--quiet'],
+    ...['--skip-starting', '--work-dir', directory, '--json', '--quiet'],
   ];
   const env = { NODE_OPTIONS, ...process.env };
   const { stdout } = await promisify(execFile)(process.execPath, [mesoctlPath, 'emulate', ...args], { env });
@@ -26,12 +23,6 @@ export async function launchOnMesoctl(work: Work, directory: string): Promise<La
     seconds: phase.seconds,
     cpuSeconds: phase.masters_cpu_seconds ?? Number.NaN,
     emulatorCpuSeconds: phase.emulator_cpu_seconds,
-    peakMb: Math.max(phase.master_memory_bytes ?? Number.NaN, ...column(csv, 'master_memory_bytes')) / 2 ** 20,
+    peakMb: (phase.master_peak_bytes ?? Number.NaN) / 2 ** 20,
   };
-}
-
-function column(path: string, name: string): number[] {
-  const lines = readFileSync(path, 'utf8').trim().split('\n');
-  const [head = [], ...rows] = lines.map((line) => line.split(','));
-  return rows.map((row) => Number(row[head.indexOf(name)]));
 }
