@@ -217,7 +217,8 @@ export class LinkClient {
   #leave(why: string): void {
     if (this.#watch.isHeld) this.#redirect = undefined;
     const wasUp = this.isUp;
-    this.#live?.connection.close('closed', why);
+    // One that hangs would take nothing of what is queued, and keep the socket open meanwhile.
+    this.#live?.connection.cut('closed', why);
     if (wasUp) return;
     clearTimeout(this.#timer);
     this.#abandonDial?.();
