@@ -5,7 +5,7 @@
 import { seededRandom } from '../../src/base/random.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { createLogger } from '../../src/base/system/logger.js';
-import { EmulatedAgents } from '../../src/daemon/emulator/emulated-agents.js';
+import { countRegistered, EmulatedAgents } from '../../src/daemon/emulator/emulated-agents.js';
 import type { AgentFrameBody } from '../../src/daemon/link/link-protocol.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 
@@ -39,7 +39,7 @@ export class Emulator {
 
   /** Agents that the master has admitted. */
   get registered(): number {
-    return this.#agents?.countRegistered() ?? 0;
+    return countRegistered(this.#agents?.registered ?? new Map());
   }
 
   start(): void {

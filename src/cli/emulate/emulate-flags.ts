@@ -46,7 +46,7 @@ export const emulateFlags = {
   ),
   masters: count('how many to start (1)', 'MASTERS', 1, 7),
   secured: toggle('agents join for certificates, frameworks show tokens, all speak TLS', 'MASTERS'),
-  'kill-leader': text('kill -9 it after so long, and again so long after each recovery', 'MASTERS', 'DURATION'),
+  'kill-leader': text('kill -9 it after so long, start it when all have recovered, and so on', 'MASTERS', 'DURATION'),
   'stop-leader': text('the same with SIGSTOP: it falls silent, and goes on after the recovery', 'MASTERS', 'DURATION'),
   kills: count('how many, once all --tasks have started; without --duration the run ends then', 'MASTERS', 1, 10_000),
   'work-dir': text('where their temporary directory is made: on the disk to be tried', 'MASTERS', 'DIR'),

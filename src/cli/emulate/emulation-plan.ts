@@ -45,7 +45,7 @@ export interface EmulateFlags {
 
 export interface EmulationPlan
   extends Pick<EmulationOptions, 'churnMs' | 'durationMs' | 'frameworks' | 'kills' | 'probes' | 'workload'> {
-  readonly agents: Omit<EmulationOptions['agents'], 'logger' | 'random'>;
+  readonly agents: Omit<EmulationOptions['agents'], 'logLevel' | 'random'>;
   /** How many to start; undefined: none. */
   readonly masters: number | undefined;
   readonly isSecured: boolean;

@@ -3,7 +3,6 @@ import { MesoError } from '../../base/error.js';
 import { seededRandom } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
-import { createLogger } from '../../base/system/logger.js';
 import { findOpenFileLimit } from '../../base/system/open-files.js';
 import { systemRandom } from '../../base/system/random.js';
 import { formatCount, formatCounted } from '../../base/text/format.js';
@@ -29,7 +28,7 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
   const stage: Stage = {
     console,
     progress: new Progress(console, 'Waiting for a leader', () => systemClock.now().unixMs),
-    logger: createLogger({ name: 'mesoctl-emulate', level: options.debug ? 'debug' : 'silent' }),
+    logLevel: options.debug ? 'debug' : 'silent',
     random: seededRandom(Math.floor(systemRandom.next() * 2 ** 32)),
     openFiles: findOpenFileLimit() ?? USUAL_OPEN_FILES,
     ending,
@@ -52,7 +51,7 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
 }
 
 async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
-  const { console, ending, logger, openFiles, progress, random } = stage;
+  const { console, ending, logLevel, openFiles, progress, random } = stage;
   const plan = planEmulation(options, openFiles, random);
   const series = new Series(options, plan.masters ?? 0);
   const onMoment = (moment: Moment) => {
@@ -70,7 +69,7 @@ async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
   try {
     const masters = own ?? (await checkEmpty(options.master ?? ''));
     if (!plan.isSecured) console.hint(`To look at it: mesoctl top --master ${masters.addresses.join(',')}`);
-    const agents = { ...plan.agents, logger, random };
+    const agents = { ...plan.agents, logLevel, random };
     const result = await Emulation.run({
       ...plan,
       agents,

@@ -1,6 +1,7 @@
 /** `mesoctl emulate --ladder`: one size after the other, each on masters of its own, until one fails. What was measured by then is printed. */
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
+import { createLogger } from '../../base/system/logger.js';
 import { formatCounted } from '../../base/text/format.js';
 import { Rung, type Step } from '../../daemon/emulator/rung.js';
 import { type EmulationPlan, planLadder } from './emulation-plan.js';
@@ -36,7 +37,8 @@ export async function runLadder(options: EmulateOptions, stage: Stage): Promise<
 }
 
 async function climb(plan: EmulationPlan, options: EmulateOptions, stage: Stage): Promise<RungRecord> {
-  const { ending, logger, progress, random } = stage;
+  const { ending, logLevel, progress, random } = stage;
+  const logger = createLogger({ name: 'mesoctl-emulate', level: logLevel });
   const masters = await startMasters(options, ending);
   try {
     const result = await Rung.run({

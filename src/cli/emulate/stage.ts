@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { Random } from '../../base/random.js';
-import type { Logger } from '../../base/system/logger.js';
+import type { LogLevel } from '../../base/system/logger.js';
 import { OwnMasters } from '../../daemon/emulator/own-masters.js';
 import type { Console } from '../console.js';
 import type { Progress } from '../progress.js';
@@ -18,7 +18,7 @@ export interface EmulateOptions extends EmulateFlags {
 export interface Stage {
   readonly console: Console;
   readonly progress: Progress;
-  readonly logger: Logger;
+  readonly logLevel: LogLevel;
   readonly random: Random;
   /** How many this process may have. */
   readonly openFiles: number;

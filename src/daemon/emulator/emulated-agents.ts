@@ -16,13 +16,13 @@ import { joinCluster } from '../security/join-cluster.js';
 import type { HeldToken } from '../security/join-token.js';
 import { persist } from '../security/persist.js';
 import { type AgentWorld, EmulatedAgent, type EmulatedTask } from './emulated-agent.js';
-import type { Masters } from './masters.js';
+import type { Credentials, Masters } from './masters.js';
 import type { HeldTasks } from './task-book.js';
 import { TaskShapes } from './task-shapes.js';
 import type { Vigil } from './vigil.js';
 
 export interface EmulatedAgentsOptions extends Pick<AgentWorld, 'hostname' | 'reportsStarting' | 'resources'> {
-  readonly masters: Masters;
+  readonly masters: Pick<Masters, 'addresses'> & { readonly credentials?: Pick<Credentials, 'joinToken'> | undefined };
   readonly count: number;
   readonly perConnection: number;
   readonly clock: Clock;
@@ -30,8 +30,33 @@ export interface EmulatedAgentsOptions extends Pick<AgentWorld, 'hostname' | 're
   readonly logger: Logger;
   /** Sees each frame before it leaves. */
   readonly onSend?: ((frame: AgentFrameBody) => void) | undefined;
+  /** `registered` has changed. */
+  readonly onCounted?: (() => void) | undefined;
   /** A master does not want them. */
   onFailed(error: unknown): void;
+}
+
+/** How many each master has, by its MasterInfo.id, which is another in each term; 0 of those that had some. */
+export type Registered = ReadonlyMap<string, number>;
+
+/** With another master than this one. */
+export function countRegistered(registered: Registered, formerId?: string): number {
+  let count = 0;
+  for (const [masterId, own] of registered) if (masterId !== formerId) count += own;
+  return count;
+}
+
+/** Those of which an agent has heard. */
+export function countChangesOfLeader(registered: Registered): number {
+  return Math.max(0, registered.size - 1);
+}
+
+/** false: the run is over. */
+export function untilJoined(vigil: Vigil, count: number, countJoined: () => number): Promise<boolean> {
+  return vigil.until(
+    () => countJoined() === count,
+    () => ({ count: countJoined(), what: 'agents have joined' }),
+  );
 }
 
 /** As of real agents at first. */
@@ -51,7 +76,6 @@ export class EmulatedAgents {
   readonly #registrations = new Timers<EmulatedAgent>();
   readonly #timer: DeadlineTimer;
   readonly #sweep: NodeJS.Timeout;
-  /** How many each master has, by its MasterInfo.id, which is another in each term. */
   readonly #registered = new Map<string, number>();
   readonly #closing = new AbortController();
 
@@ -77,17 +101,8 @@ export class EmulatedAgents {
     for (let i = 0; i < (masters.credentials === undefined ? DIALS_AT_ONCE : JOINS_AT_ONCE); i++) this.#addConnection();
   }
 
-  /** With another master than this one. */
-  countRegistered(formerId?: string): number {
-    let count = 0;
-    for (const [masterId, own] of this.#registered) if (masterId !== formerId) count += own;
-    return count;
-  }
-
-  /** false: the run is over. */
-  untilJoined(vigil: Vigil): Promise<boolean> {
-    const joined = () => ({ count: this.countRegistered(), what: 'agents have joined' });
-    return vigil.until(() => joined().count === this.#options.count, joined);
+  get registered(): Registered {
+    return this.#registered;
   }
 
   /** Of those that have joined. */
@@ -106,11 +121,6 @@ export class EmulatedAgents {
     for (const { framework, id, state } of this.tasks())
       held.set(framework.name, (held.get(framework.name) ?? new Map()).set(id, state));
     return held;
-  }
-
-  /** Those of which an agent has heard. */
-  get changesOfLeader(): number {
-    return Math.max(0, this.#registered.size - 1);
   }
 
   /** Updates that are on their way. */
@@ -214,7 +224,9 @@ export class EmulatedAgents {
   }
 
   #count(masterId: string | undefined, change: number): void {
-    if (masterId !== undefined) this.#registered.set(masterId, (this.#registered.get(masterId) ?? 0) + change);
+    if (masterId === undefined) return;
+    this.#registered.set(masterId, (this.#registered.get(masterId) ?? 0) + change);
+    this.#options.onCounted?.();
   }
 
   #onDue(): void {

@@ -3,8 +3,9 @@
  * for, leaders are killed, an operator changes things and probes are launched.
  */
 import type { Clock } from '../../base/clock.js';
+import { AgentsThread, type AgentsThreadOptions } from './agents-thread.js';
 import type { Outstanding, Quantiles } from './durations.js';
-import { EmulatedAgents, type EmulatedAgentsOptions } from './emulated-agents.js';
+import { countChangesOfLeader, countRegistered, untilJoined } from './emulated-agents.js';
 import { EmulatedFrameworks, nameOf } from './emulated-frameworks.js';
 import { type Changes, EmulatedOperator } from './emulated-operator.js';
 import type { LeaderEnd, Masters, Usage } from './masters.js';
@@ -15,7 +16,7 @@ import { type Tally, Workload, type WorkloadOptions } from './workload.js';
 
 export interface EmulationOptions {
   readonly masters: Masters;
-  readonly agents: Omit<EmulatedAgentsOptions, 'clock' | 'masters' | 'onFailed'>;
+  readonly agents: Omit<AgentsThreadOptions, 'masters' | 'onFailed'>;
   readonly frameworks: { readonly count: number; readonly format: 'json' | 'protobuf' };
   readonly workload: WorkloadOptions;
   /** Of the work, after the agents have joined; undefined: until the tasks, kills and probes that are counted out are there. */
@@ -92,7 +93,7 @@ export class Emulation {
   readonly #workload: Workload;
   readonly #failovers: Failover[] = [];
   readonly #startMs: number;
-  readonly #agents: EmulatedAgents;
+  readonly #agents: AgentsThread;
   #frameworks: EmulatedFrameworks | undefined;
   #probes: Probes | undefined;
   #operator: EmulatedOperator | undefined;
@@ -121,19 +122,19 @@ export class Emulation {
     this.#vigil = new Vigil(clock, signal);
     this.#workload = new Workload(workload);
     this.#startMs = this.#vigil.nowMs;
-    this.#agents = new EmulatedAgents({ ...agents, masters, clock, onFailed: this.#vigil.fail });
+    this.#agents = new AgentsThread({ ...agents, masters, onFailed: this.#vigil.fail });
   }
 
   async #run(): Promise<EmulationResult> {
     const start = this.#moment();
-    await this.#agents.untilJoined(this.#vigil);
+    await untilJoined(this.#vigil, this.#options.agents.count, () => countRegistered(this.#agents.registered));
     const joining = await readPauses(this.#options.masters);
     const joined = this.#moment();
     this.#beginWork();
     await this.#killLeaders();
     await this.#vigil.until(() => false, this.#headway);
     const end = this.#moment();
-    this.#frameworks?.audit(this.#agents.heldTasks());
+    this.#frameworks?.audit(this.#agents.ask('heldTasks'));
     const { doneMs = this.#startMs + end.atMs } = this.#workload;
     const probes = this.#probes;
     const result = {
@@ -141,7 +142,7 @@ export class Emulation {
       tasks: this.#workload.tally(),
       startingMs: doneMs - this.#startMs - joined.atMs,
       failovers: this.#failovers,
-      elections: Math.max(0, this.#agents.changesOfLeader - this.#failovers.length),
+      elections: Math.max(0, countChangesOfLeader(this.#agents.registered) - this.#failovers.length),
       probes: probes && {
         count: probes.delays.count,
         delays: probes.delays.quantiles(),
@@ -168,7 +169,7 @@ export class Emulation {
     this.#operator = new EmulatedOperator({
       masters,
       everyMs: churnMs,
-      agentIds: this.#agents.ids(),
+      agentIds: this.#agents.ask('ids'),
       roles: Array.from({ length: frameworks.count }, (_, at) => nameOf(at)),
       workload,
       random: agents.random,
@@ -214,7 +215,7 @@ export class Emulation {
     };
     // What the dead one has written is still being read.
     this.#onOffers = (leaderId) => note('firstOfferMs', leaderId !== leader.id);
-    const agentsBack = () => this.#agents.countRegistered(leader.id);
+    const agentsBack = () => countRegistered(this.#agents.registered, leader.id);
     const frameworksBack = () => this.#frameworks?.countSubscribed(leader.id) ?? 0;
     const isRecovered = () => {
       note('frameworksBackMs', frameworksBack() === frameworks.count);
@@ -243,7 +244,7 @@ export class Emulation {
     const { system, user } = process.cpuUsage();
     return {
       atMs: this.#vigil.nowMs - this.#startMs,
-      agents: this.#agents.countRegistered(),
+      agents: countRegistered(this.#agents.registered),
       started,
       running,
       lost,

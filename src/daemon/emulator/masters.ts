@@ -18,7 +18,7 @@ export interface Credentials {
   readonly frameworks: { readonly principal: string; readonly access: Access };
 }
 
-/** `kill`: its connections close, and it starts again at once. `stop`: it falls silent, as a machine does that has lost its power. */
+/** `kill`: its connections close. `stop`: it falls silent, as a machine does that has lost its power. */
 export type LeaderEnd = 'kill' | 'stop';
 
 export interface MasterProcesses {
@@ -33,8 +33,9 @@ export interface Leader {
   /** MasterInfo.id */
   readonly id: string;
   readonly address: string;
+  /** One that is killed starts again at once if the others are no majority. */
   end(how: LeaderEnd): void;
-  /** If it was stopped. */
+  /** It goes on, or starts again. */
   resume(): void;
 }
 

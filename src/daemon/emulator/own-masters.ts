@@ -35,6 +35,8 @@ interface Member {
   readonly port: number;
   readonly raftPort: number;
   child?: ChildProcess | undefined;
+  /** Of the process that was killed, until another is to take its place. */
+  exit?: Promise<unknown> | undefined;
   /** Of its process; it may have ended since that was read. */
   cpuSeconds: number;
 }
@@ -132,7 +134,7 @@ export class OwnMasters implements Masters {
           id,
           address: addressOf(member),
           end: (how) => this.#end(member, how),
-          resume: () => member.child?.kill('SIGCONT'),
+          resume: () => this.#resume(member),
         }
       );
     };
@@ -180,7 +182,17 @@ export class OwnMasters implements Masters {
     member.cpuSeconds = 0;
     member.child = undefined;
     rmSync(this.#readyFile(member), { force: true });
-    child?.once('exit', () => this.#isStopped || this.#start(member)).kill('SIGKILL');
+    member.exit = child && once(child, 'exit');
+    child?.kill('SIGKILL');
+    // Without it no other could be elected.
+    if (this.#members.length < 3) this.#resume(member);
+  }
+
+  #resume(member: Member): void {
+    const { child, exit } = member;
+    member.exit = undefined;
+    child?.kill('SIGCONT');
+    void exit?.then(() => this.#isStopped || this.#start(member));
   }
 
   #start(member: Member): void {

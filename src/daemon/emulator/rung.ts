@@ -4,7 +4,13 @@
  */
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
-import { EmulatedAgents } from './emulated-agents.js';
+import {
+  countChangesOfLeader,
+  countRegistered,
+  EmulatedAgents,
+  type EmulatedAgentsOptions,
+  untilJoined,
+} from './emulated-agents.js';
 import { EmulatedFrameworks, type EmulatedFrameworksOptions, nameOf } from './emulated-frameworks.js';
 import type { EmulationOptions } from './emulation.js';
 import type { MasterProcesses, Masters } from './masters.js';
@@ -13,7 +19,8 @@ import { ownTrafficBytes } from './process-usage.js';
 import { Vigil } from './vigil.js';
 import { Workload } from './workload.js';
 
-export interface RungOptions extends Pick<EmulationOptions, 'agents' | 'clock' | 'frameworks' | 'signal' | 'workload'> {
+export interface RungOptions extends Pick<EmulationOptions, 'clock' | 'frameworks' | 'signal' | 'workload'> {
+  readonly agents: Omit<EmulatedAgentsOptions, 'clock' | 'masters' | 'onFailed'>;
   readonly masters: Masters & { readonly own: MasterProcesses };
   /** For so long the full cluster is watched while nothing happens. */
   readonly restMs: number;
@@ -102,7 +109,8 @@ export class Rung {
     const gone = this.#workload.options.slots - running;
     if (gone > 0) throw new MesoError('OVERLOADED', `the masters have lost ${formatCounted(gone, 'task')}`);
     if (twice > 0) throw new MesoError('OVERLOADED', `${formatCounted(twice, 'task')} ran twice`);
-    if (this.#agents?.changesOfLeader !== 0) throw new MesoError('OVERLOADED', 'the masters have changed their leader');
+    if (countChangesOfLeader(this.#agents?.registered ?? new Map()) > 0)
+      throw new MesoError('OVERLOADED', 'the masters have changed their leader');
   }
 
   /** What it takes to ask the masters, and the pause of weighing them, count for no step. */
@@ -129,7 +137,8 @@ export class Rung {
   async #join(): Promise<void> {
     const { agents, clock, masters } = this.#options;
     this.#agents = new EmulatedAgents({ ...agents, masters, clock, onFailed: this.#vigil.fail });
-    await this.#agents.untilJoined(this.#vigil);
+    const { registered } = this.#agents;
+    await untilJoined(this.#vigil, agents.count, () => countRegistered(registered));
   }
 
   async #fill(): Promise<void> {

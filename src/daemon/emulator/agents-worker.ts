@@ -1,0 +1,44 @@
+/** The thread of the emulated agents (agents-thread.ts). */
+import { parentPort, workerData } from 'node:worker_threads';
+import { present } from '../../base/assert.js';
+import { MesoError, messageOf } from '../../base/error.js';
+import { seededRandom } from '../../base/random.js';
+import { systemClock } from '../../base/system/clock.js';
+import { createLogger } from '../../base/system/logger.js';
+import type { AgentsNews, AgentsQuestion, AgentsWorkerData } from './agents-thread.js';
+import { EmulatedAgents } from './emulated-agents.js';
+
+const port = present(parentPort, 'this is a worker thread');
+const { answers, isAnswered, logLevel, seed, ...start } = workerData as AgentsWorkerData;
+const tell = (news: AgentsNews) => port.postMessage(news);
+let isCountDue = false;
+
+const agents: EmulatedAgents = new EmulatedAgents({
+  ...start,
+  clock: systemClock,
+  random: seededRandom(seed),
+  logger: createLogger({ name: 'mesoctl-emulate', level: logLevel }),
+  onCounted() {
+    if (isCountDue) return;
+    isCountDue = true;
+    setImmediate(() => {
+      isCountDue = false;
+      tell({ kind: 'registered', registered: agents.registered });
+    });
+  },
+  onFailed(error) {
+    const { code, suggestions } = error instanceof MesoError ? error : { code: 'INTERNAL' as const, suggestions: [] };
+    tell({ kind: 'failed', code, message: messageOf(error), suggestions });
+  },
+});
+
+port.on('message', (question: AgentsQuestion | 'leave') => {
+  if (question === 'leave') {
+    // Of a worker this ends the thread alone.
+    void agents.close({ leaves: true }).then(() => process.exit());
+    return;
+  }
+  answers.postMessage(agents[question]());
+  Atomics.store(isAnswered, 0, 1);
+  Atomics.notify(isAnswered, 0);
+});
