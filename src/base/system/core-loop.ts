@@ -13,6 +13,11 @@ export interface CoreLoopOptions<Event, Effect> {
   readonly clock: Clock;
   /** Events of one step at most: a burst takes several turns, so that sockets are served between them. Left out: no bound. */
   readonly maxStepEvents?: number;
+  /**
+   * Whether work waits that gets a fixed amount of each turn, however long the turn is. Asked once in a turn. While it does, each step is followed by
+   * turns without one (`GIVES_WAY`).
+   */
+  readonly isCrowded?: (() => boolean) | undefined;
   /** What the core is told when time has passed. */
   ticks(): readonly Event[];
   /** Everything that a step asks for, synchronously. */
@@ -20,6 +25,9 @@ export interface CoreLoopOptions<Event, Effect> {
   /** Called once: a core that throws is a bug of ours. */
   onFatal(error: unknown): void;
 }
+
+/** After a step, to a crowd: so many times as long as the step took. */
+export const GIVES_WAY = { times: 4, maxMs: 20 };
 
 export class CoreLoop<Event, Effect> {
   readonly #options: CoreLoopOptions<Event, Effect>;
@@ -29,6 +37,7 @@ export class CoreLoop<Event, Effect> {
   #burst: readonly Event[] = [];
   #at = 0;
   #scheduled: NodeJS.Immediate | undefined;
+  #givesWayUntilMs = 0;
   #isStopped = false;
 
   constructor(options: CoreLoopOptions<Event, Effect>) {
@@ -85,15 +94,25 @@ export class CoreLoop<Event, Effect> {
 
   #turn(): void {
     this.#scheduled = undefined;
+    const { core, clock, isCrowded } = this.#options;
+    const now = clock.now();
+    if (isCrowded?.() === true && now.monotonicMs < this.#givesWayUntilMs) {
+      this.#schedule();
+      return;
+    }
     const events = this.#takeLot();
     if (this.queueLength > 0) this.#schedule();
-    const { core, clock } = this.#options;
     try {
-      this.#options.perform(core.step(events, clock.now()));
+      this.#options.perform(core.step(events, now));
       if (!this.#isStopped) this.#timer.follow(core.nextDeadlineMs());
+      if (isCrowded !== undefined) this.#noteStep(now.monotonicMs, clock.now().monotonicMs);
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  #noteStep(fromMs: number, toMs: number): void {
+    this.#givesWayUntilMs = toMs + Math.min(GIVES_WAY.maxMs, GIVES_WAY.times * (toMs - fromMs));
   }
 
   #takeLot(): readonly Event[] {

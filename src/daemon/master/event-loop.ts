@@ -19,6 +19,8 @@ export interface EventLoopOptions {
   readonly core: MasterCore;
   readonly clock: Clock;
   readonly registry: Pick<Registry, 'propose'>;
+  /** A connection was accepted since this was asked last. */
+  readonly isAccepting?: (() => boolean) | undefined;
   /** Performs one effect, synchronously; effects of a step come in their order. */
   perform(effect: ShellEffect): void;
   /** Called once; the master cannot go on. */
@@ -38,6 +40,7 @@ export class EventLoop {
       core: options.core,
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
+      isCrowded: options.isAccepting,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),
       onFatal: (error) => options.onFatal(error),

@@ -76,7 +76,6 @@ export class MasterTerm {
   readonly drivers: Drivers | undefined;
   #clusterId: string | undefined;
   #closing: string | undefined;
-  #acceptedCount = 0;
 
   constructor(options: MasterTermOptions) {
     const { config, clock, core, registry } = options;
@@ -85,6 +84,7 @@ export class MasterTerm {
       core,
       clock,
       registry,
+      isAccepting: this.#watchAccepting(),
       perform: (effect) => this.#perform(effect),
       onFatal: options.onFatal,
     });
@@ -113,6 +113,7 @@ export class MasterTerm {
         nextRequestId: () => this.pending.nextId(),
         nextConnectionId: () => options.nextConnectionId(),
       });
+    const isAccepting = this.#watchAccepting();
     this.links = new LinkAcceptor({
       clock,
       logger: options.logger,
@@ -121,7 +122,7 @@ export class MasterTerm {
       leadership: () => this.#linkLeadership(),
       nextConnectionId: () => options.nextConnectionId(),
       keysNoticeFor: (nodeId) => options.keysNoticeFor?.(nodeId),
-      isBusy: () => this.#isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
+      isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
       observer: {
         onFrame: (received) => post({ kind: 'agent-frame', ...received }),
         onClosed: (connectionId) => post({ kind: 'agent-link-closed', connectionId }),
@@ -171,11 +172,17 @@ export class MasterTerm {
     return { kind: 'leading', term, clusterId: this.#clusterId };
   }
 
-  /** Since this was asked last. Node accepts one connection in a turn: unless turns are short then, schedulers wait for seconds behind agents. */
-  #isAccepting(): boolean {
-    const before = this.#acceptedCount;
-    this.#acceptedCount = this.#options.acceptedCount();
-    return this.#acceptedCount !== before;
+  /**
+   * Tells whether a connection was accepted since it was asked last. Node accepts one in a turn: unless turns are short then, schedulers wait for seconds
+   * behind agents, and a busy master gets to each connection only when its client has given up and dialled anew.
+   */
+  #watchAccepting(): () => boolean {
+    let count = 0;
+    return () => {
+      const before = count;
+      count = this.#options.acceptedCount();
+      return count !== before;
+    };
   }
 
   #linkLeadership(): LinkLeadership {

@@ -1,6 +1,8 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
+import { GIVES_WAY } from '../../../src/base/system/core-loop.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import type { MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
@@ -55,6 +57,36 @@ describe('event loop', () => {
     queueMicrotask(() => loop.post(closed(5)));
     await until('a step', () => core.batches.length > 0);
     expect(core.batches).toEqual([[0, 1, 2, 3, 4, 5].map(closed)]);
+    loop.stop();
+  });
+
+  test.each([
+    { stepMs: 2, givenMs: 2 * GIVES_WAY.times },
+    { stepMs: 500, givenMs: GIVES_WAY.maxMs },
+  ])('connections that are being accepted get $givenMs ms after a step of $stepMs', async ({ givenMs, stepMs }) => {
+    let nowMs = 1_000;
+    let isAccepting = true;
+    const core = new ScriptedCore(() => {
+      nowMs += stepMs;
+      return [];
+    });
+    const loop = new EventLoop({
+      core,
+      clock: { now: () => ({ monotonicMs: nowMs, unixMs: nowMs }) },
+      registry: new MemoryRegistry(new MemoryRegistryStore()),
+      isAccepting: () => isAccepting,
+      perform: () => undefined,
+      onFatal: () => undefined,
+    });
+    const stepsAfter = async (ms: number) => {
+      nowMs += ms;
+      for (let i = 0; i < 5; i++) await turn();
+      return core.batches.length;
+    };
+    for (let i = 0; i < 4 * MAX_STEP_EVENTS; i++) loop.post(closed(i));
+    expect([await stepsAfter(0), await stepsAfter(givenMs - 1), await stepsAfter(1)]).toEqual([1, 1, 2]);
+    isAccepting = false;
+    expect(await stepsAfter(0)).toBe(4);
     loop.stop();
   });
 
