@@ -4,10 +4,30 @@
  * process at once, and a power failure from the next transaction on that does wait (WAL keeps them in order).
  */
 import type { Database, Statement } from 'better-sqlite3';
+import { present } from '../../../base/assert.js';
 import type { Durability } from '../core/protocol.js';
 import { KEY_COLUMNS, type RowChange, TABLE_NAMES, type TableName, type TableRecords } from './rows.js';
 
 const NUMERIC_COLUMNS: ReadonlySet<string> = new Set(['slot', 'position']);
+
+/** Written once: to make a text and look it up for each row costs a fifth of what SQLite does with it. */
+const PUTS = byTable(
+  (table, columns) =>
+    `INSERT INTO ${table} VALUES (${'?, '.repeat(columns.length)}?) ON CONFLICT DO UPDATE SET record = excluded.record`,
+);
+/** By the length of the key. */
+const REMOVALS = byTable((table, columns) => {
+  const conditions = columns.map((name) => `${name} = ?`);
+  const wheres = conditions.map((_, last) => ` WHERE ${conditions.slice(0, last + 1).join(' AND ')}`);
+  return ['', ...wheres].map((where) => `DELETE FROM ${table}${where}`);
+});
+
+function byTable<T>(make: (table: TableName, columns: readonly string[]) => T): Readonly<Record<TableName, T>> {
+  return Object.fromEntries(TABLE_NAMES.map((table) => [table, make(table, KEY_COLUMNS[table])])) as Record<
+    TableName,
+    T
+  >;
+}
 
 /** Those that are not there yet: of a new file all, of one of an older format those that were added since. */
 export function createTables(database: Database): void {
@@ -57,17 +77,9 @@ export class CheckpointTables {
   }
 
   #apply(change: RowChange): void {
-    const columns = KEY_COLUMNS[change.table];
-    if (change.kind === 'put') {
-      const places = columns.map(() => '?').join(', ');
-      const sql = `INSERT INTO ${change.table} VALUES (${places}, ?)
-        ON CONFLICT DO UPDATE SET record = excluded.record`;
-      this.#prepare(sql).run(...change.key, change.record);
-      return;
-    }
-    const conditions = change.key.map((_, i) => `${columns[i]} = ?`).join(' AND ');
-    const where = conditions === '' ? '' : ` WHERE ${conditions}`;
-    this.#prepare(`DELETE FROM ${change.table}${where}`).run(...change.key);
+    const { key, table } = change;
+    if (change.kind === 'put') this.#prepare(PUTS[table]).run(...key, change.record);
+    else this.#prepare(present(REMOVALS[table][key.length], 'a key is no longer than that of its table')).run(...key);
   }
 
   #read(table: TableName): readonly Uint8Array[] {

@@ -2,6 +2,7 @@
  * Status updates of the programs of executors. Each is acknowledged to the program once it is durable here; what comes twice, because that
  * was not heard, is acknowledged again and told nobody.
  */
+import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_RECEIVED_UUIDS } from '../limits.js';
@@ -47,5 +48,5 @@ function takeUnknown(context: TaskContext, { executor }: Speaker, status: mesos.
 }
 
 export function hasReceived({ receivedUuids }: TaskRun, uuid: Uint8Array = new Uint8Array()): boolean {
-  return receivedUuids.some((known) => known.length === uuid.length && known.every((byte, i) => byte === uuid[i]));
+  return receivedUuids.some((known) => sameBytes(known, uuid));
 }

@@ -3,6 +3,7 @@
  * end, into its stream of updates. See docs/protocol.md#status-updates.
  */
 import { present } from '../../../../base/assert.js';
+import { merged } from '../../../../base/merged.js';
 import { ownNetworks } from '../../../../runtime/own-networks.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
@@ -24,7 +25,7 @@ export function report(context: TaskContext, task: TaskRun, happened: Outcome): 
 export function relay(context: TaskContext, task: TaskRun, said: mesos.TaskStatus): void {
   const { message, reason, source = 'SOURCE_EXECUTOR', state } = said;
   const outcome = asDrained(context, task, { state, source, reason, message });
-  record(context, task, completed(context, task, { ...said, state: outcome.state, reason: outcome.reason }));
+  record(context, task, completed(context, task, merged(said, { state: outcome.state, reason: outcome.reason })));
 }
 
 /** Of a task that has no record here, or none any more. After a restart its program sends it again. */
@@ -44,18 +45,15 @@ function completed(
 ): mesos.TaskStatus {
   const own = containerStatus(context, container, container.networks);
   const networks = said.container_status?.network_infos ?? [];
-  return {
-    ...said,
+  return merged(said, {
     agent_id: context.state.agentInfo.id ?? said.agent_id,
     executor_id: { value: executorId },
     timestamp: said.timestamp ?? context.now.unixMs / 1000,
-    container_status: {
-      ...own,
-      ...said.container_status,
-      // Clients read the address of the first one.
+    // Clients read the address of the first network.
+    container_status: merged(merged(own, said.container_status ?? {}), {
       network_infos: networks.length > 0 ? networks : own.network_infos,
-    },
-  };
+    }),
+  });
 }
 
 function asDrained({ state: { drain, frameworks } }: TaskContext, task: TaskRun, happened: Outcome): Outcome {

@@ -6,6 +6,7 @@
  * Invariants: an update leaves after it is durable; a stream's updates leave in the order they were added; a stream
  * ends with the acknowledgement of a terminal update or when its framework goes, that of an unknown task also with its last update.
  */
+import { sameBytes } from '../../../../base/same-bytes.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -189,8 +190,4 @@ export class UpdateStreams {
 // Neither id may hold a NUL: validation refuses control characters.
 function keyOf(frameworkId: string, taskId: string): string {
   return `${frameworkId}\0${taskId}`;
-}
-
-function sameBytes(left: Uint8Array | undefined, right: Uint8Array): boolean {
-  return left !== undefined && left.length === right.length && left.every((byte, i) => byte === right[i]);
 }
