@@ -1,0 +1,88 @@
+/**
+ * An executor on the v1 API whose tasks do nothing but report. Each says TASK_RUNNING when it is launched, and as many times more as a message of
+ * the framework says, each time when the agent has acknowledged the one before. It tells the framework its pid.
+ * Started by an agent; see status-updates.ts.
+ */
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { assert, present } from '../../src/base/assert.js';
+import { randomUuidBytes } from '../../src/base/random.js';
+import { isRejection } from '../../src/base/rejection.js';
+import { createBufferedRandom } from '../../src/base/system/random.js';
+import { CallPipe } from '../../src/client/call-pipe.js';
+import { parseAddresses } from '../../src/net/address.js';
+import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
+import * as executor from '../../src/wire/gen/executor.js';
+import type * as mesos from '../../src/wire/gen/mesos.js';
+import { CONTENT_TYPE_OF } from '../../src/wire/media-type.js';
+import { RecordDecoder } from '../../src/wire/recordio.js';
+
+const PATH = '/api/v1/executor';
+const HEADERS = { 'Content-Type': CONTENT_TYPE_OF.protobuf, Accept: CONTENT_TYPE_OF.protobuf };
+const TIMEOUT_MS = 60_000;
+const MAX_RECORD_BYTES = 1024 * 1024;
+
+const variable = (name: string) => present(process.env[name], `an agent sets ${name}`);
+const framework_id = { value: variable('MESOS_FRAMEWORK_ID') };
+const executor_id = { value: variable('MESOS_EXECUTOR_ID') };
+const endpoint = variable('MESOS_AGENT_ENDPOINT');
+const addresses = parseAddresses(endpoint);
+assert(!isRejection(addresses), 'the agent has an address');
+const pipe = new CallPipe({
+  address: present(addresses[0], 'the agent has an address'),
+  connectTimeoutMs: TIMEOUT_MS,
+  responseTimeoutMs: TIMEOUT_MS,
+  onClosed: () => undefined,
+});
+const random = createBufferedRandom();
+/** By task: updates that are still to be sent. */
+const left = new Map<string, number>();
+
+function report(task_id: mesos.TaskID): void {
+  const count = left.get(task_id.value) ?? 0;
+  if (count === 0) return;
+  left.set(task_id.value, count - 1);
+  const status: mesos.TaskStatus = {
+    task_id,
+    state: 'TASK_RUNNING',
+    source: 'SOURCE_EXECUTOR',
+    timestamp: Date.now() / 1000,
+    uuid: randomUuidBytes(random),
+    healthy: count % 2 === 0,
+  };
+  send({ type: 'UPDATE', framework_id, executor_id, update: { status } });
+}
+
+function send(call: executor.Call): void {
+  const body = encodeProtobuf(executor.Call, call);
+  void pipe.send({ path: PATH, headers: HEADERS, body }).then(({ status, text }) => assert(status === 202, text));
+}
+
+function begin(task_id: mesos.TaskID, updates: number): void {
+  left.set(task_id.value, updates);
+  report(task_id);
+}
+
+function onEvent({ acknowledged, launch, message, type }: executor.Event): void {
+  if (acknowledged !== undefined) report(acknowledged.task_id);
+  else if (launch !== undefined) begin(launch.task.task_id, 1);
+  else if (message !== undefined) for (const value of left.keys()) begin({ value }, Number(Buffer.from(message.data)));
+  else if (type === 'SUBSCRIBED')
+    send({ type: 'MESSAGE', framework_id, executor_id, message: { data: Buffer.from(String(process.pid)) } });
+  else if (type === 'SHUTDOWN') process.exit();
+}
+
+const subscription = request(`http://${endpoint}${PATH}`, { method: 'POST', headers: HEADERS });
+subscription.end(encodeProtobuf(executor.Call, { type: 'SUBSCRIBE', framework_id, executor_id, subscribe: {} }));
+const [stream] = (await once(subscription, 'response')) as [IncomingMessage];
+assert(stream.statusCode === 200, 'the agent knows its executor');
+const decoder = new RecordDecoder({ maxRecordBytes: MAX_RECORD_BYTES });
+for await (const chunk of stream) {
+  const records = decoder.push(chunk);
+  assert(!isRejection(records), 'the stream can be read');
+  for (const record of records) {
+    const event = decodeProtobuf(executor.Event, record);
+    assert(!isRejection(event), 'an event can be read');
+    onEvent(event);
+  }
+}
