@@ -1,17 +1,25 @@
 /**
  * B4: from a freed resource to the OFFERS event at the scheduler, idle cluster. A real master process, one emulated
  * agent in this process, one scheduler in this process: the time is from before the terminal update is encoded to
- * after the event is decoded. Run: node --import tsx test/bench/offer-latency.ts [ROUNDS]
+ * after the event is decoded. Beside it a bare server with the same hops (bare-offer-process.ts).
+ * Run: node --import tsx test/bench/offer-latency.ts [ROUNDS]
  */
-import { Agent } from 'node:http';
+import { once } from 'node:events';
+import { Agent, request } from 'node:http';
+import type { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { type Json, scalars, TestScheduler } from '../harness/api.mjs';
 import { startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
 import { Emulator, scalar } from './emulator.js';
+import { startServer } from './port-process.js';
 import { printHeader, printSamples } from './report.js';
 
 const rounds = Number(process.argv[2] ?? 1000);
-printHeader(`B4 offer latency, ${rounds} rounds (goal: p50 <= 2 ms, p99 <= 10 ms)`);
+/** Of each task: all processes go to sleep meanwhile. */
+const TASK_MS = 20;
+printHeader(`B4 offer latency, ${rounds} rounds (goal: p50 <= 0.5 ms, p99 <= 2 ms)`);
 
 let finishedAt: number | undefined;
 const master = await startMaster();
@@ -36,13 +44,14 @@ async function measure(): Promise<number[]> {
         name: taskId,
         task_id: { value: taskId },
         resources: scalars({ cpus: 1, mem: 1024 }),
-        command: { value: 'sleep 0.02' },
+        command: { value: `sleep ${TASK_MS / 1000}` },
       },
     ]);
   await new Promise<void>((resolve, reject) => {
     const limit = setTimeout(() => reject(new Error(`only ${samples.length} rounds in time`)), rounds * 200 + 20_000);
     scheduler.onEvent = (event) => {
-      if (event.type === 'UPDATE') void scheduler.acknowledge(event.update.status)?.catch(reject);
+      // After the offer that has come with it.
+      if (event.type === 'UPDATE') setImmediate(() => void scheduler.acknowledge(event.update.status)?.catch(reject));
       if (event.type !== 'OFFERS') return;
       if (finishedAt !== undefined) samples.push(performance.now() - finishedAt);
       finishedAt = undefined;
@@ -59,10 +68,52 @@ async function measure(): Promise<number[]> {
   return samples;
 }
 
+async function measureBare(port: number): Promise<number[]> {
+  const url = `http://127.0.0.1:${port}`;
+  const scheduler = await TestScheduler.subscribe(url, { user: 'root', name: 'bench' });
+  const asked = request(url, { headers: { Connection: 'Upgrade', Upgrade: 'bare' } }).end();
+  const [, link] = (await once(asked, 'upgrade')) as [unknown, Socket];
+  link.setNoDelay();
+  const samples: number[] = [];
+  while (samples.length < rounds) {
+    await pause(TASK_MS);
+    const offeredAt = new Promise<number>((resolve) => {
+      scheduler.onEvent = ({ type }) => type === 'OFFERS' && resolve(performance.now());
+    });
+    const status = {
+      task_id: { value: `task-${samples.length}` },
+      agent_id: { value: 'bare' },
+      state: 'TASK_FINISHED',
+    };
+    const startedAt = performance.now();
+    link.write(JSON.stringify({ status, resources: scalars({ cpus: 1, mem: 1024 }) }));
+    samples.push((await offeredAt) - startedAt);
+  }
+  link.destroy();
+  scheduler.close();
+  return samples;
+}
+
+/** The last third too: the compiler takes up code that has run some hundred times. */
+function tell(name: string, samples: readonly number[]): void {
+  printSamples(name, samples, 'ms');
+  printSamples('  the last third', samples.slice(-Math.ceil(rounds / 3)), 'ms');
+}
+
 try {
-  printSamples('freed resource to OFFERS', await measure(), 'ms');
+  tell('freed resource to OFFERS', await measure());
 } finally {
   emulator.close();
   await master.stop();
   await sweep(master.scratchDir);
+}
+const [bare, port] = await startServer(
+  fileURLToPath(new URL('bare-offer-process.ts', import.meta.url)),
+  [],
+  process.execArgv,
+);
+try {
+  tell('a bare server', await measureBare(port));
+} finally {
+  bare.kill();
 }
