@@ -84,13 +84,13 @@ try {
   await run(cluster, { name: 'g3', count: launches, width: 1 }, (status, launchedAt) => {
     if (status.state === 'TASK_RUNNING') latencies.push(performance.now() - launchedAt);
   });
-  printSamples('G3 LAUNCH to TASK_RUNNING (goal: p50 <= 15, p99 <= 40)', latencies, 'ms');
+  printSamples('G3 LAUNCH to TASK_RUNNING (goal: p50 <= 3, p99 <= 8)', latencies, 'ms');
   const failures: Json[] = [];
   const elapsedMs = await run(cluster, { name: 'g4', count: shortTasks, width: inFlight }, (status) => {
     if (TERMINAL_STATES.has(status.state) && status.state !== 'TASK_FINISHED') failures.push(status);
   });
   console.log(
-    `G4 short tasks: ${((shortTasks * 1000) / elapsedMs).toFixed(0)} a second (${shortTasks} tasks, ${inFlight} in flight, ${failures.length} not finished; goal: >= 500)`,
+    `G4 short tasks: ${((shortTasks * 1000) / elapsedMs).toFixed(0)} a second (${shortTasks} tasks, ${inFlight} in flight, ${failures.length} not finished; goal: >= 1,200)`,
   );
   if (failures.length > 0) console.log(JSON.stringify(failures[0]));
   const ofGroups: number[] = [];

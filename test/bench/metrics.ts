@@ -70,7 +70,9 @@ async function read(url: string): Promise<number> {
   return bytes;
 }
 
-printHeader(`metrics: ${frameworkCount} frameworks, ${counterCount} counters`);
+printHeader(
+  `E4 metrics: ${frameworkCount} frameworks, ${counterCount} counters (goals of /metrics/snapshot: 200 ms, 100 ms)`,
+);
 printRuns('node -e 0', Array.from({ length: RUNS }, bareStartMs), 'ms');
 const sources = fillMaster();
 const clock = { now: () => ({ monotonicMs: performance.now(), unixMs: Date.now() }) };

@@ -120,7 +120,7 @@ async function measureTurns(): Promise<void> {
   }
 }
 
-printHeader(`explicit reconciliation of ${tasks} tasks`);
+printHeader(`E5 explicit reconciliation of ${tasks} tasks (goals for 100,000: JSON 1,000 ms, protobuf 500 ms)`);
 const masters = [{ name: 'master', daemon: await startMaster() }];
 if (checkout !== undefined)
   masters.push({ name: checkout, daemon: await startMaster({ binPath: `${checkout}/bin/run.js` }) });

@@ -99,7 +99,9 @@ async function measureMaster(name: string, binPath?: string): Promise<void> {
   }
 }
 
-printHeader(`${streams} idle event streams, ${seconds} s`);
+printHeader(
+  `F1 ${streams} idle event streams, ${seconds} s (goals for 19,000: 12 KiB each, heartbeats off by p99 100 ms)`,
+);
 await measureMaster('master');
 if (checkout !== undefined) await measureMaster(checkout, `${checkout}/bin/run.js`);
 const [bare, port] = await startBareMaster();
