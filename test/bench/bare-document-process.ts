@@ -8,7 +8,6 @@ import type { AddressInfo } from 'node:net';
 import { cpuMs } from './generated-master.js';
 
 export interface BareFigures {
-  readonly bytes: number;
   /** The least of some. */
   readonly stringifyMs: number;
 }
@@ -35,7 +34,7 @@ async function learn(url: string): Promise<BareFigures> {
     JSON.stringify(document);
     return cpuMs() - beganMs;
   });
-  return { bytes: body.length, stringifyMs: Math.min(...times) };
+  return { stringifyMs: Math.min(...times) };
 }
 
 process.on('message', async (question: string) => {

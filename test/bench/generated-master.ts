@@ -4,9 +4,13 @@
  */
 
 import { seededRandom } from '../../src/base/random.js';
+import { systemClock } from '../../src/base/system/clock.js';
 import { createMasterCore, type MasterCore } from '../../src/daemon/master/core/master-core.js';
 import type { MasterEffect, MasterEvent } from '../../src/daemon/master/core/protocol.js';
+import type { DocumentDesk } from '../../src/daemon/master/documents/document-desk.js';
+import type { MasterSite } from '../../src/daemon/master/http/site.js';
 import { applyOperation } from '../../src/daemon/master/registry/registry-machine.js';
+import { SandboxFiles } from '../../src/runtime/sandbox/files.js';
 import { NOBODY } from '../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../src/security/rules/approver.js';
 import type * as link from '../../src/wire/gen/mesoctl-link.js';
@@ -60,6 +64,22 @@ export class GeneratedMaster {
 
   newId(): number {
     return this.#nextId++;
+  }
+
+  /** As much of it as the routes that read need. */
+  site(documents: DocumentDesk): MasterSite {
+    return {
+      config: { flags: { port: '5050' } },
+      clock: systemClock,
+      masterInfo: GENERATED_MASTER_INFO,
+      productVersion: '1.0.0',
+      files: new SandboxFiles(),
+      documents,
+      sights: { of: () => undefined },
+      leader: () => ({ kind: 'leading', term: 1, clusterId: 'bench' }),
+      view: () => this.core.view,
+      metrics: () => new Map(),
+    } as unknown as MasterSite;
   }
 
   /** Timers of the next `ms` become due. */

@@ -1,32 +1,46 @@
 /**
- * What reads of a large cluster cost its master, and everybody else who wants something of it (E1, E2, E3): `/state`, `/state-summary`,
- * `/tasks`, `/roles`. First and last byte, processor time beside `JSON.stringify` of the same document and a plain server that sends as many
- * bytes, longest turn of the event loop, memory; at rest and while the cluster changes all the time; twenty pollers.
- * Run: node --import tsx test/bench/large-state.ts [AGENTS] [TASKS] [CHANGES A SECOND] [PATH...]
+ * What reads of a large cluster cost its master, and everybody else who wants something of it (E1, E2, E3): `/state`, GET_STATE in both formats,
+ * `/state-summary`, `/tasks`, `/roles`. First and last byte, processor time beside `JSON.stringify` of the same document and a plain server that sends
+ * as many bytes, longest turn of the event loop, memory; at rest and while the cluster changes all the time; twenty pollers; `/health` meanwhile.
+ * Run: node --import tsx test/bench/large-state.ts [AGENTS] [TASKS] [CHANGES A SECOND] [READ...], each a path or GET_STATE.json or GET_STATE.protobuf
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { Agent, get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { CONTENT_TYPE_OF } from '../../src/wire/media-type.js';
 import { projectRoot } from '../harness/process.mjs';
 import type { BareFigures } from './bare-document-process.js';
+import { LeanReader, type Reply } from './lean-reader.js';
 import { startServer } from './port-process.js';
 import { usageOf } from './process-usage.js';
 import { bareStartMs, printHeader, printSamples, quantile } from './report.js';
 import type { Measured, Question } from './state-master-process.js';
 
 const [agents = 20_000, tasks = 400_000, changes = 1_000] = process.argv.slice(2, 5).map(Number);
-const PATHS = ['/state', '/state-summary', '/tasks', '/tasks?limit=1000&offset=500', '/roles'];
-const paths = process.argv.length > 5 ? process.argv.slice(5) : PATHS;
-const RUNS = 3;
+const GOALS: Readonly<Record<string, string>> = {
+  '/state': 'first byte after 50 ms, last after 500',
+  'GET_STATE.protobuf': 'last byte after 500 ms',
+  'GET_STATE.json': 'last byte after 1,000 ms',
+};
+const READS = [...Object.keys(GOALS), '/state-summary', '/tasks', '/tasks?limit=1000&offset=500', '/roles'];
+const reads = process.argv.length > 5 ? process.argv.slice(5) : READS;
+const RUNS = 5;
+const POLLERS = 20;
+const POLLS = 50;
+/** Of the polls, at either end. */
+const TRIMMED = 0.02;
 
 /** A server in a process of its own that answers questions. */
 class Server {
+  readonly #reader: LeanReader;
+
   private constructor(
     readonly child: ChildProcess,
     readonly port: number,
-  ) {}
+  ) {
+    this.#reader = new LeanReader(port);
+  }
 
   static async start(program: string, words: readonly number[]): Promise<Server> {
     const nodeArgs = ['--import', 'tsx', '--expose-gc', '--max-old-space-size=8192'];
@@ -51,59 +65,54 @@ class Server {
     return await this.ask('end');
   }
 
+  read(what: string): Promise<Reply> {
+    if (isPath(what)) return this.#reader.get(what);
+    const [type, format] = what.split('.');
+    return this.#reader.post(
+      '/api/v1',
+      JSON.stringify({ type }),
+      CONTENT_TYPE_OF[format === 'json' ? 'json' : 'protobuf'],
+    );
+  }
+
   end(): void {
+    this.#reader.close();
     this.child.disconnect();
   }
 }
 
-interface Reply {
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly bytes: number;
-}
-
-function read(port: number, target: string, agent: Agent): Promise<Reply> {
-  const startedMs = performance.now();
-  return new Promise((resolve, reject) => {
-    get({ host: '127.0.0.1', port, path: target, agent }, (response) => {
-      if (response.statusCode !== 200) reject(new Error(`${target}: ${response.statusCode}`));
-      let firstMs = 0;
-      let bytes = 0;
-      response.on('data', (chunk: Buffer) => {
-        if (bytes === 0) firstMs = performance.now() - startedMs;
-        bytes += chunk.length;
-      });
-      response.on('end', () => resolve({ firstMs, lastMs: performance.now() - startedMs, bytes }));
-      response.on('error', reject);
-    }).on('error', reject);
-  });
+function isPath(read: string): boolean {
+  return read.startsWith('/');
 }
 
 interface Figures {
   readonly firstMs: number;
-  readonly lastMs: number;
+  readonly lastMs: readonly number[];
+  readonly bytes: number;
   readonly cpuMs: number;
   readonly longestTurnMs: number;
 }
 
-/** Medians; the longest turn of once more, because to watch turns costs time. */
-async function measure(server: Server, path: string, agent: Agent): Promise<Figures> {
+/** Medians, and each last byte; the longest turn of once more, because to watch turns costs time. */
+async function measure(server: Server, read: string): Promise<Figures> {
   const replies: Reply[] = [];
   const costs: number[] = [];
-  const ask = async () => replies.push(await read(server.port, path, agent));
+  const ask = async () => replies.push(await server.read(read));
   for (let run = 0; run < RUNS; run++) costs.push((await server.during(ask)).cpuMs);
   const median = (of: (reply: Reply) => number) => quantile(replies.map(of), 0.5);
   const figures = {
     firstMs: median(({ firstMs }) => firstMs),
-    lastMs: median(({ lastMs }) => lastMs),
+    lastMs: replies.map(({ lastMs }) => lastMs),
+    bytes: median(({ bytes }) => bytes),
     cpuMs: quantile(costs, 0.5),
   };
   return { ...figures, longestTurnMs: (await server.during(ask, 'watch')).longestTurnMs };
 }
 
-function tell(what: string, { firstMs, lastMs, cpuMs, longestTurnMs }: Figures): void {
+function tell(what: string, { bytes, cpuMs, firstMs, lastMs, longestTurnMs }: Figures): void {
+  const [median, least, most] = [0.5, 0, 1].map((q) => quantile(lastMs, q).toFixed(0));
   console.log(
-    `  ${what}: ${cpuMs.toFixed(0)} ms of processor, longest turn ${longestTurnMs.toFixed(1)}; first byte after ${firstMs.toFixed(0)} ms, last after ${lastMs.toFixed(0)}`,
+    `  ${what}: ${(bytes / 1e6).toFixed(1)} MB, ${cpuMs.toFixed(0)} ms of processor, longest turn ${longestTurnMs.toFixed(1)}; first byte after ${firstMs.toFixed(0)} ms, last after ${median} (${least} to ${most})`,
   );
 }
 
@@ -117,85 +126,104 @@ async function tellMemory(when: string, master: Server): Promise<void> {
 }
 
 /** A plain server that sends the bytes of the document, and what `JSON.stringify` of it takes. */
-async function measureBare(bare: Server, master: Server, path: string, agent: Agent): Promise<number> {
-  const { bytes, stringifyMs } = await bare.ask<BareFigures>(`http://127.0.0.1:${master.port}${path}`);
+async function measureBare(bare: Server, master: Server, path: string): Promise<number> {
+  const { stringifyMs } = await bare.ask<BareFigures>(`http://127.0.0.1:${master.port}${path}`);
   const costs: number[] = [];
-  for (let run = 0; run < RUNS; run++) costs.push((await bare.during(() => read(bare.port, path, agent))).cpuMs);
+  for (let run = 0; run < RUNS; run++) costs.push((await bare.during(() => bare.read(path))).cpuMs);
   const sendMs = Math.min(...costs);
-  console.log(
-    `  bare, ${(bytes / 1e6).toFixed(2)} MB: JSON.stringify ${stringifyMs.toFixed(0)} ms of processor, a plain server ${sendMs.toFixed(0)}`,
-  );
+  console.log(`  bare: JSON.stringify ${stringifyMs.toFixed(0)} ms of processor, a plain server ${sendMs.toFixed(0)}`);
   return stringifyMs + sendMs;
 }
 
 async function measureOne(): Promise<void> {
   const master = await Server.start('state-master-process.ts', [agents, tasks, 20, changes]);
-  const agent = new Agent({ keepAlive: true });
   await tellMemory('before', master);
-  const bareMs = new Map<string, number>();
-  for (const path of paths) {
-    console.log(path);
-    const { cpuMs, longestTurnMs } = await master.during(() => read(master.port, path, agent), 'watch');
-    console.log(`  the first time: ${cpuMs.toFixed(0)} ms of processor, longest turn ${longestTurnMs.toFixed(1)}`);
-    const atRest = await measure(master, path, agent);
+  for (const read of reads) {
+    console.log(read in GOALS ? `${read} (goal: ${GOALS[read]})` : read);
+    const startedMs = performance.now();
+    const { cpuMs, longestStallMs } = await master.during(() => master.read(read));
+    console.log(
+      `  the first time: ${(performance.now() - startedMs).toFixed(0)} ms, ${cpuMs.toFixed(0)} of processor, longest stall ${longestStallMs.toFixed(1)}`,
+    );
+    const atRest = await measure(master, read);
     tell('at rest', atRest);
+    if (!isPath(read)) continue;
     const bare = await Server.start('bare-document-process.ts', []);
-    bareMs.set(path, await measureBare(bare, master, path, agent));
+    const bareMs = await measureBare(bare, master, read);
     bare.end();
-    console.log(`  times both together: ${(atRest.cpuMs / (bareMs.get(path) ?? 0)).toFixed(2)}`);
+    console.log(`  times both together: ${(atRest.cpuMs / bareMs).toFixed(2)}`);
   }
   const { cpuMs } = await master.ask<Measured>('join');
   console.log(`joining the pieces of /state: ${cpuMs.toFixed(0)} ms of processor`);
   await master.ask('change');
   const idle = await master.during(() => pause(2_000), 'watch');
   console.log(`${changes} changes a second, and nobody asks: longest turn ${idle.longestTurnMs.toFixed(1)}`);
-  for (const path of paths) tell(path, await measure(master, path, agent));
-  await measureHealth(master, agent);
+  for (const read of reads) tell(read, await measure(master, read));
+  const [largest = '/state'] = reads;
+  await measureHealth(master, `${largest} is read`, async () => {
+    for (let run = 0; run < 2 * RUNS; run++) await master.read(largest);
+  });
   await tellMemory('after', master);
-  agent.destroy();
   master.end();
 }
 
-/** Of somebody else, while the largest document is read again and again. */
-async function measureHealth(master: Server, agent: Agent): Promise<void> {
+/** Of somebody else, while `load` runs. */
+async function measureHealth(master: Server, what: string, load: () => Promise<unknown>): Promise<void> {
   const waits: number[] = [];
-  const other = new Agent({ keepAlive: true });
-  const path = paths[0] ?? '/state';
+  const other = new LeanReader(master.port);
   let isOver = false;
-  const polls = (async () => {
-    for (let run = 0; run < RUNS; run++) await read(master.port, path, agent);
+  const ask = async () => {
+    while (!isOver) {
+      waits.push((await other.get('/health')).lastMs);
+      await pause(5);
+    }
+  };
+  const { longestStallMs, p99StallMs } = await master.during(async () => {
+    const asking = ask();
+    await load();
     isOver = true;
-  })();
-  while (!isOver) {
-    waits.push((await read(master.port, '/health', other)).lastMs);
-    await pause(5);
-  }
-  await polls;
-  printSamples(`/health while ${path} is read`, waits, 'ms');
-  other.destroy();
+    await asking;
+  });
+  other.close();
+  printSamples(`/health while ${what} (goal: p99 10)`, waits, 'ms');
+  console.log(
+    `  stalls of the event loop (goal: 20): p99 ${p99StallMs.toFixed(1)}, max ${longestStallMs.toFixed(1)} ms`,
+  );
 }
 
-/** Twenty that ask for `/state` again as soon as they have it: 100 agents, 20,000 tasks, nothing changes. Beside them a plain server. */
+/** How long each poll took. Each asks for `/state` again as soon as it has it. */
+async function poll({ port }: Server, polls: number): Promise<number[]> {
+  const times: number[] = [];
+  const pollAlone = async () => {
+    const reader = new LeanReader(port);
+    for (let i = 0; i < polls; i++) times.push((await reader.get('/state')).lastMs);
+    reader.close();
+  };
+  await Promise.all(Array.from({ length: POLLERS }, pollAlone));
+  return times;
+}
+
+/** 100 agents, 20,000 tasks, nothing changes. Beside them a plain server. */
 async function measurePollers(): Promise<void> {
   const master = await Server.start('state-master-process.ts', [100, 20_000, 20, 0]);
   const bare = await Server.start('bare-document-process.ts', []);
   await bare.ask(`http://127.0.0.1:${master.port}/state`);
   for (const [name, server] of [
-    ['20 pollers', master],
+    [`${POLLERS} pollers (goal: 150 ms)`, master],
     ['the same of a plain server', bare],
   ] as const) {
-    const times: number[] = [];
-    const poll = async () => {
-      const agent = new Agent({ keepAlive: true });
-      for (let i = 0; i < 20; i++) times.push((await read(server.port, '/state', agent)).lastMs);
-      agent.destroy();
-    };
-    const { cpuMs } = await server.during(() => Promise.all(Array.from({ length: 20 }, poll)));
-    const meanMs = times.reduce((sum, ms) => sum + ms, 0) / times.length;
+    let times: number[] = [];
+    const { cpuMs } = await server.during(async () => {
+      times = await poll(server, POLLS);
+    });
+    const cut = times.length * TRIMMED;
+    const kept = times.toSorted((a, b) => a - b).slice(cut, -cut);
+    const meanMs = kept.reduce((sum, ms) => sum + ms, 0) / kept.length;
     console.log(
       `${name}: each waits ${meanMs.toFixed(0)} ms on average; ${(cpuMs / times.length).toFixed(1)} ms of processor for each`,
     );
   }
+  await measureHealth(master, `${POLLERS} poll`, () => poll(master, POLLS / 2));
   master.end();
   bare.end();
 }

@@ -5,19 +5,16 @@
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { systemClock } from '../../src/base/system/clock.js';
 import { DocumentDesk } from '../../src/daemon/master/documents/document-desk.js';
 import { skeletonOf } from '../../src/daemon/master/documents/json-parts.js';
 import { describeState } from '../../src/daemon/master/http/legacy-state.js';
 import { addMasterRoutes } from '../../src/daemon/master/http/routes.js';
-import type { MasterSite } from '../../src/daemon/master/http/site.js';
 import { joinParts } from '../../src/http/body-parts.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';
 import { HttpServer } from '../../src/http/server.js';
-import { SandboxFiles } from '../../src/runtime/sandbox/files.js';
 import { silentLogger } from '../unit/http/fixture.js';
-import { cpuMs, GENERATED_MASTER_INFO, GeneratedMaster } from './generated-master.js';
+import { cpuMs, GeneratedMaster } from './generated-master.js';
 
 /**
  * `begin` and `end`: what is between them is measured; `watch`: as `begin`, and looks at each turn of the event loop, which takes a processor
@@ -44,18 +41,7 @@ const [agents = 100, tasks = 1_000, frameworks = 5, changes = 0] = process.argv.
 const generated = new GeneratedMaster({ agents, tasks, frameworks });
 generated.fill();
 const documents = new DocumentDesk();
-const site = {
-  config: { flags: { port: '5050' } },
-  clock: systemClock,
-  masterInfo: GENERATED_MASTER_INFO,
-  productVersion: '1.0.0',
-  files: new SandboxFiles(),
-  documents,
-  sights: { of: () => undefined },
-  leader: () => ({ kind: 'leading', term: 1, clusterId: 'bench' }),
-  view: () => generated.core.view,
-  metrics: () => new Map(),
-} as unknown as MasterSite;
+const site = generated.site(documents);
 
 let changed = 0;
 let isChanging = false;

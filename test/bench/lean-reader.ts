@@ -1,0 +1,81 @@
+/**
+ * A client that only counts what it gets, over one connection and into one buffer. That of `node:http` makes a buffer for each read and copies it:
+ * it takes longer over a large body than its server does, on the same two cores.
+ */
+import { connect, type Socket } from 'node:net';
+import { assert, present } from '../../src/base/assert.js';
+
+export interface Reply {
+  /** Of the body. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly bytes: number;
+}
+
+/** For all readers: what is read is looked at once. */
+const BUFFER = Buffer.alloc(1024 * 1024);
+const END_OF_HEAD = '\r\n\r\n';
+
+export class LeanReader {
+  readonly #port: number;
+  #socket: Socket | undefined;
+  #onRead: ((length: number) => void) | undefined;
+  #onClosed: (() => void) | undefined;
+
+  constructor(port: number) {
+    this.#port = port;
+  }
+
+  get(path: string): Promise<Reply> {
+    return this.#ask(`GET ${path} HTTP/1.1\r\nHost: localhost${END_OF_HEAD}`);
+  }
+
+  /** `call`: in JSON. */
+  post(path: string, call: string, accept: string): Promise<Reply> {
+    const fields = ['Host: localhost', 'Content-Type: application/json', `Accept: ${accept}`];
+    const head = [`POST ${path} HTTP/1.1`, ...fields, `Content-Length: ${call.length}`].join('\r\n');
+    return this.#ask(head + END_OF_HEAD + call);
+  }
+
+  /** The next request opens another connection. */
+  close(): void {
+    this.#socket?.destroy();
+  }
+
+  #ask(request: string): Promise<Reply> {
+    const startedMs = performance.now();
+    return new Promise((resolve, reject) => {
+      let bytes: number | undefined;
+      let got = 0;
+      let firstMs: number | undefined;
+      this.#onClosed = () => reject(new Error(`the connection closed after ${got} of ${bytes} bytes`));
+      this.#onRead = (length) => {
+        if (bytes === undefined) {
+          const head = BUFFER.toString('latin1', 0, BUFFER.subarray(0, length).indexOf(END_OF_HEAD));
+          assert(head.startsWith('HTTP/1.1 200'), `the head of a good answer comes in one piece: ${head}`);
+          bytes = Number(present(/^content-length: (\d+)/im.exec(head), 'an answer has a length')[1]);
+          got = -(head.length + END_OF_HEAD.length);
+        }
+        got += length;
+        const lastMs = performance.now() - startedMs;
+        if (got > 0) firstMs ??= lastMs;
+        if (got === bytes) resolve({ firstMs: firstMs ?? lastMs, lastMs, bytes });
+      };
+      this.#connection().write(request);
+    });
+  }
+
+  #connection(): Socket {
+    if (this.#socket?.writable === true) return this.#socket;
+    const callback = (length: number) => {
+      this.#onRead?.(length);
+      return true;
+    };
+    const socket = connect({ host: '127.0.0.1', port: this.#port, onread: { buffer: BUFFER, callback } });
+    socket.on('close', () => {
+      if (this.#socket === socket) this.#onClosed?.();
+    });
+    this.#socket = socket;
+    return socket;
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Whether reads of the whole cluster grow faster than it does: the processor time of each, for every task, at several sizes with twenty tasks on an
+ * agent. Documents the first time, when all is written, and again, when nothing has changed; the snapshots of new watchers; `/metrics`. The real
+ * core and writers in this process, no sockets. Only the main thread counts: the others are the collector's, whose work comes when it likes.
+ * Run: node --max-old-space-size=8192 --import tsx test/bench/read-growth.ts [TASKS...]
+ */
+import { tmpdir } from 'node:os';
+import { assert } from '../../src/base/assert.js';
+import { systemClock } from '../../src/base/system/clock.js';
+import { encodeEvent } from '../../src/daemon/http/send-message.js';
+import { DocumentDesk, type Write } from '../../src/daemon/master/documents/document-desk.js';
+import { skeletonOf } from '../../src/daemon/master/documents/json-parts.js';
+import { wholeMessage } from '../../src/daemon/master/documents/message-parts.js';
+import { snapshotEvent } from '../../src/daemon/master/http/large-reads.js';
+import { describeState } from '../../src/daemon/master/http/legacy-state.js';
+import { writeSummary } from '../../src/daemon/master/http/legacy-summary.js';
+import { MasterMetrics } from '../../src/daemon/master/metrics/master-metrics.js';
+import { Exposition } from '../../src/daemon/metrics/exposition.js';
+import { joinParts } from '../../src/http/body-parts.js';
+import { NOBODY } from '../../src/security/caller.js';
+import * as api from '../../src/wire/gen/mesoctl-api.js';
+import type { MessageFormat } from '../../src/wire/media-type.js';
+import { GENERATED_MASTER_INFO, GeneratedMaster } from './generated-master.js';
+import { mainThreadMs } from './process-usage.js';
+import { printHeader, quantile } from './report.js';
+
+const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [50_000, 200_000];
+const TASKS_OF_AGENT = 20;
+const WARM_UP_TASKS = 10_000;
+const RUNS = 5;
+
+type Read = () => unknown;
+
+function readsOf(generated: GeneratedMaster): ReadonlyMap<string, Read> {
+  const { view } = generated.core;
+  const site = generated.site(new DocumentDesk());
+  const document = (write: Write) => {
+    // Each has its own: some share their pieces.
+    const desk = new DocumentDesk();
+    return () => desk.ask('read', write);
+  };
+  const subscribed = (format: MessageFormat) => {
+    const event = { type: 'SUBSCRIBED' } as const;
+    const ask = document((draft) => wholeMessage(format, draft.fill(snapshotEvent(view, event, format))));
+    // A record is put together; documents leave in pieces, which large-state.ts measures.
+    return async () => joinParts(await ask());
+  };
+  return new Map<string, Read>([
+    ['/state', document((draft) => draft.fill(skeletonOf(describeState(site))))],
+    ['/state-summary', document((draft) => writeSummary(site, draft))],
+    ['SUBSCRIBE of an operator, protobuf', subscribed('protobuf')],
+    ['SUBSCRIBE of an operator, JSON', subscribed('json')],
+    ['SUBSCRIBE of the extension, protobuf', () => watch(generated)],
+    ['/metrics', scraperOf(generated)],
+  ]);
+}
+
+function watch(generated: GeneratedMaster): void {
+  let last: api.Event | undefined;
+  generated.onEffect = (effect) => {
+    if (effect.kind !== 'watch-event') return;
+    encodeEvent('protobuf', api.Event, effect.event);
+    if (effect.event.type === 'SNAPSHOT_END') last = effect.event;
+  };
+  const connectionId = generated.newId();
+  const info = { cluster_id: 'c', term: 1, master_info: GENERATED_MASTER_INFO, api_version: 2 };
+  generated.run({ kind: 'watch', requestId: generated.newId(), connectionId, caller: NOBODY, subscribe: {}, info });
+  assert(last !== undefined, 'the snapshot ends');
+  generated.run({ kind: 'watch-closed', connectionId });
+}
+
+function scraperOf({ core: { view } }: GeneratedMaster): Read {
+  const metrics = new MasterMetrics(systemClock, {
+    workDir: tmpdir(),
+    publishPerFrameworkMetrics: true,
+    storeLimitBytes: 0,
+  });
+  const none = () => Promise.reject(new Error('no registry'));
+  const sources = { view, queueLength: 0, pendingRequests: 0, ensembleSize: 1, members: none, namespaces: none };
+  return () => metrics.expose(sources, new Exposition(false));
+}
+
+function spentMs(): number {
+  // The kernel counts for a thread that runs only at its ticks, and at this call.
+  process.cpuUsage();
+  return mainThreadMs(process.pid);
+}
+
+/** By read: ms of the first time, and the median of those after it. */
+async function measure(tasks: number): Promise<ReadonlyMap<string, readonly [number, number]>> {
+  const generated = new GeneratedMaster({ agents: tasks / TASKS_OF_AGENT, tasks, frameworks: 20 });
+  generated.fill();
+  const figures = new Map<string, readonly [number, number]>();
+  for (const [name, read] of readsOf(generated)) {
+    const times: number[] = [];
+    for (let run = 0; run <= RUNS; run++) {
+      const startedMs = spentMs();
+      await read();
+      times.push(spentMs() - startedMs);
+    }
+    figures.set(name, [times[0] ?? 0, quantile(times.slice(1), 0.5)]);
+  }
+  return figures;
+}
+
+printHeader('growth of reads (goal: no more for each task in a larger cluster)');
+await measure(WARM_UP_TASKS);
+for (const tasks of sizes) {
+  console.log(`${tasks} tasks on ${tasks / TASKS_OF_AGENT} agents`);
+  const told = (ms: number) => `${ms.toFixed(1)} ms, ${((ms * 1000) / tasks).toFixed(2)} us a task`;
+  for (const [name, [firstMs, laterMs]] of await measure(tasks))
+    console.log(`  ${name}: at first ${told(firstMs)}; again ${told(laterMs)}`);
+}
