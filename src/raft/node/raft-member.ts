@@ -11,6 +11,7 @@ import { restoreError } from '../../base/plain-error.js';
 import { openWorker } from '../../base/system/worker.js';
 import type { NodeIdentity } from '../../security/identity.js';
 import type { MemberId } from '../core/configuration.js';
+import { transferable } from '../sqlite/pack.js';
 import type { HostReply, HostRequest, KeysRenewal, LeadershipPicture, MembersPicture } from './protocol.js';
 import type { RaftSettings } from './settings.js';
 
@@ -102,7 +103,9 @@ export class RaftMember {
 
   /** Resolves when the entry is committed and applied here: its index and the state machine's answer. */
   async propose(data: Uint8Array, features: number): Promise<{ readonly index: number; readonly result: Uint8Array }> {
-    const answer = await this.#ask('propose', { data, features }, PROPOSE_TIMEOUT_MS, true);
+    // A small Buffer is a view of Node's pool: all 8 KiB of it would travel, and stay in memory as long as the entry does.
+    const own = new Uint8Array(data);
+    const answer = await this.#ask('propose', { data: own, features }, PROPOSE_TIMEOUT_MS, true);
     return expect(answer, 'result');
   }
 
@@ -161,7 +164,7 @@ export class RaftMember {
   }
 
   #tell(request: HostRequest): void {
-    this.#raft.postMessage(request);
+    this.#raft.postMessage(request, request.kind === 'propose' ? transferable(request.data) : []);
   }
 
   #ask<Kind extends Asked['kind']>(
@@ -179,7 +182,7 @@ export class RaftMember {
       const requestId = this.#lastRequest;
       const timer = setTimeout(() => this.#settle(requestId)?.reject(timedOut(kind, timeoutMs, changes)), timeoutMs);
       this.#pending.set(requestId, { resolve, reject, timer, changes });
-      this.#tell({ ...question, kind, requestId } as unknown as HostRequest);
+      this.#tell({ kind, requestId, ...question } as unknown as HostRequest);
     });
   }
 

@@ -8,7 +8,7 @@ import { present } from '../../base/assert.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createBufferedRandom, randomUuid } from '../../base/system/random.js';
 import { KeyRing } from '../../net/key-ring.js';
-import { gather } from '../sqlite/pack.js';
+import { gather, transferable } from '../sqlite/pack.js';
 import type { LogReply, LogRequest } from '../sqlite/protocol.js';
 import { PeerTransport } from '../transport/peer-transport.js';
 import type { HostRequest, KeysRenewal } from './protocol.js';
@@ -44,7 +44,7 @@ const node = new RaftNode({
   newId: randomUuid,
   askLog,
   createTransport: (observer) => new PeerTransport({ ip, port, credential, secure, observer }),
-  tellHost: (reply) => host.postMessage(reply),
+  tellHost: (reply) => host.postMessage(reply, reply.kind === 'state' ? transferable(reply.state) : []),
   endProcess: () => {
     // The main thread's own streams would wait for the main thread.
     writeSync(2, `${JSON.stringify({ level: 60, msg: 'the main thread hung for good: the process ends' })}\n`);

@@ -10,7 +10,7 @@ import { type MessagePort, receiveMessageOnPort, type TransferListItem } from 'n
 import { unreachable } from '../../base/assert.js';
 import { flattenError } from '../../base/plain-error.js';
 import type { LogStore } from './log-store.js';
-import { gather, pack } from './pack.js';
+import { gather, pack, transferable } from './pack.js';
 import { APPLY_COMMIT_MS, type LogReply, type LogRequest } from './protocol.js';
 
 /** Of entries and chunks in one transaction; what waits beyond it gets the next. Bytes. */
@@ -254,10 +254,4 @@ class LogWorker {
   #post(reply: LogReply, transfer: readonly TransferListItem[] = []): void {
     this.#port.postMessage(reply, transfer);
   }
-}
-
-/** Bytes that are a whole buffer of their own move to the other thread; others are copied. */
-function transferable(bytes: Uint8Array): readonly TransferListItem[] {
-  const { buffer } = bytes;
-  return buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength ? [buffer] : [];
 }

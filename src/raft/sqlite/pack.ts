@@ -33,3 +33,9 @@ export function pack(parts: readonly Uint8Array[]): {
   });
   return { views, buffer: all.buffer };
 }
+
+/** Bytes that are a whole buffer of their own move to the other thread; others are copied. */
+export function transferable(bytes: Uint8Array): readonly ArrayBuffer[] {
+  const { buffer } = bytes;
+  return buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength ? [buffer] : [];
+}
