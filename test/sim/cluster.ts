@@ -52,7 +52,14 @@ export interface Report {
   readonly simulatedMs: number;
 }
 
-const TIMING: RaftTiming = { heartbeatMs: 150, electionMinMs: 800, electionMaxMs: 1600, lostMinMs: 5, lostMaxMs: 105 };
+const TIMING: RaftTiming = {
+  heartbeatMs: 150,
+  electionMinMs: 800,
+  electionMaxMs: 1600,
+  lostMinMs: 5,
+  lostMaxMs: 105,
+  lostTurnMs: 20,
+};
 /** Small, so that every bound is met often. */
 const LIMITS: RaftLimits = {
   maxEntryBytes: 1_000,

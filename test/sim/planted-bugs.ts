@@ -27,7 +27,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'an entry of an older term is committed by counting copies',
-    foundBy: 20,
+    foundBy: 53,
     change: {
       file: 'leader.ts',
       from: 'if (index <= node.commit || node.log.termAt(index) !== node.term) return;',
@@ -42,6 +42,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       from: 'if (isReady && holdsLease(node, leader)) {',
       to: 'if (isReady) {',
     },
+    foundBy: 15,
   },
   {
     name: 'joint consensus is skipped',
@@ -60,6 +61,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       from: "if (this.#standing.kind === 'promised') {\n      const { clusterId, configuration } = this.#standing;\n      if",
       to: "if (this.#standing.kind === 'empty') {\n      this.#keepMember(found.clusterId, found.configuration);\n      return;\n    }\n    if (this.#standing.kind === 'promised') {\n      const { clusterId, configuration } = this.#standing;\n      if",
     },
+    foundBy: 3,
   },
   {
     name: 'a cluster is bootstrapped from a majority of wiped members',
@@ -68,6 +70,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       from: 'known.length === others.length &&\n      others.every(({ name }) => this.#peers.named(name).length === 1) &&',
       to: 'known.length + 1 > peers.length / 2 &&',
     },
+    foundBy: 18,
   },
   {
     name: 'a promise is answered before it is durable',
@@ -105,7 +108,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a lease survives a closed connection that is no loss',
-    foundBy: 21,
+    foundBy: 26,
     change: {
       file: 'raft-core.ts',
       from: "if (id !== node.leader || node.reads === 'lease') return;",
@@ -115,10 +118,11 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'votes are asked for before the own one is durable',
     change: { file: 'campaign.ts', from: 'else node.sendPersisted(request);', to: 'else node.send(request);' },
+    foundBy: 3,
   },
   {
     name: 'the answer that a snapshot is obsolete says nothing',
-    foundBy: 112,
+    foundBy: 171,
     change: {
       file: 'leader-snapshots.ts',
       from: 'progress.maybeAdvance(index);',

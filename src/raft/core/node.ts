@@ -7,7 +7,7 @@
  */
 import { assert } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
-import { type Configuration, isVoter, type MemberId } from './configuration.js';
+import { type Configuration, isVoter, type MemberId, votersOf } from './configuration.js';
 import { EntryLog } from './entry-log.js';
 import type { LeaderState } from './leader-state.js';
 import type { RaftLimits, RaftOptions, RaftTiming } from './options.js';
@@ -145,14 +145,25 @@ export class Node {
     this.electionDeadlineMs = this.nowMs + min + this.random.next() * (max - min);
   }
 
+  /**
+   * The first wait after the connection with `leader` closed. All see that at about the same moment, so their order keeps them apart with less of a
+   * wait than chance would. Where it does not, the next wait is drawn as ever.
+   */
+  awaitTurn(leader: MemberId): void {
+    const { lostMinMs, lostMaxMs, lostTurnMs } = this.timing;
+    const voters = votersOf(this.configuration).filter((id) => id !== leader);
+    const turn = voters.includes(this.id) ? voters.indexOf(this.id) : voters.length;
+    this.electionDeadlineMs = this.nowMs + Math.min(lostMinMs + turn * lostTurnMs, lostMaxMs);
+  }
+
   /** Leaves at once: what it says does not depend on the disk. */
   send(message: Unsent): void {
-    this.#effects.push({ type: 'now', kind: 'send', message: { ...message, from: this.id } as Message });
+    this.#effects.push({ type: 'now', kind: 'send', message: { from: this.id, ...message } as Message });
   }
 
   /** Leaves when everything decided so far, in this step too, is durable. */
   sendPersisted(message: Unsent): void {
-    this.#effects.push({ type: 'afterPersist', kind: 'send', message: { ...message, from: this.id } as Message });
+    this.#effects.push({ type: 'afterPersist', kind: 'send', message: { from: this.id, ...message } as Message });
   }
 
   emit(effect: Exclude<RaftEffect, PersistBatch | { readonly kind: 'send' }>): void {

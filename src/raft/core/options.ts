@@ -12,6 +12,8 @@ export interface RaftTiming {
   /** The same when the leader's connection closed: it is lost for sure, so only the candidates must be kept apart. Ms. */
   readonly lostMinMs: number;
   readonly lostMaxMs: number;
+  /** The first such wait is not drawn: voters take turns, this far apart. Longer than a message takes from one to the other. Ms. */
+  readonly lostTurnMs: number;
 }
 
 export interface RaftLimits {
@@ -59,6 +61,7 @@ export const DEFAULT_TIMING: RaftTiming = {
   electionMaxMs: 1600,
   lostMinMs: 5,
   lostMaxMs: 105,
+  lostTurnMs: 20,
 };
 
 const MIB = 1024 * 1024;

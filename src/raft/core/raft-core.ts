@@ -188,7 +188,7 @@ class StateMachine implements RaftCore {
     node.isLeaderLost = true;
     node.lostCampaigns = 0;
     node.leader = undefined;
-    node.setElectionDeadline();
+    node.awaitTurn(id);
   }
 
   #handleMessage(message: Message): void {

@@ -40,7 +40,14 @@ class Played {
         features: 1,
         credential: undefined,
         // Nothing but its own start makes it campaign, and nobody's silence ends its leadership.
-        timing: { heartbeatMs: 20, electionMinMs: 60_000, electionMaxMs: 60_001, lostMinMs: 1, lostMaxMs: 2 },
+        timing: {
+          heartbeatMs: 20,
+          electionMinMs: 60_000,
+          electionMaxMs: 60_001,
+          lostMinMs: 1,
+          lostMaxMs: 2,
+          lostTurnMs: 1,
+        },
         limits: DEFAULT_LIMITS,
         reads: 'quorum',
       },
