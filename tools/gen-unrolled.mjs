@@ -6,6 +6,7 @@ const OF_PACKAGE = {
     NetworkInfo NetworkInfo.IPAddress Offer Offer.Operation Offer.Operation.Launch OfferID Resource Resource.AllocationInfo Task TaskID TaskInfo TaskStatus Value.Range Value.Ranges Value.Scalar`,
   'mesos.v1.scheduler': 'Call Call.Accept Call.Acknowledge Event Event.Update',
   'mesoctl.link.v1': 'AcknowledgeUpdate AgentFrame LinkRecord MasterFrame RunTasks StatusUpdate',
+  'mesoctl.registry.v1': 'Operation',
 };
 const UNROLLED = new Set(
   Object.entries(OF_PACKAGE).flatMap(([prefix, names]) => names.split(/\s+/).map((name) => `.${prefix}.${name}`)),

@@ -1,9 +1,10 @@
-/** The whole registry as a new leader reads it, made from its parts. */
+/** The whole registry as a new leader reads it, and entries of its log, made from their parts. */
 
 import type { RegistryState } from '../../src/daemon/master/core/protocol.js';
-import { encodeStoredState } from '../../src/daemon/master/registry/registry-codec.js';
+import { ENTRY_VERSION, encodeStoredState } from '../../src/daemon/master/registry/registry-codec.js';
 import { textOf } from '../../src/daemon/master/registry/stored-agents.js';
 import { encodeProtobuf } from '../../src/wire/codec.js';
+import * as registry from '../../src/wire/gen/mesoctl-registry.js';
 import * as mesos from '../../src/wire/gen/mesos.js';
 
 export function encodeRegistryState(state: RegistryState): Uint8Array {
@@ -12,4 +13,8 @@ export function encodeRegistryState(state: RegistryState): Uint8Array {
     ([id, info]) => [id, textOf(encodeProtobuf(mesos.AgentInfo, info))] as const,
   );
   return encodeStoredState(new Map(encoded), state);
+}
+
+export function wholeEntry(operations: readonly registry.Operation[]): Uint8Array {
+  return encodeProtobuf(registry.Entry, { version: ENTRY_VERSION, stamped_at_ms: 1, operations: [...operations] });
 }

@@ -20,6 +20,18 @@ export const Entry: MessageType<Entry> = messageType('mesoctl.registry.v1.Entry'
   { no: 3, name: "operations", label: 'repeated', kind: 'message', message: Operation },
 ]);
 
+/** The bytes of an Entry, for a leader that has encoded its operations already. */
+export interface EncodedEntry {
+  version: number;
+  stamped_at_ms: Int64;
+  operations?: Uint8Array[] | undefined;
+}
+export const EncodedEntry: MessageType<EncodedEntry> = messageType('mesoctl.registry.v1.EncodedEntry', () => [
+  { no: 1, name: "version", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 2, name: "stamped_at_ms", label: 'required', kind: 'scalar', scalar: 'sint64' },
+  { no: 3, name: "operations", label: 'repeated', kind: 'scalar', scalar: 'bytes' },
+]);
+
 export interface Operation {
   set_master?: SetMaster | undefined;
   admit_agent?: AdmitAgent | undefined;
@@ -76,7 +88,70 @@ export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v
   { no: 24, name: "write_store", label: 'optional', kind: 'message', message: WriteStore, oneof: "body" },
   { no: 25, name: "take_lease", label: 'optional', kind: 'message', message: TakeLease, oneof: "body" },
   { no: 26, name: "end_lease", label: 'optional', kind: 'message', message: EndLease, oneof: "body" },
-]);
+], {
+  write(w, m, f) {
+    if (m.end_lease !== undefined) f[26](w, m.end_lease);
+    if (m.take_lease !== undefined) f[25](w, m.take_lease);
+    if (m.write_store !== undefined) f[24](w, m.write_store);
+    if (m.change_records !== undefined) f[23](w, m.change_records);
+    if (m.update_quota !== undefined) f[22](w, m.update_quota);
+    if (m.update_weights !== undefined) f[21](w, m.update_weights);
+    if (m.stop_maintenance !== undefined) f[19](w, m.stop_maintenance);
+    if (m.start_maintenance !== undefined) f[18](w, m.start_maintenance);
+    if (m.update_schedule !== undefined) f[17](w, m.update_schedule);
+    if (m.reactivate_agent !== undefined) f[16](w, m.reactivate_agent);
+    if (m.deactivate_agent !== undefined) f[15](w, m.deactivate_agent);
+    if (m.mark_agent_drained !== undefined) f[14](w, m.mark_agent_drained);
+    if (m.drain_agent !== undefined) f[13](w, m.drain_agent);
+    if (m.remove_framework !== undefined) f[12](w, m.remove_framework);
+    if (m.disconnect_framework !== undefined) f[11](w, m.disconnect_framework);
+    if (m.update_framework !== undefined) f[10](w, m.update_framework);
+    if (m.admit_framework !== undefined) f[9](w, m.admit_framework);
+    if (m.prune !== undefined) f[8](w, m.prune);
+    if (m.remove_agent !== undefined) f[7](w, m.remove_agent);
+    if (m.mark_agent_gone !== undefined) f[6](w, m.mark_agent_gone);
+    if (m.mark_agent_reachable !== undefined) f[5](w, m.mark_agent_reachable);
+    if (m.mark_agent_unreachable !== undefined) f[4](w, m.mark_agent_unreachable);
+    if (m.update_agent !== undefined) f[3](w, m.update_agent);
+    if (m.admit_agent !== undefined) f[2](w, m.admit_agent);
+    if (m.set_master !== undefined) f[1](w, m.set_master);
+  },
+  read(r, m, f, other) {
+    let has_body = false;
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: if (has_body) other(r, m, tag); else m.set_master = f[1](r, m.set_master); has_body = true; break;
+        case 18: if (has_body) other(r, m, tag); else m.admit_agent = f[2](r, m.admit_agent); has_body = true; break;
+        case 26: if (has_body) other(r, m, tag); else m.update_agent = f[3](r, m.update_agent); has_body = true; break;
+        case 34: if (has_body) other(r, m, tag); else m.mark_agent_unreachable = f[4](r, m.mark_agent_unreachable); has_body = true; break;
+        case 42: if (has_body) other(r, m, tag); else m.mark_agent_reachable = f[5](r, m.mark_agent_reachable); has_body = true; break;
+        case 50: if (has_body) other(r, m, tag); else m.mark_agent_gone = f[6](r, m.mark_agent_gone); has_body = true; break;
+        case 58: if (has_body) other(r, m, tag); else m.remove_agent = f[7](r, m.remove_agent); has_body = true; break;
+        case 66: if (has_body) other(r, m, tag); else m.prune = f[8](r, m.prune); has_body = true; break;
+        case 74: if (has_body) other(r, m, tag); else m.admit_framework = f[9](r, m.admit_framework); has_body = true; break;
+        case 82: if (has_body) other(r, m, tag); else m.update_framework = f[10](r, m.update_framework); has_body = true; break;
+        case 90: if (has_body) other(r, m, tag); else m.disconnect_framework = f[11](r, m.disconnect_framework); has_body = true; break;
+        case 98: if (has_body) other(r, m, tag); else m.remove_framework = f[12](r, m.remove_framework); has_body = true; break;
+        case 106: if (has_body) other(r, m, tag); else m.drain_agent = f[13](r, m.drain_agent); has_body = true; break;
+        case 114: if (has_body) other(r, m, tag); else m.mark_agent_drained = f[14](r, m.mark_agent_drained); has_body = true; break;
+        case 122: if (has_body) other(r, m, tag); else m.deactivate_agent = f[15](r, m.deactivate_agent); has_body = true; break;
+        case 130: if (has_body) other(r, m, tag); else m.reactivate_agent = f[16](r, m.reactivate_agent); has_body = true; break;
+        case 138: if (has_body) other(r, m, tag); else m.update_schedule = f[17](r, m.update_schedule); has_body = true; break;
+        case 146: if (has_body) other(r, m, tag); else m.start_maintenance = f[18](r, m.start_maintenance); has_body = true; break;
+        case 154: if (has_body) other(r, m, tag); else m.stop_maintenance = f[19](r, m.stop_maintenance); has_body = true; break;
+        case 170: if (has_body) other(r, m, tag); else m.update_weights = f[21](r, m.update_weights); has_body = true; break;
+        case 178: if (has_body) other(r, m, tag); else m.update_quota = f[22](r, m.update_quota); has_body = true; break;
+        case 186: if (has_body) other(r, m, tag); else m.change_records = f[23](r, m.change_records); has_body = true; break;
+        case 194: if (has_body) other(r, m, tag); else m.write_store = f[24](r, m.write_store); has_body = true; break;
+        case 202: if (has_body) other(r, m, tag); else m.take_lease = f[25](r, m.take_lease); has_body = true; break;
+        case 210: if (has_body) other(r, m, tag); else m.end_lease = f[26](r, m.end_lease); has_body = true; break;
+        default: other(r, m, tag);
+      }
+    }
+    return true;
+  },
+});
 
 export interface SetMaster {
   master_info: mesos.MasterInfo;

@@ -30,7 +30,7 @@ import { LogStore } from '../../../src/raft/sqlite/log-store.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 import { projectRoot } from '../../harness/process.mjs';
-import { encodeRegistryState } from '../../harness/registry-state.js';
+import { encodeRegistryState, wholeEntry } from '../../harness/registry-state.js';
 
 const admit = (id: string): registry.Operation => ({
   admit_agent: { agent_info: { hostname: 'h', id: { value: id } } },
@@ -77,7 +77,7 @@ function createMachine(): { readonly machine: RegistryStateMachine; readonly dat
 let index = 0;
 function apply(machine: RegistryStateMachine, ...operations: readonly registry.Operation[]) {
   index += 1;
-  return decodeResults(machine.apply({ index, data: encodeEntry(operations, 1) }));
+  return decodeResults(machine.apply({ index, data: wholeEntry(operations) }));
 }
 
 function openStore(workDir: string): { readonly store: LogStore; readonly machine: RegistryStateMachine } {
@@ -203,7 +203,7 @@ describe('entries', () => {
     const operations = Array.from({ length: 50_000 }, (_, i) => admit(`agent-${i}`));
     const lots = splitOperations(operations);
     expect(lots.length).toBeLessThanOrEqual(Math.ceil(50_000 / MAX_ENTRY_OPERATIONS) + 1);
-    expect(lots.flat()).toEqual(operations);
+    expect(lots.flatMap((lot) => lot.operations)).toEqual(operations);
     for (const lot of lots) expect(encodeEntry(lot, 1).length).toBeLessThan(4 * 1024 * 1024);
   });
 
@@ -211,7 +211,12 @@ describe('entries', () => {
     const large = (id: string): registry.Operation => ({
       admit_agent: { agent_info: { hostname: 'h'.repeat(700_000), id: { value: id } } },
     });
-    expect(splitOperations([large('a'), large('b'), admit('c')]).map((lot) => lot.length)).toEqual([1, 2]);
+    expect(splitOperations([large('a'), large('b'), admit('c')]).map((lot) => lot.operations.length)).toEqual([1, 2]);
+  });
+
+  test('an entry that is made of encoded operations has the bytes of one that is encoded whole', () => {
+    const operations = [admit('a'), { prune: {} }, admit('b')];
+    expect(splitOperations(operations).map((lot) => encodeEntry(lot, 1))).toEqual([wholeEntry(operations)]);
   });
 
   test('no operation needs more than this build announces', () => {

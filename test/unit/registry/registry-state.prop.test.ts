@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
 import { LoggedRecords } from '../../../src/daemon/master/registry/logged-records.js';
-import { decodeRegistryState, decodeResults, encodeEntry } from '../../../src/daemon/master/registry/registry-codec.js';
+import { decodeRegistryState, decodeResults } from '../../../src/daemon/master/registry/registry-codec.js';
 import { applyOperation } from '../../../src/daemon/master/registry/registry-machine.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../../src/daemon/master/registry/registry-state-machine.js';
@@ -17,7 +17,7 @@ import { StoreAnswer, StoreQuestion } from '../../../src/wire/gen/mesoctl-regist
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { machineKey } from '../../../src/wire/machine-key.js';
 import { MemoryRegistryStore, type MemoryStore } from '../../harness/memory-registry.js';
-import { encodeRegistryState } from '../../harness/registry-state.js';
+import { encodeRegistryState, wholeEntry } from '../../harness/registry-state.js';
 
 // Few of each, so that operations meet.
 const id = fc.constantFrom('a', 'b', 'c').map((value) => ({ value }));
@@ -181,7 +181,7 @@ test('memory and SQLite agree on every answer and on the state', () => {
       try {
         for (const [i, each] of operations.entries()) {
           const expected = applyOperation(store, each);
-          expect(decodeResults(machine.apply({ index: i + 1, data: encodeEntry([each], 1) }))).toEqual([expected]);
+          expect(decodeResults(machine.apply({ index: i + 1, data: wholeEntry([each]) }))).toEqual([expected]);
           const shared = machine.takeShared();
           if (shared !== undefined) followed.onShared(shared);
         }

@@ -9,7 +9,14 @@ import { MesoError, type MesoErrorCode, messageOf } from '../../../base/error.js
 import type { RaftMember } from '../../../raft/node/raft-member.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { decodeResults, encodeEntry, featuresNeeded, MAX_ENTRY_OPERATIONS, splitOperations } from './registry-codec.js';
+import {
+  decodeResults,
+  encodeEntry,
+  featuresNeeded,
+  type Lot,
+  MAX_ENTRY_OPERATIONS,
+  splitOperations,
+} from './registry-codec.js';
 
 export interface ProposalLaneOptions {
   readonly clock: Clock;
@@ -105,14 +112,14 @@ export class ProposalLane {
   }
 
   /** What the log does not take has not happened and never will: that is the answer to it, and not the end of this master. */
-  async #commitLot(term: number, lot: readonly registry.Operation[]): Promise<readonly RegistryResult[]> {
+  async #commitLot(term: number, lot: Lot): Promise<readonly RegistryResult[]> {
     const data = encodeEntry(lot, this.#options.clock.now().unixMs);
     let result: Uint8Array;
     try {
-      result = await this.#proposeEntry(term, data, featuresNeeded(lot));
+      result = await this.#proposeEntry(term, data, featuresNeeded(lot.operations));
     } catch (error) {
       if (!(error instanceof MesoError) || !REFUSALS.has(error.code)) throw error;
-      return lot.map(() => ({ ok: false, message: error.message }));
+      return lot.operations.map(() => ({ ok: false, message: error.message }));
     }
     // A result of a term that is over must not be taken for one of the next.
     if (this.#options.leadTerm() !== term) throw new MesoError('OUTCOME_UNKNOWN', 'this master leads no more');

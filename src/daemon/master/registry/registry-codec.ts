@@ -46,32 +46,38 @@ export function featuresNeeded(operations: readonly registry.Operation[]): numbe
   return needed;
 }
 
-/** `stampedAtUnixMs`: the leader's clock. */
-export function encodeEntry(operations: readonly registry.Operation[], stampedAtUnixMs: number): Uint8Array {
-  return encodeProtobuf(registry.Entry, {
-    version: ENTRY_VERSION,
-    stamped_at_ms: Math.round(stampedAtUnixMs),
-    operations: [...operations],
-  });
+/** The operations of one entry. Each is encoded once, to be measured and to be sent. */
+export interface Lot {
+  readonly operations: registry.Operation[];
+  readonly encoded: Uint8Array[];
 }
 
 /** In lots of which each makes one entry, in order. */
-export function splitOperations(operations: readonly registry.Operation[]): readonly (readonly registry.Operation[])[] {
-  const lots: registry.Operation[][] = [];
-  let lot: registry.Operation[] = [];
+export function splitOperations(operations: readonly registry.Operation[]): readonly Lot[] {
+  const lots: Lot[] = [];
+  let lot: Lot | undefined;
   let bytes = 0;
   for (const operation of operations) {
-    const size = encodeProtobuf(registry.Operation, operation).length;
-    if (lot.length > 0 && (lot.length >= MAX_ENTRY_OPERATIONS || bytes + size > MAX_ENTRY_BYTES)) {
+    const encoded = encodeProtobuf(registry.Operation, operation);
+    if (lot === undefined || lot.encoded.length >= MAX_ENTRY_OPERATIONS || bytes + encoded.length > MAX_ENTRY_BYTES) {
+      lot = { operations: [], encoded: [] };
       lots.push(lot);
-      lot = [];
       bytes = 0;
     }
-    lot.push(operation);
-    bytes += size;
+    lot.operations.push(operation);
+    lot.encoded.push(encoded);
+    bytes += encoded.length;
   }
-  if (lot.length > 0) lots.push(lot);
   return lots;
+}
+
+/** `stampedAtUnixMs`: the leader's clock. */
+export function encodeEntry({ encoded }: Lot, stampedAtUnixMs: number): Uint8Array {
+  return encodeProtobuf(registry.EncodedEntry, {
+    version: ENTRY_VERSION,
+    stamped_at_ms: Math.round(stampedAtUnixMs),
+    operations: encoded,
+  });
 }
 
 export function encodeResults(results: readonly RegistryResult[]): Uint8Array {
