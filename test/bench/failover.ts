@@ -7,7 +7,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { sweep } from '../harness/process.mjs';
+import { sweep, until } from '../harness/process.mjs';
 import type { Group } from './peers/group.js';
 import { systemsOf } from './peers/systems.js';
 import { printHeader, printSamples } from './report.js';
@@ -15,7 +15,8 @@ import { printHeader, printSamples } from './report.js';
 const kills = Number(process.argv[2] ?? 50);
 const systems = systemsOf(process.argv[3]);
 /** Between a member's return and the next kill: it must have caught up. Ms. */
-const SETTLE_MS = 1_500;
+const SETTLE_MS = 750;
+const RETURN_DEADLINE_MS = 60_000;
 const WRITES_IN_FLIGHT = 4;
 const FIRST_WRITE_DEADLINE_MS = 30_000;
 
@@ -69,6 +70,8 @@ async function measure(name: string, start: (directory: string) => Promise<Group
       samples.push((await firstWrite(loads, killed.at)) - killed.at);
       await killed.exited;
       group.restart(killed.index);
+      // Without it the next kill leaves no majority, and the figure is that of a start.
+      await until('the member is back', () => group.isBack(killed.index), { deadlineMs: RETURN_DEADLINE_MS });
     }
   } finally {
     for (const load of loads) load.stop();
@@ -80,4 +83,5 @@ async function measure(name: string, start: (directory: string) => Promise<Group
 }
 
 printHeader(`failover under load, ${kills} kills each`);
+console.log('# goal of mesoctl (C2): p50 80, p99 200 ms');
 for (const [name, start] of systems) await measure(name, start);

@@ -1,14 +1,18 @@
 /**
  * Durable commits of three members on one machine (performance rows D1 and D2): each member is a process with its own directory,
  * threads and socket, and an fdatasync comes before every acknowledgement. Proposers are in the leader's process; those that
- * wait together share an entry, as the registry does it. Run: node --import tsx test/bench/raft-commits.ts [SECONDS] [RUNS].
+ * wait together share an entry, as the registry does it. Beside each figure that of bare processes (raft/bare-group.ts).
+ * Run: node --import tsx test/bench/raft-commits.ts [SECONDS] [RUNS] [D1,D2].
  */
+import { bareCommits } from './raft/bare-group.js';
 import { BenchGroup } from './raft/bench-group.js';
 import { printHeader, printRuns, printSamples, quantile } from './report.js';
 
 const seconds = Number(process.argv[2] ?? 5);
 const runs = Number(process.argv[3] ?? 5);
+const rows = (process.argv[4] ?? 'D1,D2').split(',');
 const SEQUENTIAL = 10_000;
+const BARE_RECORDS = 500;
 
 async function withGroup(use: (group: BenchGroup) => Promise<void>): Promise<void> {
   const group = new BenchGroup();
@@ -36,16 +40,35 @@ async function measureThroughput(clients: number, bytes: number): Promise<void> 
   printRuns(`${what}: p99`, p99s, 'ms');
 }
 
+async function measureLatency(): Promise<void> {
+  console.log('# goal (D2): p50 0.8 ms');
+  await withGroup(async (group) => {
+    await group.run({ clients: 1, bytes: 256, seconds: 2 });
+    const { latenciesMs } = await group.run({ clients: 1, bytes: 256, seconds: 120, count: SEQUENTIAL });
+    printSamples('one client, 256 bytes, one after the other', latenciesMs, 'ms');
+  });
+  printSamples('bare processes, the same', await bareCommits(256, SEQUENTIAL), 'ms');
+}
+
+/** A record holds a value of each client. */
+async function measureBareThroughput(clients: number, bytes: number): Promise<void> {
+  const latenciesMs = await bareCommits(clients * bytes, BARE_RECORDS);
+  const rate = ((clients * BARE_RECORDS) / latenciesMs.reduce((sum, ms) => sum + ms)) * 1000;
+  const p99 = quantile(latenciesMs, 0.99);
+  console.log(`bare processes, the same: ${rate.toFixed(0)} /s, p99 ${p99.toFixed(1)} ms`);
+}
+
 printHeader(`raft commits: three members, ${seconds} s a run`);
-await withGroup(async (group) => {
-  await group.run({ clients: 1, bytes: 256, seconds: 2 });
-  const { latenciesMs } = await group.run({ clients: 1, bytes: 256, seconds: 120, count: SEQUENTIAL });
-  printSamples('one client, 256 bytes, one after the other', latenciesMs, 'ms');
-});
-for (const [clients, bytes] of [
-  [100, 256],
-  [1000, 256],
-  [4000, 256],
-  [1000, 1024],
-] as const)
-  await measureThroughput(clients, bytes);
+if (rows.includes('D2')) await measureLatency();
+if (rows.includes('D1')) {
+  console.log('# goal (D1), 1000 clients: 250,000/s of 256 bytes, 100,000/s of 1024, p99 25 ms');
+  for (const [clients, bytes] of [
+    [100, 256],
+    [1000, 256],
+    [4000, 256],
+    [1000, 1024],
+  ] as const) {
+    await measureThroughput(clients, bytes);
+    await measureBareThroughput(clients, bytes);
+  }
+}

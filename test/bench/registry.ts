@@ -1,5 +1,6 @@
 // The registry of 50,000 agents, through the real threads and disk of a cluster of one: admitted, marked unreachable, marked
-// reachable, removed; then recovery (open, lead, read everything), pruning, and the part of a recovery that the main thread does.
+// reachable, removed; then the start of a master with them, pruning, and the part of a recovery that the main thread does (performance row D3).
+// Beside it SQLite alone with the same rows. Needs a built dist/.
 // node --import tsx test/bench/registry.ts [--agents 50000] [--runs 3] [--dir DIR]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,11 +8,15 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { decodeRegistryState } from '../../src/daemon/master/registry/registry-codec.js';
 import { applyOperation } from '../../src/daemon/master/registry/registry-machine.js';
+import { encodeProtobuf } from '../../src/wire/codec.js';
 import type * as registry from '../../src/wire/gen/mesoctl-registry.js';
-import type * as mesos from '../../src/wire/gen/mesos.js';
+import * as mesos from '../../src/wire/gen/mesos.js';
 import { SoloRegistry } from '../contract/registry/solo-registry.js';
+import { startMaster } from '../harness/cluster.mjs';
 import { MemoryRegistryStore } from '../harness/memory-registry.js';
+import { until } from '../harness/process.mjs';
 import { encodeRegistryState } from '../harness/registry-state.js';
+import { bareStages } from './raft/bare-registry.js';
 import { printHeader, printRuns } from './report.js';
 
 const { values } = parseArgs({
@@ -79,30 +84,51 @@ async function mustPropose(solo: SoloRegistry, operations: readonly registry.Ope
   if (refused !== undefined || results.length !== operations.length) throw new Error(JSON.stringify(refused));
 }
 
+/** Of the built program, Node's own start included: threads that load from sources take longer than all the rest. */
+async function timeStart(name: string, scratchDir: string, workDir: string): Promise<void> {
+  const started = performance.now();
+  const master = await startMaster({ scratchDir, workDir, args: ['--name', 'm1'] });
+  try {
+    await until('the master leads', async () => (await fetch(`${master.url}/leader`)).ok, { pollMs: 5 });
+    note(name, performance.now() - started);
+  } finally {
+    await master.stop();
+  }
+}
+
+function runBare(file: string): void {
+  const rows = infos.map((info) => ({ id: info.id?.value ?? '', info: encodeProtobuf(mesos.AgentInfo, info) }));
+  for (const [name, stage] of bareStages(file, rows)) {
+    const started = performance.now();
+    stage();
+    note(`SQLite alone: ${name}`, performance.now() - started);
+  }
+}
+
 async function run(): Promise<void> {
-  const workDir = mkdtempSync(join(values.dir, 'mesoctl-bench-registry-'));
+  const scratchDir = mkdtempSync(join(values.dir, 'mesoctl-bench-registry-'));
+  const workDir = join(scratchDir, 'master');
   const master: mesos.MasterInfo = { id: 'm', ip: 16_777_343, port: 5050 };
   let solo = new SoloRegistry(workDir, master);
   try {
     await solo.lead();
     await solo.close();
-    await time('recovery of an empty registry: loading the threads from sources, election', async () => {
-      solo = new SoloRegistry(workDir, master);
-      await solo.lead();
-    });
+    await timeStart('start of a master with an empty registry, until it leads', scratchDir, workDir);
+    solo = new SoloRegistry(workDir, master);
+    await solo.lead();
     for (const [name, operations] of STAGES) await time(name, () => mustPropose(solo, operations));
     await solo.close();
-    await time('recovery, with that', async () => {
-      solo = new SoloRegistry(workDir, master);
-      const { registry: state } = await solo.lead();
-      if (state.agents.size !== agents) throw new Error(`${state.agents.size} agents came back`);
-    });
-    note('of it, from the election to the registry in memory', solo.recoveredInMs);
+    await timeStart('start of a master with all agents, until it leads', scratchDir, workDir);
+    solo = new SoloRegistry(workDir, master);
+    const { registry: state } = await solo.lead();
+    if (state.agents.size !== agents) throw new Error(`${state.agents.size} agents came back`);
+    note('from the election to the registry in memory', solo.recoveredInMs);
     await mustPropose(solo, unreachable);
     await time('prune all, one operation', () => mustPropose(solo, [{ prune: { unreachable: ids } }]));
+    runBare(join(scratchDir, 'bare.sqlite'));
   } finally {
     await solo.close();
-    rmSync(workDir, { recursive: true, force: true });
+    rmSync(scratchDir, { recursive: true, force: true });
   }
 }
 
@@ -116,6 +142,7 @@ async function decode(): Promise<void> {
 }
 
 printHeader(`registry of ${agents} agents, ${runs} runs`);
+console.log('# goal (D3): admit, mark, remove and prune 1,000 ms each; a start with all agents 800 ms');
 for (let i = 0; i < runs; i++) await run();
 await decode();
 for (const [name, list] of figures) printRuns(name, list, 'ms');

@@ -45,9 +45,10 @@ export async function startEtcd(directory: string, timing: readonly string[] = [
     if (!response.ok) throw new Error(`status ${response.status}`);
     return (await response.json()) as Record<string, unknown>;
   };
+  const statusOf = (member: Member) =>
+    post(member, '/v3/maintenance/status', {}, 500).catch((): Record<string, unknown> => ({}));
   const isLeader = async (member: Member) => {
-    const none: Record<string, unknown> = {};
-    const status = await post(member, '/v3/maintenance/status', {}, 500).catch(() => none);
+    const status = await statusOf(member);
     const header = status.header as { readonly member_id: string } | undefined;
     return header !== undefined && header.member_id === status.leader;
   };
@@ -87,6 +88,10 @@ export async function startEtcd(directory: string, timing: readonly string[] = [
     restart: (index) => {
       const member = members[index];
       if (member !== undefined) member.process = start(member.name, index);
+    },
+    isBack: async (index) => {
+      const member = members[index];
+      return member !== undefined && (await statusOf(member)).leader !== undefined;
     },
     stop: async () => {
       await Promise.all(members.map(({ process }) => process.end('SIGKILL')));

@@ -17,5 +17,7 @@ export interface Group {
   load(clients: number, seconds: number): Promise<LoadResult>;
   killLeader(): Promise<Killed>;
   restart(index: number): void;
+  /** Whether this member runs and knows who leads. */
+  isBack(index: number): Promise<boolean>;
   stop(): Promise<void>;
 }

@@ -11,8 +11,10 @@ export async function startMesoctl(scratchDir: string): Promise<Group> {
   const masters = await startMasters(3, { scratchDir });
   let turn = 0;
   let value = 0;
+  const askLeader = (url: string) =>
+    fetch(`${url}/leader`, { signal: AbortSignal.timeout(500) }).catch(() => undefined);
   const isLeader = async (url: string) => {
-    const response = await fetch(`${url}/leader`, { signal: AbortSignal.timeout(500) }).catch(() => undefined);
+    const response = await askLeader(url);
     return response?.ok === true && ((await response.json()) as { readonly self: boolean }).self;
   };
   const findLeader = () =>
@@ -57,9 +59,10 @@ export async function startMesoctl(scratchDir: string): Promise<Group> {
       return { at: performance.now(), exited: master.exited, index };
     },
     restart: (index) => {
-      // One that is struck again before it has said that it is ready ends with its start; it shows as a missing write.
+      // One that does not start is never back.
       masters[index]?.restart().catch(() => undefined);
     },
+    isBack: async (index) => (await askLeader(masters[index]?.url ?? ''))?.ok === true,
     stop: async () => {
       await Promise.all(masters.map((master) => master.kill()));
     },

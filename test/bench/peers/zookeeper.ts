@@ -40,7 +40,8 @@ export async function startZooKeeper(directory: string): Promise<Group> {
     });
   };
   const members = [0, 1, 2].map((at) => start(at));
-  const isLeader = async (at: number) => /Mode: leader/.test(await ask(ports[at + 6] ?? 0, 'srvr').catch(() => ''));
+  const statusOf = (at: number) => ask(ports[at + 6] ?? 0, 'srvr').catch(() => '');
+  const isLeader = async (at: number) => /Mode: leader/.test(await statusOf(at));
   const findLeader = async () => {
     for (const at of members.keys()) if (members[at]?.running === true && (await isLeader(at))) return at;
     return undefined;
@@ -61,6 +62,7 @@ export async function startZooKeeper(directory: string): Promise<Group> {
     restart: (index) => {
       members[index] = start(index);
     },
+    isBack: async (index) => /Mode: (follower|leader)/.test(await statusOf(index)),
     stop: async () => {
       writer.stop();
       await Promise.all(members.map((member) => member.end('SIGKILL')));
