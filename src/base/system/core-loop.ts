@@ -13,6 +13,8 @@ export interface CoreLoopOptions<Event, Effect> {
   readonly clock: Clock;
   /** Events of one step at most: a burst takes several turns, so that sockets are served between them. Left out: no bound. */
   readonly maxStepEvents?: number;
+  /** For so long a turn goes on with further steps of a burst, unless it is crowded. Left out: one step. Ms. */
+  readonly burstMs?: number;
   /**
    * Whether work waits that gets a fixed amount of each turn, however long the turn is. Asked once in a turn. While it does, each step is followed by
    * turns without one (`GIVES_WAY`).
@@ -94,25 +96,26 @@ export class CoreLoop<Event, Effect> {
 
   #turn(): void {
     this.#scheduled = undefined;
-    const { core, clock, isCrowded } = this.#options;
-    const now = clock.now();
-    if (isCrowded?.() === true && now.monotonicMs < this.#givesWayUntilMs) {
+    const { burstMs = 0, clock, core } = this.#options;
+    const isCrowded = this.#options.isCrowded?.() === true;
+    let now = clock.now();
+    const fromMs = now.monotonicMs;
+    if (isCrowded && fromMs < this.#givesWayUntilMs) {
       this.#schedule();
       return;
     }
-    const events = this.#takeLot();
-    if (this.queueLength > 0) this.#schedule();
     try {
-      this.#options.perform(core.step(events, now));
-      if (!this.#isStopped) this.#timer.follow(core.nextDeadlineMs());
-      if (isCrowded !== undefined) this.#noteStep(now.monotonicMs, clock.now().monotonicMs);
+      do {
+        this.#options.perform(core.step(this.#takeLot(), now));
+        now = clock.now();
+      } while (this.#at < this.#burst.length && !isCrowded && now.monotonicMs - fromMs < burstMs);
+      if (this.#isStopped) return;
+      if (this.queueLength > 0) this.#schedule();
+      this.#timer.follow(core.nextDeadlineMs());
+      this.#givesWayUntilMs = now.monotonicMs + Math.min(GIVES_WAY.maxMs, GIVES_WAY.times * (now.monotonicMs - fromMs));
     } catch (error) {
       this.fail(error);
     }
-  }
-
-  #noteStep(fromMs: number, toMs: number): void {
-    this.#givesWayUntilMs = toMs + Math.min(GIVES_WAY.maxMs, GIVES_WAY.times * (toMs - fromMs));
   }
 
   #takeLot(): readonly Event[] {

@@ -30,6 +30,12 @@ export interface EventLoopOptions {
 /** Of one step: the dearest of them, such as a DECLINE of many offers, cost 0.1 ms each. */
 export const MAX_STEP_EVENTS = 64;
 
+/**
+ * What a turn writes to one socket leaves together. So a master that is behind takes long turns, and catches up: with a step in each, hundreds of
+ * frameworks would get every event by a system call of its own. Ms.
+ */
+export const BURST_MS = 25;
+
 export class EventLoop {
   readonly #options: EventLoopOptions;
   readonly #loop: CoreLoop<MasterEvent, MasterEffect>;
@@ -40,6 +46,7 @@ export class EventLoop {
       core: options.core,
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
+      burstMs: BURST_MS,
       isCrowded: options.isAccepting,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),

@@ -80,11 +80,13 @@ export class MasterTerm {
   constructor(options: MasterTermOptions) {
     const { config, clock, core, registry } = options;
     this.#options = options;
+    const hasAccepted = this.#watchAccepting();
     this.loop = new EventLoop({
       core,
       clock,
       registry,
-      isAccepting: this.#watchAccepting(),
+      // Not before its first step as the leader: those who have come wait for that one.
+      isAccepting: () => hasAccepted() && this.leader().kind === 'leading',
       perform: (effect) => this.#perform(effect),
       onFatal: options.onFatal,
     });

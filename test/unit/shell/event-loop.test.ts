@@ -6,7 +6,7 @@ import { GIVES_WAY } from '../../../src/base/system/core-loop.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import type { MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
-import { EventLoop, MAX_STEP_EVENTS, type ShellEffect } from '../../../src/daemon/master/event-loop.js';
+import { BURST_MS, EventLoop, MAX_STEP_EVENTS, type ShellEffect } from '../../../src/daemon/master/event-loop.js';
 import type { Registry } from '../../../src/daemon/master/registry/registry.js';
 import { MemoryRegistry, MemoryRegistryStore } from '../../harness/memory-registry.js';
 
@@ -49,6 +49,25 @@ function run(core: ScriptedCore, registry: Proposes = new MemoryRegistry(new Mem
   return { loop, performed, failures };
 }
 
+/** Time passes by steps, and by `pass`. */
+function runTimed(stepMs: number, isAccepting?: () => boolean) {
+  let nowMs = 1_000;
+  const pass = (ms: number) => {
+    nowMs += ms;
+    return [];
+  };
+  const core = new ScriptedCore(() => pass(stepMs));
+  const loop = new EventLoop({
+    core,
+    clock: { now: () => ({ monotonicMs: nowMs, unixMs: nowMs }) },
+    registry: new MemoryRegistry(new MemoryRegistryStore()),
+    isAccepting,
+    perform: () => undefined,
+    onFatal: () => undefined,
+  });
+  return { core, loop, pass };
+}
+
 describe('event loop', () => {
   test('what comes in one turn is one step, in order', async () => {
     const core = new ScriptedCore(() => []);
@@ -64,22 +83,10 @@ describe('event loop', () => {
     { stepMs: 2, givenMs: 2 * GIVES_WAY.times },
     { stepMs: 500, givenMs: GIVES_WAY.maxMs },
   ])('connections that are being accepted get $givenMs ms after a step of $stepMs', async ({ givenMs, stepMs }) => {
-    let nowMs = 1_000;
     let isAccepting = true;
-    const core = new ScriptedCore(() => {
-      nowMs += stepMs;
-      return [];
-    });
-    const loop = new EventLoop({
-      core,
-      clock: { now: () => ({ monotonicMs: nowMs, unixMs: nowMs }) },
-      registry: new MemoryRegistry(new MemoryRegistryStore()),
-      isAccepting: () => isAccepting,
-      perform: () => undefined,
-      onFatal: () => undefined,
-    });
+    const { core, loop, pass } = runTimed(stepMs, () => isAccepting);
     const stepsAfter = async (ms: number) => {
-      nowMs += ms;
+      pass(ms);
       for (let i = 0; i < 5; i++) await turn();
       return core.batches.length;
     };
@@ -90,23 +97,29 @@ describe('event loop', () => {
     loop.stop();
   });
 
-  test('a burst is stepped in lots, in order, and others are served between them', async () => {
-    const core = new ScriptedCore(() => []);
-    const { loop } = run(core);
-    const count = 2 * MAX_STEP_EVENTS + 1;
-    for (let i = 0; i < count; i++) loop.post(closed(i));
-    expect(loop.queueLength).toBe(count);
-    let servedAfter = 0;
-    setImmediate(() => {
-      servedAfter = core.batches.length;
-      loop.post(closed(count));
-    });
-    await until('all of it', () => loop.queueLength === 0);
-    expect(core.batches.map(({ length }) => length)).toEqual([MAX_STEP_EVENTS, MAX_STEP_EVENTS, 1, 1]);
-    expect(core.batches.flat()).toEqual(Array.from({ length: count + 1 }, (_, i) => closed(i)));
-    expect(servedAfter).toBe(1);
-    loop.stop();
-  });
+  test.each([
+    { stepMs: BURST_MS, steps: 1 },
+    { stepMs: BURST_MS - 1, steps: 2 },
+    { stepMs: 1, steps: 3 },
+  ])(
+    'a burst is stepped in lots, in order; others are served after $steps of $stepMs ms',
+    async ({ stepMs, steps }) => {
+      const { core, loop } = runTimed(stepMs);
+      const count = 2 * MAX_STEP_EVENTS + 1;
+      for (let i = 0; i < count; i++) loop.post(closed(i));
+      expect(loop.queueLength).toBe(count);
+      let servedAfter = 0;
+      setImmediate(() => {
+        servedAfter = core.batches.length;
+        loop.post(closed(count));
+      });
+      await until('all of it', () => loop.queueLength === 0);
+      expect(core.batches.map(({ length }) => length)).toEqual([MAX_STEP_EVENTS, MAX_STEP_EVENTS, 1, 1]);
+      expect(core.batches.flat()).toEqual(Array.from({ length: count + 1 }, (_, i) => closed(i)));
+      expect(servedAfter).toBe(steps);
+      loop.stop();
+    },
+  );
 
   test('nothing of a burst is stepped after the end', async () => {
     const core: ScriptedCore = new ScriptedCore(() => {

@@ -9,6 +9,9 @@ export const HEARTBEAT_INTERVAL_MS = 15_000;
  */
 export const HEARTBEAT_ROUND_MS = 50;
 
+/** Agents are pinged in so many rounds, by default 50 ms apart: one by one, thousands of them would wake the master a thousand times a second. */
+export const PING_ROUNDS = 300;
+
 /** Offers in one OFFERS event at most (docs/architecture.md#back-pressure). */
 export const MAX_OFFERS_PER_EVENT = 500;
 

@@ -40,7 +40,7 @@ export async function passesBarrier(site: MasterSite, exchange: Exchange): Promi
     if (leadsOrAnswers(site, exchange)) exchange.reject(reject('unavailable', messageOf(error)));
     return false;
   }
-  // The core takes in, in a turn that is asked for already, the results that came before.
+  // The core takes in the results that came before. Those that a busy one leaves for later turns are acknowledged to nobody yet.
   await new Promise((resolve) => setImmediate(resolve));
   if (!leadsOrAnswers(site, exchange)) return false;
   if (leadingTerm(site) === term) return true;

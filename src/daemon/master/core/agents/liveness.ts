@@ -3,16 +3,19 @@
  * link, an agent is marked unreachable, as fast as the removal limiter allows; any sign of life before that calls it
  * off. An agent without a link cannot answer, so its pings count as missed. See docs/protocol.md#agent-liveness.
  */
+import { PING_ROUNDS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
 import { tellAgent } from '../tell/agent.js';
 import { markUnreachable } from './departure.js';
 
-/** Begins at a random time within the interval, so that agents which registered together are not pinged together. */
+/** Begins with a random round within the interval, so that agents which registered together are not pinged together. */
 export function watchAgent(context: Context, agent: AgentRecord): void {
-  const delayMs = Math.floor(context.random.next() * context.config.agentPingTimeoutMs);
-  const firstMs = context.now.monotonicMs + delayMs;
+  const { agentPingTimeoutMs } = context.config;
+  const nowMs = context.now.monotonicMs;
+  const drawnMs = nowMs + Math.floor(context.random.next() * agentPingTimeoutMs);
+  const firstMs = Math.max(nowMs, drawnMs - (drawnMs % Math.ceil(agentPingTimeoutMs / PING_ROUNDS)));
   agent.pingTimer = context.timers.arm(firstMs, () => ping(context, agent, firstMs));
 }
 
