@@ -98,6 +98,7 @@ export class SiblingOrder implements SlotOrder {
     for (const slot of this.#dirty) this.#take(slot);
     const slots = this.#slots;
     const { sortedShare } = this.table;
+    const mostMisplaced = Math.max(16, this.length / 8);
     let misplaced = 0;
     let formerOfLast = 0;
     for (let i = this.#head; i < this.#tail; i++) {
@@ -113,13 +114,13 @@ export class SiblingOrder implements SlotOrder {
       }
       misplaced++;
       // Far enough from sorted, sorting is cheaper; the slots that follow have their old keys until then.
-      if (misplaced > 16 && misplaced * 8 > this.length) break;
+      if (misplaced > mostMisplaced) break;
       const position = this.#search(slot, i);
       this.#move(position + 1, position, i);
       slots[position] = slot;
     }
     for (const slot of this.#dirty) this.#place(slot);
-    if (misplaced > 16 && misplaced * 8 > this.length) this.#sortAll();
+    if (misplaced > mostMisplaced) this.#sortAll();
   }
 
   /** From here on the slot stands by what it has now. */

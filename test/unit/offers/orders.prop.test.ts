@@ -16,26 +16,40 @@ function drain(order: { begin(): void; next(): number }): number[] {
 }
 
 describe('DRF order', () => {
-  const command = fc.oneof(
-    {
-      weight: 5,
-      arbitrary: fc.record({ kind: fc.constant('charge' as const), who: fc.nat(30), cpus: fc.nat(3), mem: fc.nat(3) }),
-    },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('toggle' as const), who: fc.nat(30) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('total' as const), cpus: fc.integer({ min: 1, max: 50 }) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('pass' as const) }) },
-  );
+  const charge = (who: fc.Arbitrary<number>) =>
+    fc.record({ kind: fc.constant('charge' as const), who, cpus: fc.nat(3), mem: fc.nat(9) });
+  const command = (size: number) =>
+    fc.oneof(
+      { weight: 5, arbitrary: charge(fc.nat(size - 1)) },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constant('toggle' as const), who: fc.nat(size - 1) }) },
+      {
+        weight: 1,
+        arbitrary: fc.record({ kind: fc.constant('total' as const), cpus: fc.integer({ min: 1, max: 50 }) }),
+      },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constant('pass' as const) }) },
+    );
+  const history = ({ charged, size }: { charged: number; size: number }) =>
+    fc
+      .tuple(
+        fc.tuple(...Array.from({ length: charged }, (_, who) => charge(fc.constant(who)))),
+        fc.array(command(size), { maxLength: 120, size: 'max' }),
+      )
+      .map((parts) => parts.flat());
 
-  it('moved step by step is the order a full sort of recomputed shares gives', () => {
+  // Only among more than 128 does it depend on their number whether another total has all of them sorted anew.
+  it.each([
+    { size: 31, charged: 0 },
+    { size: 211, charged: 211 },
+  ])('of $size moved step by step is the order a full sort of recomputed shares gives', ({ charged, size }) => {
     fc.assert(
-      fc.property(fc.array(command, { maxLength: 120, size: 'max' }), (commands) => {
+      fc.property(history({ charged, size }), (commands) => {
         const names = new ScalarNames(new Set());
         const totals = new ClusterTotals();
         totals.change(new Measure(names).take(res('cpus:100;mem:100')), 1);
         const table = new ShareTable(totals, names);
         const order = new SiblingOrder(table);
-        const model = Array.from({ length: 31 }, (_, i) => ({
-          path: `f${(i * 7) % 31}`,
+        const model = Array.from({ length: size }, (_, i) => ({
+          path: `f${(i * 7) % size}`,
           weight: 1 + (i % 3),
           cpus: 0,
           mem: 0,
@@ -81,6 +95,8 @@ describe('DRF order', () => {
         }
         check();
       }),
+      // So long a history takes minutes to shrink.
+      { endOnFailure: charged > 0 },
     );
   });
 
