@@ -127,6 +127,6 @@ function verbCalled(noun: string, word = ''): string | undefined {
   return [VERBS[noun], VERBS['']].find((verbs) => verbs !== undefined && Object.hasOwn(verbs, word))?.[word];
 }
 
-function isHelp(word: string | undefined): boolean {
+export function isHelp(word: string | undefined): boolean {
   return word === '--help' || word === '-h';
 }

@@ -8,6 +8,7 @@ import type { EmulationOptions, Kills } from '../../daemon/emulator/emulation.js
 import type { WorkloadOptions } from '../../daemon/emulator/workload.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { sample } from '../../simulator/distribution.js';
+import { isHelp } from '../usual-names.js';
 import { MOST_AGENTS } from './emulate-flags.js';
 
 export interface EmulateFlags {
@@ -139,6 +140,10 @@ function refuseMixtures(flags: EmulateFlags): void {
   const [word] = flags.words;
   if (word !== undefined)
     throw new MesoError('BAD_INPUT', `'${word}' is no flag`, { suggestions: ['flags of the masters stand after --'] });
+  if (flags.masterArgs.some(isHelp))
+    throw new MesoError('BAD_INPUT', 'flags after -- go to the masters, which would print their help and end', {
+      suggestions: ['mesoctl master start --help', 'mesoctl emulate --help'],
+    });
   const ofOwn = OF_OWN_MASTERS.find((flag) => flags[flag] !== undefined);
   if (flags.master !== undefined && (ofOwn !== undefined || flags.masterArgs.length > 0))
     throw new MesoError(

@@ -42,6 +42,7 @@ describe('the plan of an emulation', () => {
     [{ words: ['5000'] }, /is no flag/],
     [{ master: 'm:1', 'kill-leader': '5s' }, /--kill-leader is for masters/],
     [{ master: 'm:1', masterArgs: ['--x'] }, /after --/],
+    [{ masterArgs: ['--cluster', 'lab', '--help'] }, /would print their help/],
     [{ frameworks: 0, tasks: 1 }, /takes frameworks/],
     [{ agents: 30_000, 'agents-per-connection': 1 }, /room for 12,000 connections/],
     [{ 'task-resources': 'cpus:9' }, /fits on no agent/],
