@@ -73,7 +73,8 @@ export class AgentsThread {
   ask<Question extends AgentsQuestion>(question: Question): ReturnType<EmulatedAgents[Question]> {
     Atomics.store(this.#isAnswered, 0, 0);
     this.#worker.postMessage(question);
-    Atomics.wait(this.#isAnswered, 0, 0, PATIENCE_MS);
+    // Being woken proves nothing: the last answer may have been taken before its own call to wake up was made.
+    while (Atomics.wait(this.#isAnswered, 0, 0, PATIENCE_MS) === 'ok');
     const answer = receiveMessageOnPort(this.#answers.port1);
     if (answer === undefined)
       throw new MesoError('TIMEOUT', 'the emulated agents have not answered within two minutes');
