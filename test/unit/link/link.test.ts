@@ -13,7 +13,7 @@ import { LOT } from '../../../src/daemon/link/registration-line.js';
 import { OPEN } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
-import { HttpServer } from '../../../src/http/server.js';
+import { HttpServer, type UpgradeHandler } from '../../../src/http/server.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import * as link from '../../../src/wire/gen/mesoctl-link.js';
 import { encodeRecord, RecordDecoder } from '../../../src/wire/recordio.js';
@@ -38,6 +38,7 @@ interface Frame {
 class Master {
   readonly frames: Frame[] = [];
   readonly closed: number[] = [];
+  readonly sockets: Socket[] = [];
   leadership: LinkLeadership = LEADING;
   readonly acceptor: LinkAcceptor;
   readonly server: HttpServer;
@@ -59,11 +60,15 @@ class Master {
       nextConnectionId: () => ++this.#lastId,
       observer: { onFrame: (frame) => this.frames.push(frame), onClosed: (id) => this.closed.push(id) },
     });
+    const take: UpgradeHandler = (asked, socket, ...rest) => {
+      this.sockets.push(socket);
+      return this.acceptor.upgrade(asked, socket, ...rest);
+    };
     this.server = new HttpServer({
       router: new Router(['master']),
       hostGuard: createHostGuard([]),
       logger: silentLogger,
-      upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: OPEN, take: this.acceptor.upgrade }]]),
+      upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: OPEN, take }]]),
     });
   }
 
@@ -515,6 +520,25 @@ describe('hearing of leaders', () => {
       'lost closed',
       'up 4',
     ]);
+  });
+
+  test('what is queued for a leader that hangs is dropped when another one leads', async () => {
+    const [hung, hungAt] = await startLeader(3);
+    const [follower, followerAt] = await startFollower();
+    const [next] = await startLeader(4);
+    const agent = startAgent([hungAt, followerAt]);
+    await until('it is up', () => agent.client.isUp);
+    await until('it watches', () => follower.acceptor.connectionCount === 1);
+    agent.client.send(1, { pong: {} });
+    await until('it is heard', () => hung.frames.length === 1);
+    for (const socket of hung.sockets) socket.pause();
+    // More than the kernel takes for one who does not read.
+    agent.client.send(1, { register: { ...AGENT, version: 'v'.repeat(64 * 1024 * 1024) } });
+    follower.acceptor.announceLeader({ term: 4, address: { ip: '127.0.0.1', port: next.port } });
+    await until('it moved', () => agent.events.some((event) => event.startsWith('up 4 ')));
+    for (const socket of hung.sockets) socket.resume();
+    await until('the old link is read to its end', () => hung.closed.length === 1);
+    expect(hung.frames.length).toBe(1);
   });
 
   test('a master that is watched and comes to lead is watched no more: another one is', async () => {
