@@ -304,6 +304,8 @@ export class Survey {
     let nearest: Look | undefined;
     for (const client of clients) {
       yield;
+      // What constraints say of an agent is remembered by its slot: of one that left, it would hold for the next there.
+      if (this.#inquiry.ledger.agents[agent.slot] !== agent) break;
       if (nearest !== undefined && this.#pairsLeft <= 0) break;
       if (client.slot >= 0 && this.#inquiry.ledger.clients[client.slot] !== client) continue;
       this.#pairsLeft--;

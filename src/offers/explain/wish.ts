@@ -70,7 +70,7 @@ export function shortagesOf(wish: Wish, available: Resources): readonly Shortage
 /** 0 to 1: the smallest part of what one alternative needs that is there. */
 export function fitOf(wish: Wish, available: Resources): number {
   if (wish.length === 0) return available.isEmpty ? 0 : 1;
-  return Math.max(...wish.map((all) => metFraction(all, available)));
+  return wish.reduce((best, all) => Math.max(best, metFraction(all, available)), 0);
 }
 
 function metFraction(all: readonly Need[], available: Resources): number {

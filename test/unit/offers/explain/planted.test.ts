@@ -1001,6 +1001,26 @@ describe('planted causes', () => {
     expect(gone.reasons[0]?.code).toBe('NOT_SUBSCRIBED');
   });
 
+  it.each([
+    { left: 'b1', joined: 'b2', offered: [] },
+    { left: 'b2', joined: 'b1', offered: ['new'] },
+  ])('leave nothing of an agent in $left that went meanwhile to the one in $joined that follows it', (racks) => {
+    const planted = new Plant().framework('f', ['*'], where('rack=b1')).agent('old', 'cpus:4', rack(racks.left));
+    planted.askInSlices({ frameworkId: 'f' }, () => {
+      planted.allocator.removeAgent('old');
+      return true;
+    });
+    planted.agent('new', 'cpus:4', rack(racks.joined));
+    expect(planted.allocator.allocate(undefined, 0).offers.map(({ agentId }) => agentId)).toEqual(racks.offered);
+  });
+
+  it('are told of a minimum with more alternatives than a call takes arguments', () => {
+    const quantities = Array.from({ length: 200_000 }, () => ({ quantities: { cpus: { value: 8 } } }));
+    const offerFilters = { '*': { min_allocatable_resources: { quantities } } };
+    const planted = new Plant().framework('f', ['*'], { offerFilters }).agent('a', 'cpus:4');
+    expect(planted.ask({ frameworkId: 'f' }).reasons[0]?.code).toBe('TOO_SMALL');
+  });
+
   it('are sixty at least, and each code is the first cause of two', () => {
     const causes = Object.values(SITUATIONS).map(({ cause }) => cause);
     expect(causes.length).toBeGreaterThanOrEqual(60);
