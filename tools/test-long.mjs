@@ -10,6 +10,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 
 const PARTS = {
   soak: ['test/sim/run.ts', '--soak', '2h'],
+  crowds: ['test/reference/run.ts', '--soak', '20m'],
   founding: ['test/founding/run.ts', '--rounds', '10'],
   kills: ['test/kills/run.ts', '--sequences', '500'],
   upgrade: ['test/upgrade/run.ts', '--full'],

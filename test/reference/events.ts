@@ -5,22 +5,9 @@
  */
 import fc from 'fast-check';
 import type { Holding } from '../golden/allocator/interpreter.js';
+import { CROWD_EVENTS } from './crowd.js';
 import { isAncestor, isFirm } from './rules.js';
-
-/** What is there when an event is chosen. */
-export interface Situation {
-  readonly agents: ReadonlySet<string>;
-  readonly frameworks: ReadonlyMap<string, readonly string[]>;
-  readonly holdings: readonly Readonly<Holding>[];
-  /** Agents. */
-  readonly underMaintenance: readonly string[];
-  /** Ids of the volumes on all agents: none is made twice. */
-  readonly volumes: ReadonlySet<string>;
-}
-
-type Numbers = readonly [first: number, second: number, third: number];
-/** The command lines of an event; none: there is nothing to do it with. */
-type Event = (numbers: Numbers, situation: Situation) => readonly string[];
+import type { Event, Numbers, Situation } from './situation.js';
 
 const AGENTS = 8;
 const FRAMEWORKS = 6;
@@ -287,6 +274,7 @@ const EVENTS = {
       [['cpus:1'], ['disk:50'], ['mem:512'], ['cpus(eng):1', 'eng/web'], ['disk:100']][what % 5] ?? [];
     return `operator-reserve ${id} ${from === '' ? (pick(['eng', 'eng/web', 'ops'], role) ?? '') : from} ${name}`;
   }),
+  ...CROWD_EVENTS,
 } satisfies Record<string, Event>;
 
 export type Kind = keyof typeof EVENTS;
@@ -527,6 +515,27 @@ export function clusters(): fc.Arbitrary<readonly Move[]> {
   return fc
     .tuple(setting, rounds)
     .map(([first, later]) => [...first, offers, ...later.flatMap((round) => [...round, offers])]);
+}
+
+/** What happens in a crowd between two runs. */
+export const CROWD = family({
+  ...{ giant: 8, busyAgents: 3, removeAgent: 3, newcomers: 2, removeFramework: 2, crowdWeight: 1 },
+  ...{ launch: 2, hand: 2, decline: 3, finish: 3, suppress: 1, revive: 1, connection: 1, moveAgent: 1 },
+});
+
+/** The same while a run is open, and quota. */
+export const INTERRUPTED_CROWD = [...CROWD, ...family({ slice: 24, declineAll: 3, quota: 3 })];
+
+/** 150 to 300 frameworks on some 70 agents, then rounds of a few of `kinds` and a run. */
+export function crowds(kinds: readonly Kind[]): fc.Arbitrary<readonly Move[]> {
+  const setting: readonly Kind[] = [
+    ...(['manyFrameworks', 'manyFrameworks', 'manyAgents'] as const),
+    ...(['manyFrameworks', 'manyAgents', 'manyAgents', 'allocate'] as const),
+  ];
+  const round = fc.tuple(fc.array(moves(kinds), { minLength: 1, maxLength: 5, size: 'max' }), moves(['allocate']));
+  const rounds = fc.array(round, { minLength: 12, maxLength: 16, size: 'max' });
+  const first = fc.tuple(...setting.map((kind) => moves([kind])));
+  return fc.noBias(fc.tuple(first, rounds)).map((parts) => parts.flat(3));
 }
 
 export function linesOf({ kind, numbers: drawn }: Move, situation: Situation): readonly string[] {

@@ -530,9 +530,9 @@ export class ReferenceAllocator {
   }
 
   #frameworksInOrder(role: string): string[] {
-    const siblings = this.#clients()
-      .filter((client) => client.role === role && this.isTakingPart(client.frameworkId, role))
-      .map(({ frameworkId }) => ({
+    const siblings = [...this.frameworks.keys()]
+      .filter((frameworkId) => this.isTakingPart(frameworkId, role))
+      .map((frameworkId) => ({
         path: `${frameworkId} ${role}`,
         frameworkId,
         share: this.share(this.holdings.filter((held) => held.frameworkId === frameworkId && held.role === role)),

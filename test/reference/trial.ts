@@ -17,7 +17,7 @@ import type {
 import { createAllocator } from '../../src/offers/allocator/hierarchical-allocator.js';
 import { Interpreter } from '../golden/allocator/interpreter.js';
 import { commandsOf, formatScript, type Step } from '../golden/allocator/script-text.js';
-import { type Kind, linesOf, type Move, type Situation } from './events.js';
+import { type Kind, linesOf, type Move } from './events.js';
 import {
   type Complaints,
   judgeBooks,
@@ -29,6 +29,7 @@ import {
 } from './laws.js';
 import { ReferenceAllocator } from './reference-allocator.js';
 import { rolesOf } from './rules.js';
+import type { Situation } from './situation.js';
 
 /** A step, and of what kind the move was that it came of; undefined: it sets the options. */
 export interface Played extends Step {

@@ -201,6 +201,54 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     );
   });
 
+  it('do so by the thousand, while their columns grow and the dead are dropped', () => {
+    const SIDE = 40;
+    const amounts = [1, 2, 3, 4].map((cpus) => ({ cpus, resources: res(`cpus:${cpus}`) }));
+    const random = seededRandom(Number(process.env.MESOCTL_SEED));
+    const below = (bound: number) => Math.floor(random.next() * bound);
+    const filters = new RefuseFilters();
+    let model: { client: number; agent: number; cpus: number; untilMs: number; offer: number }[] = [];
+    const check = (nowMs: number) => {
+      const longest = new Map<number, (typeof model)[number]>();
+      for (const one of model.filter(({ cpus }) => cpus >= 3).sort((a, b) => a.untilMs - b.untilMs))
+        longest.set(one.client * SIDE + one.agent, one);
+      const pairs = Array.from({ length: SIDE * SIDE }, (_, pair) => pair);
+      const wanted = res('cpus:3');
+      // As of 0, so that a filter shows that should have been dropped.
+      const found = pairs.map((pair) => filters.findBlocking(Math.floor(pair / SIDE), pair % SIDE, wanted, 0));
+      expect(
+        found.map((filter) => filter && `${filter.untilMs} ${filter.decline?.offer}`),
+        `at ${nowMs}`,
+      ).toEqual(pairs.map((pair) => longest.get(pair)).map((one) => one && `${one.untilMs} ${one.offer}`));
+    };
+    for (let nowMs = 0, offer = 0; nowMs < 20; nowMs++) {
+      for (let round = 0; round < 150; round++)
+        for (const { cpus, resources } of amounts) {
+          // No two end at once.
+          const one = {
+            client: below(SIDE),
+            agent: below(SIDE),
+            cpus,
+            untilMs: nowMs + below(12) + ++offer / 1e5,
+            offer,
+          };
+          filters.add(one.client, one.agent, resources, one.untilMs, { atMs: nowMs, offer });
+          model.push(one);
+        }
+      // Now and then most of them go at once.
+      for (let gone = nowMs % 5 === 4 ? SIDE : 1; gone > 0; gone--) {
+        const [client, agent] = [below(SIDE), below(SIDE)];
+        filters.removeClient(client);
+        filters.removeAgent(agent, SIDE);
+        model = model.filter((one) => one.client !== client && one.agent !== agent);
+      }
+      while (!filters.expire(nowMs, () => {}, 50));
+      model = model.filter(({ untilMs }) => untilMs > nowMs);
+      check(nowMs);
+    }
+    expect(filters.capacity).toBeGreaterThan(1024);
+  });
+
   it('name each expired pair and forget it', () => {
     const filters = new RefuseFilters();
     for (let i = 0; i < 1000; i++) filters.add(i % 10, i, res('cpus:1'), 1000 - i);

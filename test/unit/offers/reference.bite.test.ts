@@ -2,7 +2,7 @@
  * That the tests of reference.prop.test.ts bite: mistakes are planted in the allocator, each in the part that decides the
  * matter, and each is found, by comparison with the reference or by a law alone. A test that finds none of them proves nothing.
  */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { AllocationRun } from '../../../src/offers/allocator/allocation-run.js';
 import { AgentState, Client } from '../../../src/offers/allocator/allocator-state.js';
 import { InverseOffers } from '../../../src/offers/allocator/inverse-offers.js';
@@ -14,6 +14,7 @@ import { ShareTable } from '../../../src/offers/allocator/share-table.js';
 import { SiblingOrder } from '../../../src/offers/allocator/sibling-order.js';
 import { Interpreter } from '../../golden/allocator/interpreter.js';
 import { replay } from '../../golden/allocator/script-text.js';
+import { CROWD_SEARCHES } from '../../reference/crowd-searches.js';
 import {
   EVERYTHING,
   type Family,
@@ -332,6 +333,40 @@ describe('mistakes about what changes', () => {
     const compares = family === INTERRUPTED ? 'roles' : 'offers';
     const told = find(family, mistake, { compares, isSliced: family !== INTERRUPTED });
     expect(told).toMatch(complaint);
+  });
+});
+
+/** [mistake, the mistake itself] */
+const AMONG_MANY: readonly (readonly [string, Plant])[] = [
+  [
+    'an order of more than 128 is not brought up to date',
+    plant(
+      SiblingOrder,
+      'refresh',
+      (right) =>
+        function (this: SiblingOrder) {
+          if (this.length <= 128) right.call(this);
+        },
+    ),
+  ],
+  [
+    'the 33rd client is settled with the first',
+    plant(
+      AgentState,
+      'isSettled',
+      (right) =>
+        function (this: AgentState, slot) {
+          return right.call(this, slot & 31);
+        },
+    ),
+  ],
+];
+
+describe('mistakes that only a crowd shows', () => {
+  it.each(AMONG_MANY)('%s: the reference disagrees', (_, mistake) => {
+    onTestFinished(mistake());
+    const told = findViolation({ ...CROWD_SEARCHES['decides as the reference does'], seed: SEED });
+    expect(told).toMatch(/the reference offers/);
   });
 });
 

@@ -5,9 +5,11 @@
  *
  * The sequences are those of the commit's seed (test/harness/commit-seed.ts). Others, to look for more:
  *   MESOCTL_SEED=$RANDOM npx vitest run test/unit/offers/reference.prop.test.ts
+ *   npm run test:long -- crowds
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { CROWD_SEARCHES } from '../../reference/crowd-searches.js';
 import {
   clusters,
   EVERYTHING,
@@ -29,8 +31,8 @@ const DEADLINE_MS = 900_000;
 const SEED = Number(process.env.MESOCTL_SEED);
 
 /** Thrown, not compared: the message is long, and meant to be read. */
-function expectLawful(search: Omit<Search, 'seed' | 'shrinks'>): void {
-  const violation = findViolation({ ...search, seed: SEED, shrinks: true });
+function expectLawful(search: Omit<Search, 'seed' | 'shrinks'> & Partial<Pick<Search, 'shrinks'>>): void {
+  const violation = findViolation({ shrinks: true, ...search, seed: SEED });
   if (violation !== undefined) throw new Error(violation);
 }
 
@@ -110,6 +112,10 @@ describe('the allocator', () => {
     },
     DEADLINE_MS,
   );
+});
+
+describe('the allocator of a crowded cluster', () => {
+  it.each(Object.entries(CROWD_SEARCHES))('%s', (_, search) => expectLawful(search), DEADLINE_MS);
 });
 
 const SAMPLES = 100;
