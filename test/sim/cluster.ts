@@ -8,7 +8,7 @@ import type { Rejection } from '../../src/base/rejection.js';
 import { type Bootstrap, type BootstrapOptions, createBootstrap } from '../../src/raft/core/bootstrap/bootstrap.js';
 import type { BootstrapMessage, GiveUpCode, Standing } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION, type MemberId } from '../../src/raft/core/configuration.js';
-import type { RaftLimits, RaftOptions, RaftTiming } from '../../src/raft/core/options.js';
+import { DEFAULT_TIMING, type RaftLimits, type RaftOptions } from '../../src/raft/core/options.js';
 import type { MembershipChange, Message, RaftEffect } from '../../src/raft/core/protocol.js';
 import { createRaftCore, type RaftCore } from '../../src/raft/core/raft-core.js';
 import { BOOTSTRAP_TIMING, LINGER_MS, type Packet, REQUEST_MS } from './belonging.js';
@@ -52,14 +52,6 @@ export interface Report {
   readonly simulatedMs: number;
 }
 
-const TIMING: RaftTiming = {
-  heartbeatMs: 150,
-  electionMinMs: 800,
-  electionMaxMs: 1600,
-  lostMinMs: 5,
-  lostMaxMs: 105,
-  lostTurnMs: 20,
-};
 /** Small, so that every bound is met often. */
 const LIMITS: RaftLimits = {
   maxEntryBytes: 1_000,
@@ -176,7 +168,7 @@ export class Cluster implements MemberHost {
 
   createCore(options: Omit<RaftOptions, 'timing' | 'limits' | 'reads' | 'leaseDrift'>): RaftCore {
     const create = this.#options.createCore ?? createRaftCore;
-    return create({ ...options, timing: TIMING, limits: LIMITS, reads: this.#reads, leaseDrift: 0.2 });
+    return create({ ...options, timing: DEFAULT_TIMING, limits: LIMITS, reads: this.#reads, leaseDrift: 0.2 });
   }
 
   createBootstrap(options: Omit<BootstrapOptions, 'newClusterId' | 'timing' | 'features'>): Bootstrap {

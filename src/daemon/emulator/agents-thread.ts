@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel, type MessagePort, receiveMessageOnPort, type Worker } from 'node:worker_threads';
-import { MesoError, type MesoErrorCode, messageOf } from '../../base/error.js';
+import { MesoError, messageOf } from '../../base/error.js';
+import { type PlainError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { openWorker } from '../../base/system/worker.js';
@@ -29,12 +30,7 @@ export type AgentsQuestion = 'heldTasks' | 'ids';
 
 export type AgentsNews =
   | { readonly kind: 'registered'; readonly registered: Registered }
-  | {
-      readonly kind: 'failed';
-      readonly code: MesoErrorCode;
-      readonly message: string;
-      readonly suggestions: readonly string[];
-    };
+  | { readonly kind: 'failed'; readonly error: PlainError };
 
 const PATIENCE_MS = 120_000;
 
@@ -59,7 +55,7 @@ export class AgentsThread {
     this.#ended = new Promise((resolve) => this.#worker.once('exit', resolve));
     this.#worker.on('message', (news: AgentsNews) => {
       if (news.kind === 'registered') this.registered = news.registered;
-      else onFailed(new MesoError(news.code, news.message, { suggestions: news.suggestions }));
+      else onFailed(restoreError(news.error));
     });
     this.#worker.on('error', (cause: NodeJS.ErrnoException) => {
       const suggestions = cause.code === 'ERR_WORKER_OUT_OF_MEMORY' ? ['NODE_OPTIONS=--max-old-space-size=8192'] : [];

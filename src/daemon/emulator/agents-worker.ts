@@ -1,7 +1,7 @@
 /** The thread of the emulated agents (agents-thread.ts). */
 import { parentPort, workerData } from 'node:worker_threads';
 import { present } from '../../base/assert.js';
-import { MesoError, messageOf } from '../../base/error.js';
+import { flattenError } from '../../base/plain-error.js';
 import { seededRandom } from '../../base/random.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createLogger } from '../../base/system/logger.js';
@@ -26,10 +26,7 @@ const agents: EmulatedAgents = new EmulatedAgents({
       tell({ kind: 'registered', registered: agents.registered });
     });
   },
-  onFailed(error) {
-    const { code, suggestions } = error instanceof MesoError ? error : { code: 'INTERNAL' as const, suggestions: [] };
-    tell({ kind: 'failed', code, message: messageOf(error), suggestions });
-  },
+  onFailed: (error) => tell({ kind: 'failed', error: flattenError(error) }),
 });
 
 port.on('message', (question: AgentsQuestion | 'leave') => {

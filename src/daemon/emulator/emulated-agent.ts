@@ -5,6 +5,7 @@
  * one is; a new leader is told all that is not forgotten.
  */
 import { type Random, randomUuidBytes } from '../../base/random.js';
+import { sameBytes } from '../../base/same-bytes.js';
 import type { TimerHandle, Timers } from '../../base/timers.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -195,8 +196,7 @@ export class EmulatedAgent {
   #onAcknowledged({ framework_id, task_id, uuid }: link.AcknowledgeUpdate): void {
     const key = keyOf(framework_id.value, task_id.value);
     const task = this.#tasks.get(key);
-    const head = task?.updates?.[0]?.uuid;
-    if (task === undefined || head?.every((byte, at) => byte === uuid[at]) !== true) return;
+    if (task === undefined || !sameBytes(task.updates?.[0]?.uuid, uuid)) return;
     task.updates?.shift();
     if (task.updates?.length === 0) task.updates = undefined;
     this.repeat(task);

@@ -1,4 +1,5 @@
 /** Whether two messages say the same: field by field, absent and undefined alike, bytes by content. */
+import { sameBytes } from '../../../../base/same-bytes.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 type ListComparison = (a: unknown, b: unknown) => boolean;
@@ -45,10 +46,4 @@ function sameItems(a: unknown, b: unknown): boolean {
     if (at >= 0) left.splice(at, 1);
     return at >= 0;
   });
-}
-
-export function sameBytes(a: unknown, b: unknown): boolean {
-  return (
-    a instanceof Uint8Array && b instanceof Uint8Array && a.length === b.length && a.every((byte, i) => byte === b[i])
-  );
 }

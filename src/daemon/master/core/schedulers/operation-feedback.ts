@@ -2,10 +2,11 @@
  * What a framework hears of its operations, if it gave them an id, and what it acknowledges. An operation that never reached an
  * agent is OPERATION_ERROR without uuid: there is nothing to acknowledge. See docs/protocol.md#operation-feedback.
  */
+
+import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import type { AgentRecord } from '../model/agent.js';
-import { sameBytes } from '../model/equality.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OperationRecord } from '../model/operation.js';
 import { acknowledgeOperation, countEnding } from '../operations/book.js';

@@ -3,10 +3,10 @@
  * agent. See docs/protocol.md#calls-about-tasks.
  */
 import { present } from '../../../../base/assert.js';
+import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { isTerminal } from '../../../../wire/task-state.js';
-import { sameBytes } from '../model/equality.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
