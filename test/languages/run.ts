@@ -71,6 +71,13 @@ function assertEnds({ status, lines, stderr }: Outcome, count: number, exitStatu
   assert.deepEqual({ status, ends }, { status: exitStatus === 0 ? 0 : 1, ends: expected }, told);
 }
 
+/** A task that ends during an election may be heard of first in the answer to RECONCILE, which has its state and not its message, as in Mesos. */
+function withReconciledEnds(outcome: Outcome): Outcome {
+  const asUpdate = (line: string) =>
+    line.replace(/ TASK_FINISHED: latest known state$/, ' TASK_FINISHED: Command exited with status 0');
+  return { ...outcome, lines: outcome.lines.map(asUpdate) };
+}
+
 const missingOf = new Map(languages.map((language) => [language, findMissing(language.needs)]));
 for (const [language, missing] of missingOf) {
   const skip = missing.length > 0 ? `apt-get install ${missing.join(' ')}` : undefined;
@@ -164,7 +171,9 @@ add('the leader is killed while tasks run: each runs once, and no framework stay
     }
   };
   await Promise.all([
-    withEach(examples, async (example) => assertEnds(await run(example, [urls, '2', command]), 2, 0)),
+    withEach(examples, async (example) =>
+      assertEnds(withReconciledEnds(await run(example, [urls, '2', command])), 2, 0),
+    ),
     killLeader(),
   ]);
   assert.equal(countStarts(), 2 * examples.length);
