@@ -11,7 +11,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { flattenError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
 import { hostAndPort } from '../../net/address.js';
-import type { Configuration, Member } from '../core/configuration.js';
+import { type Configuration, type Member, votersOf } from '../core/configuration.js';
 import { ForeignHistory, ForgottenEntries } from '../core/follower.js';
 import type { Leadership, StoredState } from '../core/protocol.js';
 import { createRaftCore, type RaftCore } from '../core/raft-core.js';
@@ -100,7 +100,7 @@ export class RaftNode {
       onFailed: (error) => this.#fail(error),
     });
     this.#watchdog = new Watchdog(this.#nowMs);
-    this.#watchdogTimer = setInterval(() => this.#actAll(this.#watchdog.tick(this.#nowMs)), PING_INTERVAL_MS);
+    this.#watchdogTimer = setInterval(() => this.#watch(), PING_INTERVAL_MS);
   }
 
   /* ------------------------------------------------------------ the main thread */
@@ -432,6 +432,12 @@ export class RaftNode {
   }
 
   /* ------------------------------------------------------------ the watchdog, and the end */
+
+  #watch(): void {
+    const [first, second] = votersOf(this.#membership.configuration);
+    const isOnlyVoter = first !== undefined && first === this.#self?.id && second === undefined;
+    this.#actAll(this.#watchdog.tick(this.#nowMs, isOnlyVoter));
+  }
 
   #actAll(actions: readonly WatchdogAction[]): void {
     for (const action of actions) this.#act(action);

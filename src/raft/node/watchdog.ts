@@ -3,6 +3,8 @@
  * (src/raft/DESIGN.md#node). After `RESIGN_AFTER_MS` of silence the member gives leadership away and stays ineligible until
  * an answer comes; after `END_AFTER_MS` the process must end. Decides only; time is a parameter.
  *
+ * The only voter stays in office: nobody could take it, and to get it back costs every agent and framework its connection.
+ *
  * A machine that slept is not a thread that hangs: the silence counts from pings that were sent while this thread ran.
  */
 
@@ -30,7 +32,7 @@ export class Watchdog {
   }
 
   /** To be called every `PING_INTERVAL_MS`. */
-  tick(nowMs: number): readonly WatchdogAction[] {
+  tick(nowMs: number, isOnlyVoter: boolean): readonly WatchdogAction[] {
     const gapMs = nowMs - this.#tickedMs;
     this.#tickedMs = nowMs;
     if (gapMs > MAX_TICK_GAP_MS) this.#answeredMs += gapMs;
@@ -38,7 +40,7 @@ export class Watchdog {
     const ping: WatchdogAction = { kind: 'ping', ping: this.#lastPing };
     const silentMs = nowMs - this.#answeredMs;
     if (silentMs >= END_AFTER_MS) return [{ kind: 'end' }];
-    if (silentMs < RESIGN_AFTER_MS || this.#hasResigned) return [ping];
+    if (silentMs < RESIGN_AFTER_MS || this.#hasResigned || isOnlyVoter) return [ping];
     this.#hasResigned = true;
     return [{ kind: 'resign' }, ping];
   }

@@ -125,6 +125,14 @@ describe('a group of members', () => {
     expect(led).toEqual([successor.leadership?.term]);
   });
 
+  test('the only voter keeps its office while its main thread stands for seven seconds', async () => {
+    const only = await (await founded(1)).leader();
+    const terms = [...only.termsLed];
+    await only.must({ kind: 'block', ms: 7_000 });
+    await only.must({ kind: 'propose', text: 'colour green' });
+    expect([...only.termsLed]).toEqual(terms);
+  });
+
   test('members are added, hand leadership over and are removed', async () => {
     const group = await founded(3);
     const leader = await group.leader();

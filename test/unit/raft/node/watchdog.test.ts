@@ -4,18 +4,18 @@ import { END_AFTER_MS, PING_INTERVAL_MS, RESIGN_AFTER_MS, Watchdog } from '../..
 const START_MS = 1_000;
 
 /** Kinds of actions of the ticks from `fromMs` to `toMs`, pings left out. */
-function run(dog: Watchdog, fromMs: number, toMs: number): readonly string[] {
+function run(dog: Watchdog, fromMs: number, toMs: number, isOnlyVoter = false): readonly string[] {
   const kinds: string[] = [];
   for (let at = fromMs; at <= toMs; at += PING_INTERVAL_MS)
-    kinds.push(...dog.tick(START_MS + at).map(({ kind }) => kind));
+    kinds.push(...dog.tick(START_MS + at, isOnlyVoter).map(({ kind }) => kind));
   return kinds.filter((kind) => kind !== 'ping');
 }
 
 describe('Watchdog', () => {
   test('pings at every tick, each with a new number', () => {
     const dog = new Watchdog(START_MS);
-    expect(dog.tick(START_MS + 500)).toEqual([{ kind: 'ping', ping: 1 }]);
-    expect(dog.tick(START_MS + 1000)).toEqual([{ kind: 'ping', ping: 2 }]);
+    expect(dog.tick(START_MS + 500, false)).toEqual([{ kind: 'ping', ping: 1 }]);
+    expect(dog.tick(START_MS + 1000, false)).toEqual([{ kind: 'ping', ping: 2 }]);
   });
 
   test('resigns once after the silence allowed, and ends the process later', () => {
@@ -23,6 +23,13 @@ describe('Watchdog', () => {
     expect(run(dog, 500, RESIGN_AFTER_MS - 500)).toEqual([]);
     expect(run(dog, RESIGN_AFTER_MS, END_AFTER_MS - 500)).toEqual(['resign']);
     expect(run(dog, END_AFTER_MS, END_AFTER_MS)).toEqual(['end']);
+  });
+
+  test('the only voter stays in office until there is another, and its process ends all the same', () => {
+    const dog = new Watchdog(START_MS);
+    expect(run(dog, 500, 2 * RESIGN_AFTER_MS, true)).toEqual([]);
+    expect(run(dog, 2 * RESIGN_AFTER_MS + 500, END_AFTER_MS - 500)).toEqual(['resign']);
+    expect(run(new Watchdog(START_MS), 500, END_AFTER_MS, true)).toEqual(['end']);
   });
 
   test('an answer restores the member, however late it is', () => {
@@ -38,7 +45,7 @@ describe('Watchdog', () => {
     const dog = new Watchdog(START_MS);
     run(dog, 500, 1_000);
     const awakeMs = START_MS + 3_600_000;
-    expect(dog.tick(awakeMs).map(({ kind }) => kind)).toEqual(['ping']);
-    expect(dog.tick(awakeMs + RESIGN_AFTER_MS - 1_500).map(({ kind }) => kind)).toEqual(['ping']);
+    expect(dog.tick(awakeMs, false).map(({ kind }) => kind)).toEqual(['ping']);
+    expect(dog.tick(awakeMs + RESIGN_AFTER_MS - 1_500, false).map(({ kind }) => kind)).toEqual(['ping']);
   });
 });
