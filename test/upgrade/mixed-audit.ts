@@ -1,0 +1,54 @@
+/** Compares what a framework heard of its launches with what the tasks wrote themselves. */
+import type { mesos } from '../../src/client/index.js';
+import type { Trace } from './mixed-evidence.js';
+import { type Launch, wasHeard } from './mixed-framework.js';
+
+export interface Audit {
+  readonly finished: readonly Launch[];
+  readonly dropped: readonly Launch[];
+  /** A line for each launch that is neither. */
+  readonly faults: readonly string[];
+}
+
+const OF_A_TASK_THAT_RUNS: readonly mesos.TaskState[] = [
+  'TASK_STAGING',
+  'TASK_STARTING',
+  'TASK_RUNNING',
+  'TASK_FINISHED',
+];
+const OF_A_DROPPED_LAUNCH: readonly mesos.TaskState[] = ['TASK_DROPPED', 'TASK_GONE', 'TASK_UNKNOWN'];
+
+export function audit(launches: ReadonlyMap<string, Launch>, traces: ReadonlyMap<string, Trace>): Audit {
+  const finished: Launch[] = [];
+  const dropped: Launch[] = [];
+  const faults = [...traces.keys()].filter((id) => !launches.has(id)).map((id) => `${id} ran and was never launched`);
+  for (const launch of launches.values()) {
+    const trace = traces.get(launch.id);
+    const fault = trace === undefined ? faultOfDropped(launch) : faultOfRun(launch, trace);
+    if (fault !== undefined) faults.push(`${launch.id} ${fault}; ${describeHeard(launch)}`);
+    else (trace === undefined ? dropped : finished).push(launch);
+  }
+  return { finished, dropped, faults };
+}
+
+export function describeHeard({ agentId, heard }: Launch): string {
+  const said = heard.map(({ state, reason, message }) => [state, reason, message].filter(Boolean).join(' '));
+  return `on ${agentId}, the framework heard: ${said.join(', ') || 'nothing'}`;
+}
+
+function faultOfRun(launch: Launch, { began, ended }: Trace): string | undefined {
+  if (began !== 1 || ended !== 1) return `began ${began} and ended ${ended} times`;
+  const wrong = launch.heard.find(({ state }) => !OF_A_TASK_THAT_RUNS.includes(state));
+  if (wrong !== undefined) return `ran to its end and was reported as ${wrong.state}`;
+  return wasHeard(launch, 'TASK_FINISHED') ? undefined : 'ran to its end, which was not reported';
+}
+
+function faultOfDropped(launch: Launch): string | undefined {
+  const allowed = ['TASK_STAGING', 'TASK_STARTING', ...OF_A_DROPPED_LAUNCH];
+  const wrong = launch.heard.find(({ state }) => !allowed.includes(state));
+  if (wrong !== undefined) return `never began and was reported as ${wrong.state}`;
+  if (!wasHeard(launch, ...OF_A_DROPPED_LAUNCH)) return 'never began, which was not reported';
+  // An offer can be rescinded at any time.
+  const isExplained = launch.wasDisturbed || launch.heard.some(({ reason }) => reason === 'REASON_INVALID_OFFERS');
+  return isExplained ? undefined : 'was dropped while all masters and agents ran';
+}
