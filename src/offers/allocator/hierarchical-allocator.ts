@@ -316,6 +316,8 @@ export class HierarchicalAllocator implements Allocator {
     // An agent that is gone took everything with it.
     if (agent === undefined || resources.isEmpty) return;
     if (recovered.refuse !== undefined) this.#dropHeld({ agentSlot: agent.slot, frameworkId });
+    // It may be what has met a guarantee.
+    this.#isQuotaOfRunStale = true;
     const onlyRole = resources.allocationRole;
     const parts = onlyRole === undefined ? resources.byAllocationRole() : ([[onlyRole, resources]] as const);
     for (const [role, part] of parts) {
@@ -500,6 +502,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   #bookUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
+    this.#isQuotaOfRunStale = true;
     for (const [role, part] of resources.byAllocationRole())
       this.#ledger.chargeKnown(agent, this.#ledger.getOrCreateClient(frameworkId, role), part.unallocated());
     this.#ledger.markAllocated(agent, resources);

@@ -46,6 +46,41 @@ describe('slices of a run', () => {
     expect(allocator.snapshot().roles.get('eng')?.dominantShare).toBe(0);
   });
 
+  describe('keep for a guarantee what it lacks', () => {
+    const IDS = ['a1', 'a2', 'a3', 'a4'];
+    const cpus = (count: number, role: string) => res(`cpus:${count}`).allocatedTo(role);
+
+    /** Four agents of 4 cpus, of which `eng` is guaranteed 4 and wants none now. The first agent has been offered to `ops`. */
+    function afterFirstOffer(usedByEng: number) {
+      const allocator = newAllocator();
+      allocator.updateQuota('eng', { guarantees: new Map([['cpus', 4]]), limits: new Map() });
+      allocator.addFramework(framework('ops', ['ops']), NO_USE);
+      const used = usedByEng === 0 ? NO_USE : new Map([['eng', cpus(usedByEng, 'eng')]]);
+      for (const id of IDS) allocator.addAgent(agent(id, 'cpus:4', { used }));
+      let first: string | undefined;
+      while (first === undefined) first = allocator.allocate(undefined, 0, 1).offers[0]?.agentId;
+      const finish = () => {
+        expect(allocator.allocate(undefined, 0).more).toBe(false);
+        const agents = [...allocator.snapshot().agents.values()];
+        return Resources.sum(agents.map(({ available }) => available)).scalarMilli('cpus') / 1000;
+      };
+      return { allocator, others: IDS.filter((id) => id !== first), finish };
+    }
+
+    it('when something turns out to run in between', () => {
+      const { allocator, others, finish } = afterFirstOffer(0);
+      for (const id of others) allocator.addAllocated('ops', id, cpus(1, 'ops'));
+      expect(finish()).toBe(4);
+    });
+
+    it('when tasks that met it end in between', () => {
+      const { allocator, others, finish } = afterFirstOffer(1);
+      for (const agentId of others)
+        allocator.recoverResources({ frameworkId: 'eng', agentId, resources: cpus(1, 'eng'), allocated: true });
+      expect(finish()).toBe(3);
+    });
+  });
+
   it('go on with the run begun, whatever the arguments; the next run sees the new ones', () => {
     const allocator = newAllocator();
     allocator.addFramework(framework('f'), NO_USE);
