@@ -189,6 +189,30 @@ describe('UPDATE_QUOTA', () => {
     harness.advance(1_000);
     expect(eng.offers).toHaveLength(1);
   });
+
+  it.each<[string, quota.QuotaConfig, number]>([
+    ['nothing is', limited('eng', { cpus: 1 }), 0],
+    ['one is beyond a limit', limited('greedy', { cpus: 79 }), 1],
+    ['a guarantee lacks two', guaranteed('eng', { cpus: 5 }), 2],
+  ])('looks at no more offers than are in the way: %s', (_, config, count) => {
+    const harness = cluster({ stepBudget: 1 });
+    for (let i = 1; i < 20; i++) harness.agent({ hostname: `other-${i}` }).register();
+    const greedy = subscribed(harness, 'greedy');
+    const before = harness.effects.length;
+    harness.operatorCall(update(config));
+    const units = harness.effects.slice(before).filter(({ kind }) => kind === 'continue');
+    expect([rescinds(greedy), units.length]).toEqual([count, count]);
+  });
+
+  it('takes offers to the roles below for those of a role', () => {
+    const harness = cluster();
+    for (const hostname of ['second', 'third']) harness.agent({ hostname }).register();
+    const web = subscribed(harness, 'eng/web');
+    harness.operatorCall(update(guaranteed('eng', { cpus: 1 }), guaranteed('ops', { cpus: 1 })));
+    expect(rescinds(web)).toBe(0);
+    harness.operatorCall(update(limited('eng', { cpus: 8 }), limited('eng/web', { cpus: 4 })));
+    expect(rescinds(web)).toBe(2);
+  });
 });
 
 describe('SET_QUOTA and REMOVE_QUOTA', () => {

@@ -5,7 +5,9 @@
  * lacks.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
+import type { RoleUse } from '../../../../offers/allocator/allocator.js';
 import { type QuotaAmounts, validateQuotaTree } from '../../../../offers/allocator/quota-tree.js';
+import { toMilli } from '../../../../offers/resources/resource-value.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { isStrictSubroleOf, parentRole } from '../../../../offers/resources/roles.js';
 import type * as master from '../../../../wire/gen/master.js';
@@ -24,6 +26,8 @@ const TURN = 'quota';
 type Quotas = ReadonlyMap<string, quota.QuotaConfig>;
 /** By name of the resource, in natural units. */
 type Amounts = ReadonlyMap<string, number>;
+type Uses = ReadonlyMap<string, RoleUse>;
+type Excess = Map<string, Map<string, number>>;
 
 export function recoverQuotas(context: Context, registered: RegistryState['quotas']): void {
   for (const config of registered.values()) apply(context, config);
@@ -180,75 +184,78 @@ function isCovered(quotas: Quotas, role: string, name: string): boolean {
   return false;
 }
 
-/** Best effort: of the offers of now, those that a limit forbids, then as many as new guarantees lack. */
+/** Best effort: of the offers of now, those that a limit forbids, then as many as new guarantees lack. Ends when none is in the way any more. */
 export function* rescindWhatIsInTheWay(context: Context, configs: readonly quota.QuotaConfig[]): Generator<void, void> {
   const { offers } = context.state;
-  const uses = new Map(context.allocator.roles().map(({ name, consumed }) => [name, consumed]));
-  const excess = new Map(configs.map((config) => [config.role, excessOf(context, config, uses.get(config.role))]));
-  const missing = missingOf(context, configs, uses);
+  const uses = new Map(context.allocator.roles().map((use) => [use.name, use]));
+  const excess = excessOf(configs, uses);
+  const missing = missingOf(configs, uses);
+  const isSettled = () => excess.size === 0 && missing.size === 0;
+  if (isSettled()) return;
+  const guaranteed = new Set(
+    configs.filter(({ guarantees }) => amountsOf(guarantees).size > 0).map(({ role }) => role),
+  );
   for (const offer of [...offers.values()]) {
     const firm = firmOf(offer.resources);
-    const isExcess = [...excess].some(([role, milli]) => isWithin(offer.role, role) && reduces(firm, milli));
-    const isMissing = !configs.some((config) => guards(config, offer.role)) && reduces(firm, missing);
-    if ((isExcess || isMissing) && offers.get(offer.id) === offer) {
+    const roles = lineageOf(offer.role);
+    const isGuarded = roles.some((role) => guaranteed.has(role));
+    const isExcess = roles.some((role) => reduces(firm, excess.get(role)));
+    if ((isExcess || (!isGuarded && reduces(firm, missing))) && offers.get(offer.id) === offer) {
       rescindOffer(context, offer);
-      for (const [role, milli] of excess) if (isWithin(offer.role, role)) subtract(milli, firm);
-      if (!configs.some((config) => guards(config, offer.role))) subtract(missing, firm);
+      for (const role of roles) lessen(excess, role, firm);
+      if (!isGuarded) subtract(missing, firm);
     }
     yield;
+    if (isSettled()) return;
   }
 }
 
-/** How much the offers to the role and those below it are beyond its limits, in thousandths. */
-function excessOf(
-  context: Context,
-  { role, limits }: quota.QuotaConfig,
-  consumed: Amounts | undefined,
-): Map<string, number> {
-  const offered = offeredWithin(context, role);
-  const excess = new Map<string, number>();
-  for (const [name, limit] of amountsOf(limits)) {
-    const over = (offered.get(name) ?? 0) + 1000 * ((consumed?.get(name) ?? 0) - limit);
-    if (over > 0) excess.set(name, over);
-  }
+/** By role that has any: how much the offers to it and those below it are beyond its limits, in thousandths. */
+function excessOf(configs: readonly quota.QuotaConfig[], uses: Uses): Excess {
+  const excess: Excess = new Map();
+  for (const { role, limits } of configs)
+    for (const [name, limit] of amountsOf(limits)) {
+      const over = usedOrOffered(uses.get(role), name) - toMilli(limit);
+      if (over > 0) excess.set(role, (excess.get(role) ?? new Map()).set(name, over));
+    }
   return excess;
 }
 
 /** What guarantees lack that neither use nor offers to those roles cover, in thousandths. */
-function missingOf(
-  context: Context,
-  configs: readonly quota.QuotaConfig[],
-  uses: ReadonlyMap<string, Amounts>,
-): Map<string, number> {
+function missingOf(configs: readonly quota.QuotaConfig[], uses: Uses): Map<string, number> {
   const missing = new Map<string, number>();
-  for (const { role, guarantees } of configs) {
-    const offered = offeredWithin(context, role);
+  for (const { role, guarantees } of configs)
     for (const [name, amount] of amountsOf(guarantees)) {
-      const lack = 1000 * (amount - (uses.get(role)?.get(name) ?? 0)) - (offered.get(name) ?? 0);
+      const lack = toMilli(amount) - usedOrOffered(uses.get(role), name);
       if (lack > 0) missing.set(name, (missing.get(name) ?? 0) + lack);
     }
-  }
   return missing;
 }
 
-function offeredWithin({ state }: Context, role: string): Amounts {
-  const offered = new Map<string, number>();
-  for (const offer of state.offers.values())
-    if (isWithin(offer.role, role)) addScalars(offered, offer.resources, isFirm);
-  return offered;
+/** In thousandths. */
+function usedOrOffered(use: RoleUse | undefined, name: string): number {
+  return toMilli(use?.consumed.get(name) ?? 0) + toMilli(use?.offeredFirm.get(name) ?? 0);
 }
 
-/** Offers to the role count towards the guarantee. */
-function guards({ role, guarantees }: quota.QuotaConfig, offerRole: string): boolean {
-  return amountsOf(guarantees).size > 0 && isWithin(offerRole, role);
+function lessen(excess: Excess, role: string, amounts: Amounts): void {
+  const over = excess.get(role);
+  if (over === undefined) return;
+  subtract(over, amounts);
+  if (over.size === 0) excess.delete(role);
+}
+
+/** The role and all above it. */
+function lineageOf(role: string): readonly string[] {
+  const above = parentRole(role);
+  return above === undefined ? [role] : [role, ...lineageOf(above)];
 }
 
 export function isWithin(role: string, ancestor: string): boolean {
   return role === ancestor || isStrictSubroleOf(role, ancestor);
 }
 
-function reduces(amounts: Amounts, wanted: Amounts): boolean {
-  for (const [name, milli] of amounts) if (milli > 0 && (wanted.get(name) ?? 0) > 0) return true;
+function reduces(amounts: Amounts, wanted: Amounts | undefined): boolean {
+  for (const [name, milli] of amounts) if (milli > 0 && (wanted?.get(name) ?? 0) > 0) return true;
   return false;
 }
 
