@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { Timers } from '../../../src/base/timers.js';
+import { LOT } from '../../../src/daemon/link/registration-line.js';
+import type { MasterEvent } from '../../../src/daemon/master/core/protocol.js';
+import { MAX_STEP_EVENTS } from '../../../src/daemon/master/event-loop.js';
 import { AllocationSchedule } from '../../../src/offers/allocator/allocation-schedule.js';
 import { NOBODY } from '../../../src/security/caller.js';
 import { BookkeepingAllocator } from './support/bookkeeping-allocator.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { Harness, resource } from './support/harness.js';
+import { realAllocator } from './support/real-allocator.js';
 import { offeredPair, runningPair } from './support/scenarios.js';
 
 describe('when resources are offered', () => {
@@ -15,6 +19,27 @@ describe('when resources are offered', () => {
     harness.advance(100);
     harness.agent().register();
     expect(scheduler.offers).toHaveLength(1);
+  });
+
+  it('a long run goes on, but gives way while more events wait than a step takes', () => {
+    const harness = new Harness({ allocator: realAllocator() });
+    for (let i = 0; i < 400; i++) harness.agent({ hostname: `node-${i}` }).register();
+    harness.settle();
+    harness.holdsProposals = true;
+    harness.scheduler().subscribe();
+    const offersOfStep = (events: readonly MasterEvent[]) => {
+      const before = harness.core.view.offers.size;
+      harness.core.step(events, harness.now());
+      return harness.core.view.offers.size - before;
+    };
+    const ticks = (length: number) => Array.from({ length }, () => ({ kind: 'tick' }) as const);
+    const changeId = harness.heldProposals[0]?.changeId ?? 0;
+    const usual = offersOfStep([{ kind: 'registry-applied', changeId, results: [{ ok: true }] }]);
+    const crowded = offersOfStep(ticks(MAX_STEP_EVENTS));
+    // Agents that return come in lots, and are offered as fast.
+    expect(crowded).toBeGreaterThanOrEqual(LOT.count);
+    expect(crowded).toBeLessThan(usual / 4);
+    expect(offersOfStep(ticks(MAX_STEP_EVENTS - 1))).toBe(400 - usual - crowded);
   });
 
   it('what a task leaves behind is offered at once', () => {

@@ -58,6 +58,12 @@ export const DEFAULT_STEP_BUDGET = 500;
 /** (agent, framework) pairs an allocation run looks at in one step. */
 export const ALLOCATION_BUDGET = 50_000;
 
+/**
+ * A step with as many events as the shell gives to one has more waiting behind it. A whole slice costs many times as much as these events, so that
+ * the pongs of a large cluster alone would come faster than they are taken. This much still makes some 40 offers.
+ */
+export const CROWDED_STEP = { events: 64, allocationBudget: 10_000 };
+
 /** Tasks in one ReconcileTasks message, so that no link record grows without bound. */
 export const MAX_TASKS_PER_RECONCILE = 1000;
 

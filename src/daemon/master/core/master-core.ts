@@ -62,7 +62,7 @@ class MasterSteps implements MasterCore {
     this.#runTimers(now.monotonicMs);
     const hasJobs = context.jobs.run(this.#stepBudget);
     settleDrains(context);
-    const hasOffers = allocateSlice(context);
+    const hasOffers = allocateSlice(context, events.length);
     for (const audience of context.watchers.audiences) closeEvent(audience);
     welcomeOperators(context);
     this.#hasMore = hasJobs || hasOffers;

@@ -5,7 +5,7 @@
 import { present } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { ALLOCATION_BUDGET, MAX_OFFERS_PER_EVENT } from '../limits.js';
+import { ALLOCATION_BUDGET, CROWDED_STEP, MAX_OFFERS_PER_EVENT } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
 import { tellFramework } from '../tell/framework.js';
@@ -14,12 +14,13 @@ import { watchHeldOffer } from './held-offers.js';
 import { tellInverseOffers } from './inverse-offer-book.js';
 import { makeOffer } from './offer-book.js';
 
-/** One slice; returns whether more is to be done now. */
-export function allocateSlice(context: Context): boolean {
+/** One slice, in a step that has had so many events; returns whether more is to be done now. */
+export function allocateSlice(context: Context, eventCount: number): boolean {
   const run = context.allocation.currentRun();
   if (run === undefined) return false;
   const { allocator, now } = context;
-  const { offers, inverseOffers, more } = allocator.allocate(run.agentIds, now.monotonicMs, ALLOCATION_BUDGET);
+  const budget = eventCount < CROWDED_STEP.events ? ALLOCATION_BUDGET : CROWDED_STEP.allocationBudget;
+  const { offers, inverseOffers, more } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
   tellOffers(context, offers);
   tellInverseOffers(context, inverseOffers);
   tell(context, { type: 'sums-changed' });
