@@ -2,8 +2,10 @@
  * The emulated agents in a thread of their own (agents-worker.ts). In that of the frameworks they would hold those up for seconds whenever they all dial
  * or register, as no real agent does, and the times of launches and fail-overs would be the emulator's.
  */
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel, type MessagePort, receiveMessageOnPort, type Worker } from 'node:worker_threads';
+import { present } from '../../base/assert.js';
 import { MesoError, messageOf } from '../../base/error.js';
 import { type PlainError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
@@ -24,6 +26,8 @@ export interface AgentsWorkerData extends Omit<AgentsThreadOptions, 'onFailed' |
   readonly answers: MessagePort;
   /** Shared; 1 when an answer is in `answers`. */
   readonly isAnswered: Int32Array;
+  /** Shared; the kernel's id of the thread, 0 before that runs. */
+  readonly threadId: Int32Array;
 }
 
 export type AgentsQuestion = 'heldTasks' | 'ids';
@@ -33,6 +37,8 @@ export type AgentsNews =
   | { readonly kind: 'failed'; readonly error: PlainError };
 
 const PATIENCE_MS = 120_000;
+/** How often who waits for an answer looks whether the thread is still there. */
+const LOOK_MS = 100;
 
 export class AgentsThread {
   /** As of the last turn of their thread. */
@@ -40,7 +46,10 @@ export class AgentsThread {
   readonly #worker: Worker;
   readonly #ended: Promise<unknown>;
   readonly #answers = new MessageChannel();
-  readonly #isAnswered = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  readonly #isAnswered = sharedNumber();
+  readonly #threadId = sharedNumber();
+  #failure: MesoError | undefined;
+  #owesAnswer = false;
 
   constructor({ masters, onFailed, random, ...others }: AgentsThreadOptions) {
     const { addresses, credentials } = masters;
@@ -50,6 +59,7 @@ export class AgentsThread {
       seed: Math.floor(random.next() * 2 ** 32),
       answers: this.#answers.port2,
       isAnswered: this.#isAnswered,
+      threadId: this.#threadId,
     };
     this.#worker = openWorker(import.meta.url, 'agents-worker', { workerData, transferList: [workerData.answers] });
     this.#ended = new Promise((resolve) => this.#worker.once('exit', resolve));
@@ -59,30 +69,45 @@ export class AgentsThread {
     });
     this.#worker.on('error', (cause: NodeJS.ErrnoException) => {
       const suggestions = cause.code === 'ERR_WORKER_OUT_OF_MEMORY' ? ['NODE_OPTIONS=--max-old-space-size=8192'] : [];
-      onFailed(
-        new MesoError('INTERNAL', `the emulated agents have failed: ${messageOf(cause)}`, { cause, suggestions }),
-      );
+      const message = `the emulated agents have failed: ${messageOf(cause)}`;
+      this.#failure = new MesoError('INTERNAL', message, { cause, suggestions });
+      onFailed(this.#failure);
     });
   }
 
-  /** Holds this thread up: an answer can be compared with what frameworks know only if they have learnt nothing meanwhile. Throws TIMEOUT. */
+  /**
+   * Holds this thread up: an answer can be compared with what frameworks know only if they have learnt nothing meanwhile. Throws TIMEOUT, and INTERNAL
+   * if the other has ended; why, Node tells only later: `close` does.
+   */
   ask<Question extends AgentsQuestion>(question: Question): ReturnType<EmulatedAgents[Question]> {
     Atomics.store(this.#isAnswered, 0, 0);
     this.#worker.postMessage(question);
+    this.#owesAnswer = true;
     // Being woken proves nothing: the last answer may have been taken before its own call to wake up was made.
-    while (Atomics.wait(this.#isAnswered, 0, 0, PATIENCE_MS) === 'ok');
-    const answer = receiveMessageOnPort(this.#answers.port1);
-    if (answer === undefined)
-      throw new MesoError('TIMEOUT', 'the emulated agents have not answered within two minutes');
-    return answer.message as ReturnType<EmulatedAgents[Question]>;
+    for (let waitedMs = 0; Atomics.wait(this.#isAnswered, 0, 0, LOOK_MS) !== 'not-equal'; waitedMs += LOOK_MS) {
+      if (this.#hasEnded) throw new MesoError('INTERNAL', 'the thread of the emulated agents has ended');
+      if (waitedMs >= PATIENCE_MS)
+        throw new MesoError('TIMEOUT', 'the emulated agents have not answered within two minutes');
+    }
+    this.#owesAnswer = false;
+    return present(receiveMessageOnPort(this.#answers.port1), 'an answer is sent before it is announced').message;
   }
 
-  /** `leaves`: the agents tell their master that they are gone for good. */
+  /** `leaves`: the agents tell their master that they are gone for good. Rejects with what has kept them from answering. */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
-    if (leaves) {
-      this.#worker.postMessage('leave');
-      await Promise.race([this.#ended, sleep(PATIENCE_MS, undefined, { ref: false })]);
-    }
+    if (leaves) this.#worker.postMessage('leave');
+    if (leaves || this.#hasEnded) await Promise.race([this.#ended, sleep(PATIENCE_MS, undefined, { ref: false })]);
     await this.#worker.terminate();
+    if (this.#owesAnswer && this.#failure !== undefined) throw this.#failure;
   }
+
+  /** By the kernel: a thread that is out of memory runs no code of ours any more, and one that waits gets no events. */
+  get #hasEnded(): boolean {
+    const id = Atomics.load(this.#threadId, 0);
+    return id !== 0 && !existsSync(`/proc/self/task/${id}`);
+  }
+}
+
+function sharedNumber(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 }

@@ -1,4 +1,6 @@
 /** The thread of the emulated agents (agents-thread.ts). */
+import { readlinkSync } from 'node:fs';
+import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { present } from '../../base/assert.js';
 import { flattenError } from '../../base/plain-error.js';
@@ -9,7 +11,8 @@ import type { AgentsNews, AgentsQuestion, AgentsWorkerData } from './agents-thre
 import { EmulatedAgents } from './emulated-agents.js';
 
 const port = present(parentPort, 'this is a worker thread');
-const { answers, isAnswered, logLevel, seed, ...start } = workerData as AgentsWorkerData;
+const { answers, isAnswered, logLevel, seed, threadId, ...start } = workerData as AgentsWorkerData;
+Atomics.store(threadId, 0, Number(basename(readlinkSync('/proc/thread-self'))));
 const tell = (news: AgentsNews) => port.postMessage(news);
 let isCountDue = false;
 

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { AgentsThread } from '../../../src/daemon/emulator/agents-thread.js';
+import { type AgentsQuestion, AgentsThread } from '../../../src/daemon/emulator/agents-thread.js';
 
-it('the thread of the agents is waited for, although its last answer wakes the asker once more', () => {
-  const thread = new AgentsThread({
+function openThread(): AgentsThread {
+  return new AgentsThread({
     count: 0,
     perConnection: 1,
     masters: { addresses: [] },
@@ -13,10 +13,22 @@ it('the thread of the agents is waited for, although its last answer wakes the a
     random: seededRandom(1),
     onFailed: () => undefined,
   });
+}
+
+it('the thread of the agents is waited for, although its last answer wakes the asker once more', () => {
+  const thread = openThread();
   const wait = vi.spyOn(Atomics, 'wait').mockReturnValueOnce('ok');
   onTestFinished(() => {
     wait.mockRestore();
     return thread.close({ leaves: false });
   });
   expect([thread.ask('ids'), thread.ask('heldTasks')]).toEqual([[], new Map()]);
+});
+
+it('one that dies of a question is not waited for, and its end says why', async () => {
+  const thread = openThread();
+  expect(() => thread.ask('fatal' as AgentsQuestion)).toThrow('the thread of the emulated agents has ended');
+  await expect(thread.close({ leaves: true })).rejects.toThrow(
+    /^the emulated agents have failed: .* is not a function/,
+  );
 });
