@@ -17,6 +17,8 @@ export interface LadderRecord {
 }
 
 const KINDS: readonly Kind[] = ['agent', 'task', 'update', 'framework', 'role'];
+/** By so much what goes on anyway differs from one span to the next. */
+const NOISE = 0.25;
 
 export function rungRecord(plan: EmulationPlan, { costs, heapBytes, memoryBytes, pauses }: RungResult) {
   const { agent, rest, task, update } = costs;
@@ -25,11 +27,12 @@ export function rungRecord(plan: EmulationPlan, { costs, heapBytes, memoryBytes,
     // What goes on anyway, which is mostly pings; while agents join, it has not begun.
     const rests = kind === 'agent' ? 0 : cost.ms / rest.ms;
     // Nothing is added for free: what does not stand out from the rest was not measured.
-    const each = (all: number) => (all > 0 ? rounded(all / cost.count) : null);
+    const each = (all: number, anyway = 0) =>
+      all - anyway > NOISE * anyway ? rounded((all - anyway) / cost.count) : null;
     return {
-      cpu_seconds: each(cost.cpuSeconds - rests * rest.cpuSeconds),
+      cpu_seconds: each(cost.cpuSeconds, rests * rest.cpuSeconds),
       heap_bytes: each(cost.heapBytes) ?? 0,
-      traffic_bytes: each(cost.trafficBytes - rests * rest.trafficBytes),
+      traffic_bytes: each(cost.trafficBytes, rests * rest.trafficBytes),
     };
   };
   return {

@@ -85,10 +85,10 @@ export class Rung {
   }
 
   async #run(): Promise<RungResult> {
-    const { agents, masters, restMs, signal, workload } = this.#options;
+    const { agents, masters, restMs, workload } = this.#options;
     const updates = Math.min(UPDATES, workload.slots);
     const roles = Array.from({ length: ROLES }, (_, at) => `more-${at + 1}`);
-    this.#heapBytes = await masters.own.weighHeap(signal);
+    await this.#weigh();
     const costs = {
       agent: await this.#measure('agent', agents.count, () => this.#join()),
       task: await this.#measure('task', workload.slots, () => this.#fill()),
@@ -124,7 +124,7 @@ export class Rung {
     signal.throwIfAborted();
     const after = read();
     this.#pauses = longerPauses(this.#pauses, await readPauses(masters));
-    this.#heapBytes = await masters.own.weighHeap(signal);
+    await this.#weigh();
     return {
       count,
       ms: after.ms - before.ms,
@@ -132,6 +132,18 @@ export class Rung {
       heapBytes: this.#heapBytes - before.heapBytes,
       trafficBytes: after.trafficBytes - before.trafficBytes,
     };
+  }
+
+  /**
+   * Afterwards other threads of a master still sweep its heap, and it catches up with its pings. That costs more than 200 frameworks do, and grows with the
+   * size as the weighing does: so they get as long again.
+   */
+  async #weigh(): Promise<void> {
+    const { masters, signal } = this.#options;
+    const fromMs = this.#vigil.nowMs;
+    this.#heapBytes = await masters.own.weighHeap(signal);
+    await this.#vigil.pause(this.#vigil.nowMs - fromMs);
+    signal.throwIfAborted();
   }
 
   async #join(): Promise<void> {

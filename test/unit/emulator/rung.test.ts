@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/random.js';
+import { createLogger } from '../../../src/base/system/logger.js';
+import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
+import { Rung } from '../../../src/daemon/emulator/rung.js';
+
+it('masters that were weighed get as long again before they are measured', async () => {
+  const random = seededRandom(1);
+  const plan = planEmulation({ words: [], masterArgs: [], agents: 1 }, 20_000, random);
+  const WEIGHING_MS = 3_000;
+  const measured = new Error('measured');
+  let nowMs = 0;
+  let weighedMs = 0;
+  const own = {
+    weighHeap: async () => {
+      nowMs += WEIGHING_MS;
+      weighedMs = nowMs;
+      return 1;
+    },
+    usage: () => {
+      throw measured;
+    },
+    findLeader: () => Promise.reject(new Error('nobody is to be killed')),
+  };
+  const now = () => {
+    nowMs += 100;
+    return { monotonicMs: nowMs, unixMs: nowMs };
+  };
+  const run = Rung.run({
+    ...plan,
+    agents: { ...plan.agents, random, logger: createLogger({ name: 'test', level: 'silent' }) },
+    masters: { addresses: [], own },
+    restMs: 0,
+    clock: { now },
+    signal: new AbortController().signal,
+    onStep: () => undefined,
+  });
+  await expect(run).rejects.toBe(measured);
+  expect(nowMs - weighedMs).toBeGreaterThanOrEqual(WEIGHING_MS);
+});
