@@ -1,34 +1,36 @@
-// `npm run test:node -- FOLDER [TEST...]`: the unit tier on another version of Node, whose `bin/node` and headers (`include/node`) are in FOLDER. Works on
-// a copy in a scratch folder, where only the native module that is built for one version of Node is built anew.
-import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+// `npm run test:node -- FOLDER [TEST...]`: the unit tier on another version of Node, whose `bin/node` is in FOLDER. Works on a copy in a scratch
+// folder, with another better-sqlite3: the one that releases carry, which is compiled already. A Node that is too old for it gets that of the
+// checkout, built anew with the headers in FOLDER (`include/node`).
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-/** Built for the version of Node that installed it. What else is native speaks Node-API, which all versions have. */
-const BOUND_TO_NODE = 'better-sqlite3';
+/** That of a checkout is built for the version of Node that installed it. What else is native speaks Node-API, which all versions have. */
+const SQLITE = 'better-sqlite3';
+/** Node has it since 22.14. Without it the SQLite of releases ends with a segmentation fault. */
+const NODE_API_OF_RELEASES = 10;
+const DOWNLOAD_MS = 300_000;
 
-const [folder, ...tests] = process.argv.slice(2);
-if (folder === undefined || !existsSync(join(folder, 'bin/node')) || !existsSync(join(folder, 'include/node/node.h'))) {
-  console.error('usage: npm run test:node -- FOLDER [TEST...]: FOLDER holds bin/node and include/node of another Node');
+function refuse(what) {
+  console.error(`usage: npm run test:node -- FOLDER [TEST...]: FOLDER holds ${what} of another Node`);
   process.exit(2);
 }
-const home = resolve(folder);
-const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-other-node-'));
-const env = {
-  ...process.env,
-  PATH: `${join(home, 'bin')}${delimiter}${process.env.PATH}`,
-  npm_config_nodedir: home,
-  // Built sooner, and fast enough for tests.
-  CFLAGS: '-O0',
-  CXXFLAGS: '-O0',
-};
 
-function run(command, args) {
-  return spawnSync(command, args, { cwd: scratch, env, stdio: 'inherit' }).status ?? 1;
-}
+const [folder, ...tests] = process.argv.slice(2);
+if (folder === undefined || !existsSync(join(folder, 'bin/node'))) refuse('bin/node');
+const home = resolve(folder);
+const versions = JSON.parse(execFileSync(join(home, 'bin/node'), ['-p', 'JSON.stringify(process.versions)']));
+const isAsReleased = Number(versions.napi) >= NODE_API_OF_RELEASES;
+if (!isAsReleased && !existsSync(join(home, 'include/node/node.h'))) refuse('bin/node and include/node');
+
+const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-other-node-'));
+const sqlite = join(scratch, 'node_modules', SQLITE);
+const env = { ...process.env, PATH: `${join(home, 'bin')}${delimiter}${process.env.PATH}` };
+const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
 function copyProject() {
   // Programs that other tests have compiled may go while they are copied.
@@ -38,17 +40,40 @@ function copyProject() {
       cpSync(join(root, name), join(scratch, name), { recursive: true, verbatimSymlinks: true, filter });
   mkdirSync(join(scratch, 'node_modules'));
   for (const name of readdirSync(join(root, 'node_modules')))
-    if (name === BOUND_TO_NODE)
-      cpSync(join(root, 'node_modules', name), join(scratch, 'node_modules', name), { recursive: true });
-    else symlinkSync(join(root, 'node_modules', name), join(scratch, 'node_modules', name));
+    if (name !== SQLITE) symlinkSync(join(root, 'node_modules', name), join(scratch, 'node_modules', name));
+}
+
+function takeReleasedSqlite() {
+  const pinned = readJson(join(root, 'packaging/pinned.json'))[SQLITE];
+  const wanted = `${SQLITE}@${pinned.version}`;
+  execFileSync('npm', ['pack', wanted, '--loglevel=error', '--pack-destination', scratch], {
+    cwd: root,
+    stdio: ['ignore', 'ignore', 'inherit'],
+    timeout: DOWNLOAD_MS,
+  });
+  const tarball = join(scratch, `${SQLITE}-${pinned.version}.tgz`);
+  const integrity = `sha512-${createHash('sha512').update(readFileSync(tarball)).digest('base64')}`;
+  if (integrity !== pinned.integrity)
+    throw new Error(`${wanted} of the registry is ${integrity}, and packaging/pinned.json says ${pinned.integrity}`);
+  mkdirSync(sqlite);
+  execFileSync('tar', ['-xzf', tarball, '-C', sqlite, '--strip-components=1'], { stdio: 'inherit' });
+  rmSync(tarball);
+}
+
+function rebuildSqlite() {
+  cpSync(join(root, 'node_modules', SQLITE), sqlite, { recursive: true });
+  // -O0: built sooner, and fast enough for tests.
+  const building = { ...env, npm_config_nodedir: home, CFLAGS: '-O0', CXXFLAGS: '-O0' };
+  execFileSync('npm', ['rebuild', SQLITE], { cwd: scratch, env: building, stdio: 'inherit' });
 }
 
 try {
   copyProject();
-  run('node', ['--version']);
-  process.exitCode =
-    run('npm', ['rebuild', BOUND_TO_NODE]) ||
-    run('node', ['tools/test.mjs', ...(tests.length > 0 ? tests : ['test/unit'])]);
+  if (isAsReleased) takeReleasedSqlite();
+  else rebuildSqlite();
+  console.log(`Node ${versions.node}, ${SQLITE} ${readJson(join(sqlite, 'package.json')).version}`);
+  const args = ['tools/test.mjs', ...(tests.length > 0 ? tests : ['test/unit'])];
+  process.exitCode = spawnSync('node', args, { cwd: scratch, env, stdio: 'inherit' }).status ?? 1;
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }
