@@ -303,7 +303,7 @@ export class HttpServer {
   }
 
   #onUpgrade(request: IncomingMessage, duplex: Duplex, head: Buffer): void {
-    // http.Server hands out the net.Socket it accepted.
+    // http.Server hands out the net.Socket it accepted. Since Node 26 a mere stream where a body is still to come: enough to refuse it.
     const socket = duplex as Socket;
     // No closure: it would keep the request as long as the connection, and there are thousands that stay.
     socket.on('error', cut);
@@ -314,6 +314,7 @@ export class HttpServer {
       endWith(socket, { status: 403, message: FOREIGN_PAGE });
     else if (upgrade === undefined)
       endWith(socket, { status: 400, message: 'This server does not speak that protocol' });
+    else if (hasBody(request)) endWith(socket, { status: 400, message: 'A request for an upgrade must have no body' });
     else
       this.#identify(askingOf(request), upgrade.access.realm, (proven) => {
         const isKnown = !(proven instanceof Unproven);
@@ -345,6 +346,10 @@ export class HttpServer {
       endWith(socket, { status: 431, message: `The headers are larger than ${this.#limits.maxHeaderBytes} bytes` });
     else endWith(socket, { status: 400, message: 'This is not a valid HTTP request' });
   }
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
 }
 
 function askingOf(request: IncomingMessage): Asking {

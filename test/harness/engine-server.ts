@@ -147,9 +147,10 @@ function callOf({ headers, method = '', url = '' }: IncomingMessage, body: Buffe
 }
 
 /** Node leaves it to us where the connection is to become something else. */
-async function readBody({ headers }: IncomingMessage, socket: Socket, head: Buffer): Promise<Buffer> {
-  const length = Number(headers['content-length'] ?? 0);
-  let bytes = head;
+async function readBody(request: IncomingMessage, socket: Socket, head: Buffer): Promise<Buffer> {
+  const length = Number(request.headers['content-length'] ?? 0);
+  // Node 26 reads it as that of any request; older ones leave it in the connection.
+  let bytes = Buffer.concat([...((await request.toArray()) as Buffer[]), head]);
   while (bytes.length < length) bytes = Buffer.concat([bytes, (await once(socket, 'data'))[0] as Buffer]);
   socket.pause();
   if (bytes.length > length) socket.unshift(bytes.subarray(length));

@@ -350,6 +350,17 @@ describe('refusals', () => {
     await until('up', () => agent.client.isUp);
   });
 
+  test.each(['Content-Length: 5', 'Transfer-Encoding: chunked'])('an upgrade with %s is refused', async (header) => {
+    const [master] = await startMaster();
+    const client = rawClient(
+      master.port,
+      `GET ${LINK_PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: ${LINK_UPGRADE_PROTOCOL}\r\n${header}\r\n\r\n`,
+    );
+    await until('an answer', () => client.text() !== '');
+    expect(client.text()).toMatch(/^HTTP\/1.1 400 .*must have no body$/s);
+    await client.ended;
+  });
+
   test('wrong path, wrong protocol and foreign host get an HTTP answer', async () => {
     const [master] = await startMaster();
     const wrongPath = rawLink(master.port, [], '/other');
