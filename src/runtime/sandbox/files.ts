@@ -152,9 +152,16 @@ export class SandboxFiles {
     if (isRejection(target)) return target;
     const opened = await openBelow(target.rootPath, target.components);
     if (isRejection(opened)) return opened.code === 'not-found' ? noSuchPath(virtualPath) : opened;
-    if (allows === undefined || allows(await readlink(pathOfHandle(opened)))) return opened;
-    await opened.close();
-    return FORBIDDEN;
+    let isAllowed = false;
+    try {
+      // A task can make paths that are too long to be told.
+      isAllowed = allows === undefined || allows(await readlink(pathOfHandle(opened)));
+      return isAllowed ? opened : FORBIDDEN;
+    } catch (error) {
+      return rejectionOfSystemError(error);
+    } finally {
+      if (!isAllowed) await opened.close();
+    }
   }
 
   /** The longest attached prefix wins. */

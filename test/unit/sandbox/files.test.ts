@@ -176,6 +176,20 @@ describe('SandboxFiles', () => {
     expect(openDescriptors()).toBe(before);
   });
 
+  it('closes a file whose real path is too long to be judged: Node 25 and newer end with one that is left open', async () => {
+    const { dir, files } = await attached();
+    const name = 'd'.repeat(200);
+    const half = Array.from({ length: 12 }, () => name).join('/');
+    execFileSync('sh', ['-c', `mkdir -p ${half} && ln -s ${half} in && mkdir -p in/${half}`], { cwd: dir });
+    try {
+      const before = openDescriptors();
+      expect(statusOf(await files.list(`${VIRTUAL}/in/${half}`, () => true))).toBe(400);
+      expect(openDescriptors()).toBeLessThanOrEqual(before);
+    } finally {
+      execFileSync('rm', ['-rf', `${dir}/${name}`]);
+    }
+  });
+
   it('never shows the outside to an owner who swaps directories for links', async () => {
     const { dir, outside, files } = await attached();
     mkdirSync(`${dir}/d`);
