@@ -13,7 +13,13 @@ export async function writeDurably(path: string, text: string): Promise<void> {
     await file.close();
   }
   await rename(part, path);
-  const directory = await open(dirname(path), 'r');
+  await syncDirectory(dirname(path));
+}
+
+/** Makes the names in it durable. Windows has no call for that, and refuses with EPERM. */
+export async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const directory = await open(path, 'r');
   try {
     await directory.sync();
   } finally {

@@ -2,12 +2,12 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
-import { writeDurably } from '../../base/system/durable-file.js';
 import type { Address } from '../../net/address.js';
 import { writeError } from '../context/change-config.js';
 import { setLogin } from '../context/change-contexts.js';
 import { configPath, loadContexts } from '../context/choose-cluster.js';
 import { type Context, parseContext } from '../context/contexts.js';
+import { rewriteFile } from '../context/rewrite-file.js';
 
 export interface SavedLogin {
   /** Of the context. */
@@ -26,8 +26,8 @@ export async function saveLogin(
   const files = { ca: `${name}.pem`, token_file: `${name}.token` };
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    await writeDurably(join(directory, files.ca), `${authorities.map((pem) => pem.trim()).join('\n')}\n`);
-    await writeDurably(join(directory, files.token_file), `${token}\n`);
+    await rewriteFile(join(directory, files.ca), () => `${authorities.map((pem) => pem.trim()).join('\n')}\n`);
+    await rewriteFile(join(directory, files.token_file), () => `${token}\n`);
   } catch (error) {
     throw writeError(directory, error);
   }

@@ -1,0 +1,67 @@
+/** One file and several who write it: some slow, some killed. */
+import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { rewriteFile } from '../../../src/cli/context/rewrite-file.js';
+
+const LONG_MS = 100_000;
+
+let directory: string;
+let path: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'mesoctl-rewrite-'));
+  path = join(directory, 'count');
+  writeFileSync(path, '0');
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+const read = () => readFileSync(path, 'utf8');
+const oneMore = () => String(Number(read()) + 1);
+const leaveClaim = (name = 'count') => writeFileSync(join(directory, `.${name}.0123456789abcdef.claim`), 'half');
+
+it.each([
+  ['wait for each other', LONG_MS],
+  ['take each other for dead', 1],
+])('loses nothing of writers who %s', async (_, claimMs) => {
+  await Promise.all(Array.from({ length: 16 }, () => rewriteFile(path, oneMore, { claimMs, totalMs: LONG_MS })));
+  expect([read(), readdirSync(directory)]).toEqual(['16', ['count']]);
+});
+
+it('removes the claim of one who was killed', async () => {
+  leaveClaim();
+  await rewriteFile(path, oneMore, { claimMs: 20, totalMs: LONG_MS });
+  expect([read(), readdirSync(directory)]).toEqual(['1', ['count']]);
+});
+
+it('begins again when its own claim was removed', async () => {
+  let rounds = 0;
+  await rewriteFile(path, () => {
+    if (rounds++ === 0) for (const name of readdirSync(directory)) if (name !== 'count') rmSync(join(directory, name));
+    return `round ${rounds}`;
+  });
+  expect(read()).toBe('round 2');
+});
+
+it('waits for a claim until its deadline, and not for that of another file', async () => {
+  const patience = { claimMs: LONG_MS, totalMs: 20 };
+  leaveClaim('count.more');
+  await rewriteFile(path, oneMore, patience);
+  leaveClaim();
+  await expect(rewriteFile(path, oneMore, patience)).rejects.toMatchObject({ code: 'OVERLOADED' });
+  expect(read()).toBe('1');
+});
+
+it('leaves nothing behind when there is no text', async () => {
+  const refuse = () => {
+    throw new Error('no');
+  };
+  await expect(rewriteFile(path, refuse)).rejects.toThrow('no');
+  expect([read(), readdirSync(directory)]).toEqual(['0', ['count']]);
+});
+
+it.skipIf(process.getuid?.() !== 0)('leaves the file to its owner (needs root)', async () => {
+  chownSync(path, 54_321, 54_322);
+  await rewriteFile(path, oneMore);
+  expect(statSync(path)).toMatchObject({ uid: 54_321, gid: 54_322, mode: 0o100600 });
+});
