@@ -3,12 +3,13 @@
  * starts one looks first.
  */
 import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
 
 /** Why `count` more cannot be open at a time; undefined: they can. */
 export function findDescriptorLack(count: number): NodeJS.ErrnoException | undefined {
   const opened: number[] = [];
   try {
-    while (opened.length < count) opened.push(openSync('/dev/null', 'r'));
+    while (opened.length < count) opened.push(openSync(devNull, 'r'));
     return undefined;
   } catch (error) {
     return error as NodeJS.ErrnoException;

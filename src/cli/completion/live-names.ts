@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { shortId } from '../../base/text/format.js';
 import type { Access } from '../../client/access.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
@@ -181,7 +181,8 @@ function joined(...parts: readonly string[]): string {
 
 /** One file per cluster and kind, written over again: the directory does not grow with what is typed. */
 function cachePath({ masters, kind }: LiveQuestion, env: LiveSurroundings['env']): string {
-  const base = env.XDG_CACHE_HOME?.startsWith('/') === true ? env.XDG_CACHE_HOME : join(homedir(), '.cache');
+  const { XDG_CACHE_HOME: given = '' } = env;
+  const base = isAbsolute(given) ? given : join(homedir(), '.cache');
   const name = createHash('sha256').update(`${masters}\n${kind}`).digest('hex').slice(0, 16);
   return join(base, 'mesoctl', 'completion', `${name}.json`);
 }

@@ -48,6 +48,8 @@ function tokenPathOf({ configFile, context, tokenFile }: AccessFiles): string | 
 
 /** Every user of this machine may read the token. It counts all the same: scripts write such files. */
 export function warningOfToken(files: AccessFiles): string | undefined {
+  // Who may read a file there is not in its mode, which always says: all.
+  if (process.platform === 'win32') return undefined;
   const path = tokenPathOf(files);
   const found = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
   if (found === undefined || !found.isFile() || (found.mode & 0o004) === 0) return undefined;

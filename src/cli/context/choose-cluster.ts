@@ -4,7 +4,7 @@
  */
 import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -61,7 +61,8 @@ export function mastersFrom(flag: string | undefined, env: NodeJS.ProcessEnv): r
 
 /** `XDG_CONFIG_HOME` counts only where it is absolute, as its specification has it. */
 export function configPath(env: NodeJS.ProcessEnv): string {
-  const base = env.XDG_CONFIG_HOME?.startsWith('/') === true ? env.XDG_CONFIG_HOME : join(homedir(), '.config');
+  const { XDG_CONFIG_HOME: given = '' } = env;
+  const base = isAbsolute(given) ? given : join(homedir(), '.config');
   return join(base, 'mesoctl', 'config.yaml');
 }
 

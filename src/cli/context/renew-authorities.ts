@@ -30,7 +30,9 @@ export async function renewAuthorities(
   try {
     const { mtimeMs, uid } = await stat(path);
     const known = access?.authorities ?? [];
-    if (uid !== process.getuid?.() || (!isOutdated(known) && Date.now() - mtimeMs < LOOK_EVERY_MS)) return;
+    // Windows has no such numbers.
+    const isOurs = uid === (process.getuid?.() ?? uid);
+    if (!isOurs || (!isOutdated(known) && Date.now() - mtimeMs < LOOK_EVERY_MS)) return;
     const authorities = await askKnownMaster(master, known);
     if (authorities.length > 0 && authorities.join('') !== known.join(''))
       await writeDurably(path, authorities.join(''));

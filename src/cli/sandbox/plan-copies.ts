@@ -27,11 +27,16 @@ export interface CopyPlan {
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what names must not hold
 const HARMFUL = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069/]/gu;
+/** There a backslash parts a path, a colon names a stream of another file, and dots and blanks at the end are dropped. */
+const HARMFUL_ON_WINDOWS = /[\\:*?"<>|]|[. ]$/g;
+/** In every directory, and whatever follows a dot. */
+const DEVICE_OF_WINDOWS = /^(?=(?:CON|CONIN\$|CONOUT\$|PRN|AUX|NUL|(?:COM|LPT)[\d¹²³]) *(?:\.|$))/i;
 
 /** As one part of a path of this machine: what would act on a terminal, or turn text round, becomes `_`. */
-export function localName(name: string): string {
+export function localName(name: string, platform = process.platform): string {
   const safe = name.replace(HARMFUL, '_');
-  return safe === '' || safe === '.' || safe === '..' ? '_' : safe;
+  if (safe === '' || safe === '.' || safe === '..') return '_';
+  return platform === 'win32' ? safe.replace(HARMFUL_ON_WINDOWS, '_').replace(DEVICE_OF_WINDOWS, '_') : safe;
 }
 
 /** `path` is copied to `target`. Throws NOT_FOUND. */

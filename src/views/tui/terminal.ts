@@ -136,7 +136,8 @@ export class Terminal {
 
   /** Ctrl-Z: the terminal goes back to the shell until somebody says SIGCONT. */
   suspend(): void {
-    if (this.#state !== 'ours') return;
+    // Windows stops no process, and knows no such signal.
+    if (this.#state !== 'ours' || process.platform === 'win32') return;
     this.#handlers?.onSuspend();
     this.#giveBack();
     this.#state = 'lent';

@@ -116,7 +116,10 @@ describe('what is copied', () => {
       files: [{ target: 'x/a_' }],
       leftOut: ['a\t: another file has its name here'],
     });
-    expect(['', '.', '..', 'a/b', '\u202Egnp.exe'].map(localName)).toEqual(['_', '_', '_', 'a_b', '_gnp.exe']);
+    const names = ['', '.', '..', 'a/b', '\u202Egnp.exe', 'a\\b:c.'];
+    expect(names.map((name) => localName(name))).toEqual(['_', '_', '_', 'a_b', '_gnp.exe', 'a\\b:c.']);
+    const onWindows = ['..\\..\\x', 'C:x', '.. ', 'nul', 'COM1.txt', 'console'].map((name) => localName(name, 'win32'));
+    expect(onWindows).toEqual(['.._.._x', 'C_x', '.._', '_nul', '_COM1.txt', 'console']);
   });
 });
 
