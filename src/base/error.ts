@@ -28,6 +28,8 @@ export type MesoErrorCode =
   | 'WORK_DIR_OLDER'
   | 'ISOLATION_MISSING'
   | 'SUPERVISOR_MISSING'
+  | 'SQLITE_MISSING' // or it cannot be loaded
+  | 'CLIENT_ONLY' // the system is no Linux
   | 'LAUNCH_FAILED'
   | 'IMAGE_FAILED' // an image cannot be had
   | 'ENGINE_AWAY' // no Docker engine answers
@@ -68,6 +70,8 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   WORK_DIR_OLDER: 1,
   ISOLATION_MISSING: 1,
   SUPERVISOR_MISSING: 1,
+  SQLITE_MISSING: 1,
+  CLIENT_ONLY: 1,
   LAUNCH_FAILED: 125,
   IMAGE_FAILED: 125,
   ENGINE_AWAY: 125,

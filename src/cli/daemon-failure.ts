@@ -8,7 +8,9 @@ import { CommandFailure } from './command-failure.js';
 /** EX_CONFIG of sysexits.h. */
 const NEEDS_MENDING_STATUS = 78;
 const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
+  'CLIENT_ONLY',
   'ISOLATION_MISSING',
+  'SQLITE_MISSING',
   'SUPERVISOR_MISSING',
   'WORK_DIR_CORRUPT',
   'WORK_DIR_NEWER',

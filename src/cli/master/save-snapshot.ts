@@ -6,8 +6,9 @@ import { type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { MesoError, messageOf } from '../../base/error.js';
+import { syncDirectory } from '../../base/system/durable-file.js';
 import { formatCount } from '../../base/text/format.js';
-import { verifySnapshot } from '../../daemon/master/registry/registry-snapshot.js';
+import { verifySnapshot } from '../../daemon/master/registry/verify-snapshot.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { Progress } from '../progress.js';
@@ -155,8 +156,7 @@ async function publish(part: string, path: string, file: string, { force }: Save
   try {
     if (force) await rename(part, path);
     else await link(part, path);
-    const directory = await open(dirname(path), 'r');
-    await directory.sync().finally(() => directory.close());
+    await syncDirectory(dirname(path));
   } catch (error) {
     throw writeError(file, error);
   }

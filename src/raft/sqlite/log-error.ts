@@ -3,7 +3,6 @@
  * is never used; what it held is on the other members or in a snapshot.
  */
 import { dirname } from 'node:path';
-import Sqlite from 'better-sqlite3';
 import { AssertionError } from '../../base/assert.js';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isDiskFull } from '../../base/system/disk-full.js';
@@ -38,9 +37,9 @@ export function newer(file: string, format: number, known: number): MesoError {
   );
 }
 
-/** What better-sqlite3 throws for failures of SQLite itself. */
+/** What better-sqlite3 throws for failures of SQLite itself. By its name: clients read snapshots, and have no SQLite. */
 export function isSqliteError(error: unknown): error is Error & { readonly code: string } {
-  return error instanceof Sqlite.SqliteError;
+  return error instanceof Error && error.name === 'SqliteError';
 }
 
 /** The MesoError of anything that opening, reading or writing `file` threw; broken invariants stay what they are. */

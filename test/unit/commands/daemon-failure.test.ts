@@ -8,6 +8,8 @@ describe('exit status of a daemon', () => {
   it.each<[MesoErrorCode, number]>([
     ['ISOLATION_MISSING', 78],
     ['SUPERVISOR_MISSING', 78],
+    ['SQLITE_MISSING', 78],
+    ['CLIENT_ONLY', 78],
     ['WORK_DIR_NEWER', 78],
     ['WORK_DIR_CORRUPT', 78],
     ['PORT_IN_USE', 1],

@@ -41,6 +41,8 @@ export default class MasterSnapshotRestore extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterSnapshotRestore);
+    const { needSqlite } = await import('../../../cli/machine-needs.js');
+    await needSqlite('master snapshot restore');
     const { openConsole } = await import('../../../cli/console.js');
     const { restoreRegistry } = await import('../../../cli/master/restore-snapshot.js');
     const options = {

@@ -5,10 +5,11 @@ import { MesoError } from '../../../base/error.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { Migration } from '../../../raft/sqlite/log-database.js';
 import { type Restored, restoreSnapshot } from '../../../raft/sqlite/restore-snapshot.js';
-import { readSnapshotFile, type SnapshotFileInfo } from '../../../raft/sqlite/snapshot-file.js';
+import type { SnapshotFileInfo } from '../../../raft/sqlite/snapshot-file.js';
 import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import { registryDirectory, registryFile } from './registry-location.js';
 import { FORMAT_WITH_DOCUMENTS, MIGRATIONS } from './registry-schema.js';
+import { verifySnapshot } from './verify-snapshot.js';
 
 export interface RestoreTarget {
   readonly workDir: string;
@@ -26,11 +27,6 @@ export interface RegistrySnapshot {
   readonly hasServices: boolean;
   /** Makes the registry of a new cluster. Throws REFUSED, WORK_DIR_CORRUPT, NOT_ALLOWED or DISK. */
   restore(target: RestoreTarget): Restored;
-}
-
-/** What it is of, when all of it is sound; of any format. Throws WORK_DIR_CORRUPT or DISK. */
-export function verifySnapshot(file: string): SnapshotFileInfo {
-  return readSnapshotFile(file);
 }
 
 /** As `verifySnapshot`, and it can be restored. `migrations`: of the database in it. Throws WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK. */

@@ -1,0 +1,90 @@
+/**
+ * What a few commands need and a client has not: Linux and SQLite. They ask before they start anything: daemons use SQLite in threads and
+ * processes of their own, where a library that cannot be loaded would look like a damaged disk.
+ */
+import { createRequire } from 'node:module';
+import { isSea } from 'node:sea';
+import { MesoError, messageOf } from '../base/error.js';
+
+/** better-sqlite3 is built for this Node-API since that version, and a Node without it ends with a segmentation fault. */
+const NEWER_SQLITE = { major: 13, nodeApi: 10, node: '22.14' } as const;
+const SYSTEMS: Readonly<Record<string, string>> = { darwin: 'macOS', win32: 'Windows' };
+const INSTALL_AGAIN = 'install mesoctl again';
+
+/** For what runs a master or an agent. Throws CLIENT_ONLY or SQLITE_MISSING. */
+export async function needDaemonMachine(command: string): Promise<void> {
+  const { platform } = process;
+  if (platform !== 'linux')
+    throw new MesoError(
+      'CLIENT_ONLY',
+      `"mesoctl ${command}" needs Linux: with ${SYSTEMS[platform] ?? platform} this machine can be a client only`,
+      {
+        details: { platform },
+        suggestions: ['the same on Linux, and here: mesoctl context add NAME --master HOST:PORT'],
+      },
+    );
+  await needSqlite(command);
+}
+
+/** Throws SQLITE_MISSING. */
+export async function needSqlite(command: string): Promise<void> {
+  if (isNodeTooOld())
+    throw missing(command, [`Node ${process.versions.node} is too old for it`, `Node ${NEWER_SQLITE.node} or newer`]);
+  try {
+    (await import('./sqlite-probe.js')).probeSqlite();
+  } catch (error) {
+    throw missing(command, explainSqlite(error, { isOneFile: isSea() }), error);
+  }
+}
+
+type Explanation = readonly [reason: string, remedy: string];
+
+/** By the words of Node and of the C library's loader: they have one code for all that goes wrong with a library. */
+export function explainSqlite(error: unknown, { isOneFile }: { readonly isOneFile: boolean }): Explanation {
+  const message = messageOf(error);
+  const { code = '' } = error as NodeJS.ErrnoException;
+  const install = (remedy: string) =>
+    isOneFile ? 'MESOCTL_PROGRAM_DIR=DIR, an empty directory, to unpack mesoctl anew' : remedy;
+  const rebuild = install('npm rebuild better-sqlite3, where mesoctl is installed');
+  if (/failed to map segment|Error loading shared library .*: Operation not permitted/.test(message))
+    return [
+      'it lies on a file system where programs may not run (noexec)',
+      isOneFile
+        ? 'MESOCTL_PROGRAM_DIR=DIR, a directory where programs may run'
+        : 'install mesoctl where programs may run',
+    ];
+  const [, library, version] = /version [`']((?:GLIBC|GLIBCXX|CXXABI))_([\d.]+)' not found/.exec(message) ?? [];
+  if (library !== undefined)
+    return [
+      library === 'GLIBC'
+        ? `the glibc of this machine is older than ${version}`
+        : `the libstdc++ of this machine has no ${library}_${version}`,
+      'a newer system: Debian 12, Ubuntu 22.04, RHEL 9 or later',
+    ];
+  if (/NODE_MODULE_VERSION|Module did not self-register/.test(message))
+    return [`better-sqlite3 was built for another Node than ${process.versions.node}`, rebuild];
+  if (/Cannot find (module|package) 'better-sqlite3'/.test(message))
+    return ['the package better-sqlite3 is not installed', install(`${INSTALL_AGAIN}, with all its dependencies`)];
+  if (code.endsWith('MODULE_NOT_FOUND') || message.includes('Could not locate the bindings file'))
+    return [`better-sqlite3 is not built for ${process.platform} on ${process.arch}`, rebuild];
+  return [message.split('\n', 1)[0] ?? '', install(INSTALL_AGAIN)];
+}
+
+function missing(command: string, [reason, remedy]: Explanation, cause?: unknown): MesoError {
+  return new MesoError('SQLITE_MISSING', `"mesoctl ${command}" needs SQLite, which cannot be loaded: ${reason}`, {
+    cause,
+    details: cause === undefined ? {} : { loader: messageOf(cause) },
+    suggestions: [remedy],
+  });
+}
+
+function isNodeTooOld(): boolean {
+  if (Number(process.versions.napi) >= NEWER_SQLITE.nodeApi) return false;
+  try {
+    const { version } = createRequire(import.meta.url)('better-sqlite3/package.json') as { readonly version: string };
+    return Number.parseInt(version, 10) >= NEWER_SQLITE.major;
+  } catch {
+    // That it is not there is told when it is loaded.
+    return false;
+  }
+}

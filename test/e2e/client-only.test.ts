@@ -1,0 +1,210 @@
+/** The program without node_modules and without the supervisor: a client of any cluster, which says so where more is asked of it. */
+import { execFile, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { cleanEnvironment } from '../harness/cluster.mjs';
+import { projectRoot, until } from '../harness/process.mjs';
+import { endAllPrograms, PtyProgram } from '../harness/pty.js';
+import { SecuredCluster } from '../harness/secured-cluster.js';
+
+type Words = readonly string[];
+interface Result {
+  readonly status: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+const DEADLINE_MS = 100_000;
+const home = mkdtempSync(join(tmpdir(), 'mesoctl-client-only-'));
+const root = join(home, 'a copy');
+const program = join(root, 'bin/run.js');
+const env = { HOME: home, XDG_CONFIG_HOME: home, XDG_CACHE_HOME: home, XDG_STATE_HOME: home, TMPDIR: home };
+
+/** Runs what follows with mounts of its own, after `script`. */
+const mounting = (script: string): Words => ['unshare', '-m', 'sh', '-c', `${script} && exec "$@"`, root];
+const canMount = spawnSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'none', '/proc']).status === 0;
+
+const LINUX: Words = [process.execPath];
+/** As near to macOS as Linux comes: it says that it is, and for root it has no /proc. */
+const LAPTOP: Words = [
+  ...(canMount ? mounting('mount -t tmpfs none /proc') : []),
+  process.execPath,
+  '--import',
+  `data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})`,
+];
+
+function run([command = '', ...args]: Words): Promise<Result> {
+  const options = { cwd: home, env: cleanEnvironment(env), timeout: DEADLINE_MS, killSignal: 'SIGKILL' } as const;
+  return new Promise((resolve) => {
+    execFile(command, args, options, (error, stdout, stderr) =>
+      resolve({ status: error === null ? 0 : Number(error.code ?? -1), stdout, stderr }),
+    ).stdin?.end('from stdin');
+  });
+}
+
+const onLaptop = (...args: Words) => run([...LAPTOP, program, ...args]);
+
+async function must(...args: Words): Promise<string> {
+  const { status, stderr, stdout } = await onLaptop(...args);
+  expect({ args, status, stderr }).toEqual({ args, status: 0, stderr: expect.not.stringContaining('Warning: ') });
+  return stdout;
+}
+
+beforeAll(() => {
+  const leftOut = ['dist/supervisor', 'dist/test'].map((name) => join(projectRoot, name));
+  for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
+    cpSync(join(projectRoot, name), join(root, name), { recursive: true, filter: (path) => !leftOut.includes(path) });
+});
+afterEach(endAllPrograms);
+afterAll(() => rmSync(home, { recursive: true, force: true }));
+
+it('loads all of every command, but for those that run daemons or look at their machine', async () => {
+  const { stdout, stderr } = await run([...LAPTOP, join(projectRoot, 'test/e2e/load-commands.mjs'), root]);
+  expect(stderr).toBe('');
+  const lacks = Object.entries(JSON.parse(stdout) as Record<string, Words>);
+  expect(lacks.length).toBeGreaterThan(100);
+  const both = ['better-sqlite3', 'supervisor'];
+  expect(Object.fromEntries(lacks.filter(([, what]) => what.length > 0))).toEqual({
+    'agent:join': both,
+    dev: both,
+    doctor: ['supervisor'],
+    emulate: both,
+    'master:snapshot:restore': ['better-sqlite3'],
+    'master:start': both,
+  });
+});
+
+it('needs no cluster for help, completion, a simulation and an authority', async () => {
+  expect(await must('--help')).toContain('task');
+  expect(await must('completion', 'zsh')).toContain('__complete');
+  expect(JSON.parse(await must('simulate', '--agents', '5', '--duration', '1m', '--json'))).toHaveProperty(
+    'waiting_seconds',
+  );
+  await must('security', 'init', '--out', 'cluster.pem');
+});
+
+describe('with a secured cluster', () => {
+  let cluster: SecuredCluster;
+
+  beforeAll(async () => {
+    cluster = await SecuredCluster.start({ masterArgs: ['--services'] });
+    await cluster.administer({ type: 'SET_USER', set_user: { create: true, name: 'ann', level: 'ADMIN' } });
+    const { created_token } = await cluster.administer({ type: 'CREATE_TOKEN', create_token: { user: 'ann' } });
+    writeFileSync(join(home, 'token'), created_token?.secret ?? '', { mode: 0o600 });
+    const login = ['login', cluster.addresses, '--context', 'lab', '--token-file', 'token'];
+    const [, ca = ''] = /--ca ([0-9A-F]{64})/.exec((await onLaptop(...login)).stderr) ?? [];
+    await Promise.all([must(...login, '--ca', ca), must(...login, '--ca', ca)]);
+  });
+  afterAll(() => cluster?.stop());
+
+  it('keeps contexts', async () => {
+    await must('context', 'add', 'other', '--master', cluster.addresses, '--use');
+    await must('context', 'use', 'lab');
+    await must('context', 'remove', 'other');
+    expect(await must('context', 'list', '-o', 'name')).toBe('lab\n');
+    expect(await must('whoami')).toMatch(/^ann\b/m);
+  });
+
+  it('launches a task, looks into it and kills it', async () => {
+    expect(await must('task', 'launch', '--', 'echo', 'hello')).toBe('hello\n');
+    await must('task', 'launch', '--detach', '--name', 'stays', '--', 'sh', '-c', 'echo up; exec sleep 1000');
+    const [id = ''] = /^stays\S*/m.exec(await must('task', 'list', '-o', 'name')) ?? [];
+    await until('its output', async () => (await must('task', 'logs', id)) === 'up\n');
+    expect(await must('task', 'exec', id, '--', 'echo', 'inside')).toBe('inside\n');
+    await must('task', 'get', id, 'stdout', '-o', 'copied');
+    expect(readFileSync(join(home, 'copied'), 'utf8')).toBe('up\n');
+    await must('task', 'kill', id);
+  });
+
+  it('runs an app and a job', async () => {
+    await until('services answer', async () => (await onLaptop('app', 'list')).status === 0);
+    await must('app', 'run', 'web', '--', 'sleep', '1000');
+    expect(await must('app', 'list')).toContain('web');
+    await must('app', 'delete', 'web', '--yes');
+    expect(await must('job', 'run', 'once', '--', 'echo', 'done')).toContain('done');
+  });
+
+  it('lists, and uses the store', async () => {
+    await Promise.all(['agent', 'master', 'quota', 'user'].map((noun) => must(noun, 'list')));
+    await must('store', 'set', 'mine', 'key');
+    expect(await must('store', 'show', 'mine', 'key')).toContain('from stdin');
+  });
+
+  it('saves a snapshot, and verifies it', async () => {
+    expect(await must('master', 'snapshot', 'save', 'registry.snapshot')).toMatch(/^Saved the registry/);
+  });
+
+  it('shows top on a terminal', async () => {
+    const [command = '', ...args] = [...LAPTOP, program, 'top'];
+    const top = new PtyProgram({ command, args, env });
+    expect(await top.waitForText('* live')).toMatch(/AGENTS\s+1/);
+    top.type('q');
+    expect((await top.exited).code).toBe(0);
+  });
+});
+
+describe('what needs more than a client has', () => {
+  const workDir = join(home, 'work');
+  const MASTER = ['master', 'start', '--port', '0', '--work-dir', workDir];
+  const DAEMONS: readonly (readonly [string, Words, number])[] = [
+    ['master start', MASTER, 78],
+    ['agent join', ['agent', 'join', '127.0.0.1:1', '--port', '0', '--work-dir', workDir], 78],
+    ['dev', ['dev', '--', 'true'], 1],
+    ['emulate', ['emulate', '--agents', '1'], 1],
+  ];
+  const RESTORE = ['master', 'snapshot', 'restore', 'registry.snapshot', '--work-dir', workDir];
+
+  function expectRefusal({ status, stderr, stdout }: Result, wanted: number, text: RegExp): void {
+    expect({ status, stdout, stderr }).toEqual({ status: wanted, stdout: '', stderr: expect.stringMatching(text) });
+    expect(stderr).toMatch(/^Error: .*\nTry: .*\n$/);
+    expect(existsSync(workDir)).toBe(false);
+  }
+
+  it.each(DAEMONS)('%s says that it needs Linux', async (name, args, status) => {
+    const text = new RegExp(
+      `"mesoctl ${name}" needs Linux: with macOS this machine can be a client only\n.*CLIENT_ONLY`,
+    );
+    expectRefusal(await onLaptop(...args), status, text);
+  });
+
+  it('doctor says the same', async () => {
+    const { status, stdout } = await onLaptop('doctor', '--json');
+    expect([status, stdout]).toEqual([1, expect.stringContaining('this machine can be a client only')]);
+  });
+
+  it.each([...DAEMONS, ['master snapshot restore', RESTORE, 1] as const])(
+    '%s says that it needs SQLite',
+    async (name, args, status) => {
+      const text = new RegExp(`"mesoctl ${name}" needs SQLite.*better-sqlite3 is not installed\n.*SQLITE_MISSING`);
+      expectRefusal(await run([...LINUX, program, ...args]), status, text);
+    },
+  );
+
+  describe('with a SQLite that cannot be loaded', () => {
+    const modules = join(root, 'node_modules');
+    afterEach(() => rmSync(modules, { recursive: true, force: true }));
+
+    function install(filter: (path: string) => boolean = () => true): void {
+      mkdirSync(modules);
+      for (const name of ['better-sqlite3', 'bindings', 'file-uri-to-path'])
+        cpSync(join(projectRoot, 'node_modules', name), join(modules, name), {
+          recursive: true,
+          dereference: true,
+          filter: (path) => !/\/better-sqlite3\/(deps|build\/Release\/obj)/.test(path) && filter(path),
+        });
+    }
+
+    it('says that it was not built', async () => {
+      install((path) => !path.endsWith('.node'));
+      expectRefusal(await run([...LINUX, program, ...MASTER]), 78, /is not built for linux.*\nTry: npm rebuild/);
+    });
+
+    it.skipIf(!canMount)('says that programs may not run where it lies (needs root)', async () => {
+      install();
+      const noexec = mounting('mount --bind "$0" "$0" && mount -o remount,bind,noexec "$0"');
+      expectRefusal(await run([...noexec, ...LINUX, program, ...MASTER]), 78, /\(noexec\)\nTry: install mesoctl where/);
+    });
+  });
+});

@@ -1,0 +1,28 @@
+/** What is said of a SQLite that cannot be loaded, by the words of Node and of the loader. */
+import { expect, it } from 'vitest';
+import { explainSqlite } from '../../../src/cli/machine-needs.js';
+
+const FILE = '/opt/mesoctl/linux-x64.node';
+const NOEXEC = `${FILE}: failed to map segment from shared object`;
+const OTHER_NODE = `The module '${FILE}'\nwas compiled against a different Node.js version using\nNODE_MODULE_VERSION 115.`;
+const lacking = (version: string) => `/lib64/libc.so.6: version \`${version}' not found (required by ${FILE})`;
+
+function explain(message: string, isOneFile = false): string {
+  return explainSqlite(Object.assign(new Error(message), { code: 'ERR_DLOPEN_FAILED' }), { isOneFile }).join(' | ');
+}
+
+it.each([
+  [NOEXEC, /\(noexec\) \| install mesoctl where programs may run$/],
+  [OTHER_NODE, /built for another Node than .* \| npm rebuild better-sqlite3/],
+  [`Module did not self-register: '${FILE}'.`, /built for another Node/],
+  [lacking('GLIBC_2.34'), /glibc of this machine is older than 2\.34 \| a newer system/],
+  [lacking('GLIBCXX_3.4.29'), /libstdc\+\+ of this machine has no GLIBCXX_3\.4\.29 \| a newer system/],
+  [`${FILE}: invalid ELF header\nand more`, /: invalid ELF header \| install mesoctl again$/],
+])('%s', (message, said) => {
+  expect(explain(message)).toMatch(said);
+});
+
+it('tells users of the one file where it unpacks itself, and nothing of npm', () => {
+  expect(explain(NOEXEC, true)).toMatch(/\| MESOCTL_PROGRAM_DIR=DIR, a directory where programs may run$/);
+  expect(explain(OTHER_NODE, true)).toMatch(/\| MESOCTL_PROGRAM_DIR=DIR, an empty directory/);
+});
