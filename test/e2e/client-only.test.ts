@@ -107,8 +107,11 @@ describe('with a secured cluster', () => {
     expect(await must('whoami')).toMatch(/^ann\b/m);
   });
 
-  it('launches a task, looks into it and kills it', async () => {
+  it('runs a task', async () => {
     expect(await must('task', 'launch', '--', 'echo', 'hello')).toBe('hello\n');
+  });
+
+  it('launches a task that stays, looks into it and kills it', async () => {
     await must('task', 'launch', '--detach', '--name', 'stays', '--', 'sh', '-c', 'echo up; exec sleep 1000');
     const [id = ''] = /^stays\S*/m.exec(await must('task', 'list', '-o', 'name')) ?? [];
     await until('its output', async () => (await must('task', 'logs', id)) === 'up\n');
