@@ -5,7 +5,7 @@
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
-import { type Address, formatAddress, parseAddresses } from '../net/address.js';
+import { type Address, formatAddress, parseAddress, parseAddresses } from '../net/address.js';
 import { keptConnections } from '../net/dial.js';
 import * as master from '../wire/gen/master.js';
 import * as extension from '../wire/gen/mesoctl-api.js';
@@ -14,6 +14,7 @@ import type { MessageType } from '../wire/schema.js';
 import type { Access } from './access.js';
 import { type HttpResponse, readBody } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions, type RoutedRequest } from './leader-route.js';
+import { askVersion, type MemberVersion, versionsIn } from './member-versions.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { accessByTicket } from './renewed-access.js';
 import { errorOfExtension, errorOfFailure, errorOfResponse } from './response-error.js';
@@ -86,6 +87,7 @@ const LOOKUPS: ReadonlySet<string> = new Set([
   'FIND',
   'WHY',
   'GET_INFO',
+  'GET_RELEASES',
   'MEMBERS',
   'CHECK',
   'FRAMEWORK_CALLS',
@@ -257,6 +259,31 @@ export class OperatorClient {
     return seen;
   }
 
+  /**
+   * By member id, the versions that `seen` tells. Where it tells none of somebody in `wanted`, as older masters do, all masters whose address is
+   * known are asked; those that do not answer are left out. An extension of mesoctl.
+   */
+  async memberVersions(
+    seen: SeenMembers,
+    wanted: readonly extension.Response_Member[],
+    options: CallOptions = {},
+  ): Promise<ReadonlyMap<string, string>> {
+    const missing = wanted.filter(({ version }) => version === undefined);
+    const told = missing.map(({ api_address = '' }) => parseAddress(api_address));
+    const known = [seen.master, ...this.#options.masters, ...told].flatMap((one) => (isRejection(one) ? [] : [one]));
+    const asked = new Map(missing.length === 0 ? [] : known.map((address) => [formatAddress(address), address]));
+    const heard = await Promise.all([...asked.values()].map((address) => this.#versionsAt(address, options)));
+    return new Map([...heard.flat(), ...versionsIn(seen.members)]);
+  }
+
+  /**
+   * Which releases the agents run, and the format of the registry; an extension of mesoctl. PROTOCOL with the status 501 in its details: the
+   * master is older than this call.
+   */
+  getReleases(options: CallOptions = {}): Promise<extension.Response_Releases> {
+    return this.#ask({ type: 'GET_RELEASES' }, 'releases', options);
+  }
+
   /** A change of the masters; resolves with them when it is done. Not sent twice; an extension of mesoctl. */
   changeMembers(call: extension.Call, options: ChangeOptions = {}): Promise<extension.Response_Members> {
     return this.#ask(call, 'members', options);
@@ -414,6 +441,21 @@ export class OperatorClient {
       );
     } catch (error) {
       if (error instanceof MesoError && AWAY.has(error.code)) return undefined;
+      throw error;
+    }
+  }
+
+  /** What that master knows of others and says of itself; nothing where it cannot be asked. */
+  async #versionsAt(master: Address, { signal }: CallOptions): Promise<readonly MemberVersion[]> {
+    const route = new LeaderRoute({ ...this.#options, masters: [master], leaderTimeoutMs: 0 });
+    try {
+      const { members } = await this.#membersBy(route, { signal });
+      const self = members.members?.find((member) => member.self);
+      if (self === undefined || self.version !== undefined) return versionsIn(members);
+      const version = await askVersion(route, { timeoutMs: LOOKUP_TIMEOUT_MS, signal });
+      return version === undefined ? [] : [[self.id, version]];
+    } catch (error) {
+      if (error instanceof MesoError && signal?.aborted !== true) return [];
       throw error;
     }
   }

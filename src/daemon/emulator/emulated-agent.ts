@@ -4,12 +4,14 @@
  * Invariants, as of a real one: the updates of a task leave one by one, each again and again until it is acknowledged; a task is forgotten when its last
  * one is; a new leader is told all that is not forgotten.
  */
+
 import { type Random, randomUuidBytes } from '../../base/random.js';
 import { sameBytes } from '../../base/same-bytes.js';
 import type { TimerHandle, Timers } from '../../base/timers.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
+import { readProductVersion } from '../http/version.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 
 /** What all emulated agents have in common. */
@@ -52,6 +54,7 @@ const CAPABILITIES = (
   ['MULTI_ROLE', 'HIERARCHICAL_ROLE', 'RESERVATION_REFINEMENT', 'AGENT_DRAINING', 'TASK_RESOURCE_LIMITS'] as const
 ).map((type) => ({ type }));
 const MESOS_VERSION = '1.12.0';
+const PRODUCT_VERSION = readProductVersion();
 const SLEEP = /^sleep (\d+(?:\.\d+)?)$/;
 
 export class EmulatedAgent {
@@ -91,6 +94,7 @@ export class EmulatedAgent {
         resources: this.#world.resources,
       },
       version: MESOS_VERSION,
+      mesoctl_version: PRODUCT_VERSION,
       ip: ipOf(number),
       capabilities: CAPABILITIES,
     };

@@ -35,16 +35,18 @@ function describe(
 ): Omit<MemberPicture, 'id' | 'name' | 'address'> {
   const follower = status?.followers.get(id);
   const isSelf = id === selfId;
+  const isConnected = isSelf || connected.has(id);
   return {
     role: roleOf(configuration, id),
     isLeader: status?.leader === id,
     isSelf,
-    isConnected: isSelf || connected.has(id),
+    isConnected,
     isInClear: inClear.has(id),
     match: follower?.match,
     silentMs: follower === undefined ? undefined : Math.max(0, nowMs - follower.heardMs),
     features: announced.get(id)?.features,
     apiAddress: announced.get(id)?.apiAddress,
+    version: isConnected ? announced.get(id)?.version : undefined,
   };
 }
 

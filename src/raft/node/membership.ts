@@ -58,7 +58,7 @@ export interface MembershipOptions {
 }
 
 /** What it can apply, and where its process answers clients. */
-export type Announced = Pick<Introduction, 'features' | 'apiAddress'>;
+export type Announced = Pick<Introduction, 'features' | 'apiAddress' | 'version'>;
 
 export class Membership {
   readonly #options: MembershipOptions;
@@ -103,6 +103,7 @@ export class Membership {
       first: stored.base.index === 0 ? stored.base.configuration : EMPTY_CONFIGURATION,
       features: settings.features,
       apiAddress: settings.apiAddress,
+      version: settings.version,
       newClusterId: newId,
       timing: { ...DEFAULT_BOOTSTRAP_TIMING, quietMs: settings.quietMs },
     });

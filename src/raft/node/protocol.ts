@@ -95,6 +95,8 @@ export interface MemberPicture {
   readonly features: number | undefined;
   /** HOST:PORT where its process answers clients. */
   readonly apiAddress: string | undefined;
+  /** Of its software, while it is connected: it may return with another. */
+  readonly version?: string | undefined;
 }
 
 export interface MembersPicture {

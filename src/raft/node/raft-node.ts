@@ -318,8 +318,8 @@ export class RaftNode {
     const clusterId = identity.standing.kind === 'empty' ? undefined : identity.standing.clusterId;
     const unbound = { id: identity.memberId, name: settings.name, address: '' };
     const peersDigest = undefined;
-    const { features, apiAddress } = settings;
-    const introduction = { member: unbound, standing, clusterId, peersDigest, features, apiAddress };
+    const { features, apiAddress, version } = settings;
+    const introduction = { member: unbound, standing, clusterId, peersDigest, features, apiAddress, version };
     this.#transport.introduce(introduction);
     const { ip, port } = await this.#transport.listen();
     if (this.#isEnded) return;

@@ -34,6 +34,8 @@ export interface RaftSettings {
   readonly features: number;
   /** HOST:PORT where this process answers clients; the others are told. */
   readonly apiAddress?: string | undefined;
+  /** Of this software; the others are told. */
+  readonly version?: string | undefined;
   readonly credential: Uint8Array | undefined;
   /** undefined: members speak plainly, and whoever reaches them is believed. */
   readonly security?: RaftSecurity | undefined;

@@ -75,7 +75,7 @@ export function encodeBootstrap(message: BootstrapMessage): Buffer {
 }
 
 function introductionToWire(introduction: Introduction): peer.Introduction {
-  const { member, standing, clusterId, peersDigest, features, apiAddress } = introduction;
+  const { member, standing, clusterId, peersDigest, features, apiAddress, version } = introduction;
   return {
     member: { id: member.id, name: member.name, address: member.address },
     standing: WIRE_STANDING[standing],
@@ -83,6 +83,7 @@ function introductionToWire(introduction: Introduction): peer.Introduction {
     peers_digest: peersDigest,
     features,
     api_address: apiAddress,
+    version,
   };
 }
 
@@ -173,11 +174,13 @@ function refusedFrame(wire: peer.Refused): PeerFrame {
 }
 
 function introductionFromWire(wire: peer.Introduction): Introduction | Rejection {
-  const { member, cluster_id: clusterId, peers_digest: peersDigest, features, api_address: apiAddress } = wire;
+  const { member, cluster_id: clusterId, peers_digest: peersDigest, features, api_address: apiAddress, version } = wire;
   const standing = STANDING[wire.standing];
   if (standing === undefined) return reject('invalid', 'a standing is EMPTY, PROMISED or MEMBER');
   if (member.id === '') return reject('invalid', 'a member has an id');
-  const texts = [member.id, member.name, member.address, clusterId ?? '', peersDigest ?? '', apiAddress ?? ''];
+  const texts = [member.id, member.name, member.address, clusterId, peersDigest, apiAddress, version].map(
+    (text) => text ?? '',
+  );
   for (const text of texts)
     if (text.length > MAX_TEXT) return reject('too-large', `a text of an introduction has over ${MAX_TEXT} characters`);
   if (texts.some((text) => /\p{Cc}/u.test(text))) return reject('invalid', 'control characters in an introduction');
@@ -190,6 +193,7 @@ function introductionFromWire(wire: peer.Introduction): Introduction | Rejection
     peersDigest,
     features,
     apiAddress,
+    version,
   };
 }
 

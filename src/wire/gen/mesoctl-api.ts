@@ -66,8 +66,8 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 25, name: "lease_get", label: 'optional', kind: 'message', message: mesoctl_store.GetLease },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30 }, 'UNKNOWN');
 
 /** What a framework's scheduler called lately, and what became of it. */
 export interface Call_FrameworkCalls {
@@ -223,6 +223,7 @@ export interface Response {
   store_written?: mesoctl_store.Written | undefined;
   /** LEASE_TAKE; LEASE_GET: unset when nobody has it */
   lease?: mesoctl_store.Lease | undefined;
+  releases?: Response_Releases | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -242,6 +243,45 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 15, name: "store_entries", label: 'optional', kind: 'message', message: mesoctl_store.Entries },
   { no: 16, name: "store_written", label: 'optional', kind: 'message', message: mesoctl_store.Written },
   { no: 17, name: "lease", label: 'optional', kind: 'message', message: mesoctl_store.Lease },
+  { no: 18, name: "releases", label: 'optional', kind: 'message', message: Response_Releases },
+]);
+
+export interface Response_Releases {
+  /** never falls; a master that knows only lower ones refuses the work directory */
+  registry_format: number;
+  /** what it holds now that format 3 has no place for */
+  registry_contents?: Response_Releases_Content[] | undefined;
+  /** those that are registered with this leader */
+  agents?: Response_AgentRelease[] | undefined;
+  /** have not returned to it yet: their release is not known */
+  awaited_agents: number;
+  /** nor is theirs */
+  unreachable_agents: number;
+}
+export const Response_Releases: MessageType<Response_Releases> = messageType('mesoctl.api.v1.Response.Releases', () => [
+  { no: 1, name: "registry_format", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 2, name: "registry_contents", label: 'repeated', kind: 'enum', enum: Response_Releases_Content },
+  { no: 3, name: "agents", label: 'repeated', kind: 'message', message: Response_AgentRelease },
+  { no: 4, name: "awaited_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 5, name: "unreachable_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
+]);
+
+export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE';
+export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4 }, 'UNKNOWN');
+
+export interface Response_AgentRelease {
+  version: string;
+  connected: number;
+  /** ran it when their link was lost */
+  disconnected: number;
+  /** of connected ones, at most 3 */
+  hostnames?: string[] | undefined;
+}
+export const Response_AgentRelease: MessageType<Response_AgentRelease> = messageType('mesoctl.api.v1.Response.AgentRelease', () => [
+  { no: 1, name: "version", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "connected", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "disconnected", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "hostnames", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Response_FrameworkCalls {
@@ -366,6 +406,8 @@ export interface Response_Member {
   features?: number | undefined;
   /** HOST:PORT where it answers clients; unset: not known, or of an older version */
   api_address?: string | undefined;
+  /** of its software; unset: not connected, or one of the two masters is older than this field */
+  version?: string | undefined;
 }
 export const Response_Member: MessageType<Response_Member> = messageType('mesoctl.api.v1.Response.Member', () => [
   { no: 1, name: "id", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -379,6 +421,7 @@ export const Response_Member: MessageType<Response_Member> = messageType('mesoct
   { no: 9, name: "silent_seconds", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 10, name: "features", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 11, name: "api_address", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 12, name: "version", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export type Response_Member_MemberRole = 'UNKNOWN' | 'VOTER' | 'LEARNER' | 'LEAVING';
@@ -678,7 +721,7 @@ export interface Agent {
   /** of the total, reserved to some role */
   reserved?: Amounts | undefined;
   usage?: AgentUsage | undefined;
-  /** of its software; unset: it is older than this field, or unreachable */
+  /** of its software; unset: not registered with this master, or the master is older than this field */
   mesoctl_version?: string | undefined;
   /** DEACTIVATED for that alone: what its machine has run out of */
   full?: string | undefined;

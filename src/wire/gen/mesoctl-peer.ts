@@ -86,6 +86,8 @@ export interface Introduction {
   features: number;
   /** HOST:PORT where it answers clients */
   api_address?: string | undefined;
+  /** of its software */
+  version?: string | undefined;
 }
 export const Introduction: MessageType<Introduction> = messageType('mesoctl.peer.v1.Introduction', () => [
   { no: 1, name: "member", label: 'required', kind: 'message', message: mesoctl_raft.Member },
@@ -94,6 +96,7 @@ export const Introduction: MessageType<Introduction> = messageType('mesoctl.peer
   { no: 4, name: "peers_digest", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 5, name: "features", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 6, name: "api_address", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 7, name: "version", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Refused {

@@ -461,12 +461,14 @@ export interface StoreQuestion {
   lease?: mesoctl_store.GetLease | undefined;
   all_leases?: boolean | undefined;
   all_namespaces?: boolean | undefined;
+  format?: boolean | undefined;
 }
 export const StoreQuestion: MessageType<StoreQuestion> = messageType('mesoctl.registry.v1.StoreQuestion', () => [
   { no: 1, name: "read", label: 'optional', kind: 'message', message: mesoctl_store.Read },
   { no: 2, name: "lease", label: 'optional', kind: 'message', message: mesoctl_store.GetLease },
   { no: 3, name: "all_leases", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 4, name: "all_namespaces", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 5, name: "format", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface StoreAnswer {
@@ -476,6 +478,8 @@ export interface StoreAnswer {
   lease?: mesoctl_store.Lease | undefined;
   leases?: HeldLease[] | undefined;
   namespaces?: StoreNamespace[] | undefined;
+  /** of the database */
+  format?: number | undefined;
 }
 export const StoreAnswer: MessageType<StoreAnswer> = messageType('mesoctl.registry.v1.StoreAnswer', () => [
   { no: 1, name: "owner", label: 'optional', kind: 'scalar', scalar: 'string' },
@@ -483,6 +487,7 @@ export const StoreAnswer: MessageType<StoreAnswer> = messageType('mesoctl.regist
   { no: 3, name: "lease", label: 'optional', kind: 'message', message: mesoctl_store.Lease },
   { no: 4, name: "leases", label: 'repeated', kind: 'message', message: HeldLease },
   { no: 5, name: "namespaces", label: 'repeated', kind: 'message', message: StoreNamespace },
+  { no: 6, name: "format", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface StoreNamespace {

@@ -53,6 +53,7 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   LEASE_TAKE: 'lease_take',
   LEASE_RELEASE: 'lease_release',
   LEASE_GET: 'lease_get',
+  GET_RELEASES: null,
 };
 
 /** Why `call` cannot be a call, as `Failed to validate mesoctl::Call: ...`; undefined when it can. UNKNOWN passes (501). */

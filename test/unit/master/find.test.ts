@@ -110,14 +110,14 @@ describe('FIND of the others', () => {
     expect(agent('m2-').total).toBe(3);
   });
 
-  it('agents with the version of their software, if they tell it', () => {
+  it('agents with the version of their software, which those of the first release do not tell', () => {
     const harness = new Harness();
     const agents = [harness.agent({ hostname: 'old' }).register(), harness.agent({ hostname: 'new' }).register()];
     agents[1]?.reregister({ mesoctl_version: '0.2.0+650408f' });
     const versions = ['old', 'new'].map(
       (reference) => find(harness, { kind: 'AGENTS', reference }).first?.agent?.mesoctl_version,
     );
-    expect(versions).toEqual([undefined, '0.2.0+650408f']);
+    expect(versions).toEqual(['0.1.0', '0.2.0+650408f']);
   });
 
   it('frameworks, completed ones last', () => {

@@ -81,6 +81,7 @@ export const EXTENSION_CALL_NEEDS: CallNeeds<api.Call_Type> = {
   KILL_TASK: byObject('teardown_frameworks'),
   FIND: 'filtered',
   MEMBERS: atDoor('view_masters'),
+  GET_RELEASES: atDoor('view_masters'),
   ADD_MEMBER: atDoor('administer'),
   REMOVE_MEMBER: atDoor('administer'),
   TRANSFER_LEADERSHIP: atDoor('administer'),

@@ -13,13 +13,14 @@ import { EXTENSION_CALL_NEEDS } from './call-needs.js';
 import { leadsOrAnswers } from './leader-only.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
 import { answerNodeCall, isNodeCall } from './node-calls.js';
+import { describeReleases } from './releases.js';
 import { siteFor } from './sights.js';
 import type { MasterSite } from './site.js';
 import { answerStoreCall, findHolder, isStoreCall } from './store-calls.js';
 import { createWhyDesk, type WhyDesk } from './why.js';
 
 /** Raised with every addition to the API. */
-const API_VERSION = 10;
+const API_VERSION = 11;
 
 export function createExtensionApi(site: MasterSite): CallApi<api.Call, api.Response> {
   const why = createWhyDesk();
@@ -45,6 +46,7 @@ async function answer(
   // The body of the call took its time: the leader may be another one by now, and is told apart here only.
   if (!leadsOrAnswers(site, exchange)) return undefined;
   if (isMembershipCall(call)) return changeMembers(site, call);
+  if (call.type === 'GET_RELEASES') return describeReleases(site);
   if (isNodeCall(call)) return answerNodeCall(site, call);
   if (isAccountCall(call)) return answerAccountCall(site, call, caller);
   if (isStoreCall(call)) return answerStoreCall(site, { exchange, call, format });

@@ -90,6 +90,7 @@ function describeMember(member: MemberPicture): api.Response_Member {
     silent_seconds: member.silentMs === undefined ? undefined : member.silentMs / 1000,
     features: member.features,
     api_address: member.apiAddress,
+    version: member.version,
   };
 }
 

@@ -9,6 +9,7 @@ import { RaftMember } from '../../../raft/node/raft-member.js';
 import type { RaftSecurity } from '../../../raft/node/settings.js';
 import { DEFAULT_TRANSPORT_LIMITS } from '../../../raft/transport/peer-protocol.js';
 import type { MasterConfig } from '../../config/master-config.js';
+import { readProductVersion } from '../../http/version.js';
 import type { LogWorkerData } from './log-worker.js';
 import { REGISTRY_FEATURES } from './registry-codec.js';
 
@@ -59,6 +60,7 @@ export function openRaft({
       quietMs: isNew ? 0 : quietMsAt(config.raftIp),
       features: REGISTRY_FEATURES,
       apiAddress,
+      version: readProductVersion(),
       credential: undefined,
       security,
       timing: DEFAULT_TIMING,

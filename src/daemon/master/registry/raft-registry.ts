@@ -110,6 +110,11 @@ export class RaftRegistry implements Registry {
     return answer;
   }
 
+  async readFormat(): Promise<{ readonly format: number; readonly hasStore: boolean }> {
+    const { format, namespaces = [] } = await this.askStore({ format: true, all_namespaces: true });
+    return { format: present(format, 'a database has a format'), hasStore: namespaces.length > 0 };
+  }
+
   readBarrier(): Promise<void> {
     return this.#attached.member.readBarrier();
   }

@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
+import { formatOf } from '../../../raft/sqlite/log-database.js';
 import { corrupt, newer } from '../../../raft/sqlite/log-error.js';
 import type { StateMachine, StateMachineOptions } from '../../../raft/sqlite/protocol.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
@@ -76,7 +77,7 @@ export class RegistryStateMachine implements StateMachine {
     return this.#tables.records.takeChanged();
   }
 
-  /** Of the store: nothing else is asked for in parts. */
+  /** Of the store, and the format: nothing else is asked for in parts. */
   query(data: Uint8Array): Uint8Array {
     const question = decodeProtobuf(registry.StoreQuestion, data);
     if (isRejection(question)) throw new MesoError('INTERNAL', `a question to the registry: ${question.message}`);
@@ -88,6 +89,7 @@ export class RegistryStateMachine implements StateMachine {
       lease: lease && store.lease(lease.namespace, lease.name),
       leases: allLeases ? store.leases() : [],
       namespaces: allNamespaces ? store.namespaces() : [],
+      format: question.format === true ? formatOf(this.#database) : undefined,
     });
   }
 

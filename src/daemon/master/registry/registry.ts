@@ -45,6 +45,8 @@ export interface Registry {
    * after it is linearizable. Rejects with NOT_LEADER or TIMEOUT.
    */
   readBarrier(): Promise<void>;
+  /** Of this master's database, with all that it has applied. Rejects as `askStore`. */
+  readFormat(): Promise<{ readonly format: number; readonly hasStore: boolean }>;
   members(): Promise<MembersPicture>;
   /** HOST:PORT of its Raft port. Resolves when it votes; rejects with NOT_LEADER, BAD_INPUT, REFUSED or TIMEOUT. */
   addMember(name: string, address: string): Promise<void>;

@@ -53,6 +53,7 @@ export interface BootstrapOptions {
   readonly first: Configuration;
   readonly features: number;
   readonly apiAddress?: string | undefined;
+  readonly version?: string | undefined;
   /** Random, another each time. */
   readonly newClusterId: () => string;
   readonly timing: BootstrapTiming;
@@ -111,8 +112,8 @@ class StandingMachine implements Bootstrap {
   get introduction(): Introduction {
     const { kind: standing } = this.#standing;
     const clusterId = this.#standing.kind === 'empty' ? undefined : this.#standing.clusterId;
-    const { features, apiAddress } = this.#options;
-    return { member: this.#self, standing, clusterId, peersDigest: this.#digest, features, apiAddress };
+    const { features, apiAddress, version } = this.#options;
+    return { member: this.#self, standing, clusterId, peersDigest: this.#digest, features, apiAddress, version };
   }
 
   step(events: readonly BootstrapEvent[], now: Instant): readonly BootstrapEffect[] {

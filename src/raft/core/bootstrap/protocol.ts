@@ -27,6 +27,8 @@ export interface Introduction {
   readonly features: number;
   /** HOST:PORT where its process answers clients; undefined: it does not say. */
   readonly apiAddress?: string | undefined;
+  /** Of its software; undefined: it does not say. */
+  readonly version?: string | undefined;
 }
 
 export type BootstrapMessage =

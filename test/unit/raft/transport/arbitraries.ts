@@ -139,12 +139,14 @@ export const introductions: fc.Arbitrary<Introduction> = fc
     peersDigest: orNone(text),
     features: fc.nat(),
     apiAddress: orNone(text),
+    version: orNone(text),
   })
-  .map(({ member, standing, cluster, peersDigest, features, apiAddress }) => ({
+  .map(({ member, standing, cluster, peersDigest, features, apiAddress, version }) => ({
     member,
     standing,
     clusterId: standing === 'empty' ? undefined : cluster,
     peersDigest,
     features,
     apiAddress,
+    version,
   }));

@@ -2,6 +2,7 @@
  * The extension API's picture of the view: what its event stream carries and what FIND and KILL_TASK answer. Reads only, no
  * clock. Amounts that are zero are left out; times are Unix seconds. Source: mesoctl/api.proto.
  */
+import { FIRST_RELEASE } from '../../../../base/release.js';
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -50,7 +51,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     ip: agent.ip,
     port: agent.port,
     version: agent.version,
-    mesoctl_version: agent.mesoctlVersion,
+    mesoctl_version: agentRelease(agent),
     registered_at: agent.registeredAtUnixMs / 1000,
     attributes: info.attributes,
     domain: info.domain,
@@ -61,6 +62,10 @@ function registeredAgent(agent: AgentView): api.Agent {
     usage: agentUsage(agent),
     full: agent.deactivation === undefined ? agent.full : undefined,
   };
+}
+
+export function agentRelease({ mesoctlVersion }: AgentView): string {
+  return mesoctlVersion ?? FIRST_RELEASE;
 }
 
 /** Of one that is registered. */
