@@ -30,13 +30,14 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'security',
   'context',
   'migrate',
+  'upgrade',
 ]);
 const MAX_TOPIC_EXAMPLES = 6;
 
 export class MesoctlHelp extends Help {
   override formatRoot(): string {
     return [
-      `mesoctl ${this.config.version}: ${ROOT_SUMMARY}.`,
+      `mesoctl ${this.config.pjson.version}: ${ROOT_SUMMARY}.`,
       '',
       'EXAMPLES',
       ...columns(ROOT_EXAMPLES.map(([command, note]) => [`$ ${command}`, `# ${note}`])),
@@ -146,7 +147,7 @@ function singleRows(all: readonly Command.Loadable[]): Row[] {
   const commands = all.filter(({ id }) => !id.includes(':'));
   const tools = [...new Set(all.map(({ id }) => id.split(':')[0] ?? ''))].filter((noun) => TOOL_NOUNS.has(noun));
   const words = [commands.map(({ id }) => id), tools].filter((row) => row.length > 0).map((row) => row.join(' '));
-  return words.map((row, i): Row => [row, i === words.length - 1 ? 'more, each with its own --help' : '']);
+  return words.map((row, i): Row => [row, i === words.length - 1 ? 'more, each with --help' : '']);
 }
 
 /** Descriptions are wrapped in the source as it suits the source. */

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commands as helpCommands } from '@oclif/plugin-help';
+import { readProductVersion } from '../daemon/http/version.js';
 import { type Command, type Interfaces, Plugin } from './oclif.js';
 
 /** Of a compiled module, by its path from dist/: what it exports. */
@@ -40,7 +41,12 @@ export function knownConfig(root: string, load: Load): Interfaces.LoadOptions {
     return module.default;
   });
   const plugins = [own, helpPlugin(root)];
-  return { root, pjson, plugins: new Map(plugins.map((plugin) => [plugin.name, plugin])) };
+  return {
+    root,
+    pjson,
+    version: readProductVersion(),
+    plugins: new Map(plugins.map((plugin) => [plugin.name, plugin])),
+  };
 }
 
 function helpPlugin(root: string): KnownPlugin {

@@ -31,7 +31,7 @@ describe('master list', () => {
     const table = await run('master', 'list');
     expect(table).toMatchObject({ status: 0, stderr: '' });
     const [head = '', ...rows] = table.stdout.trimEnd().split('\n');
-    expect(head).toMatch(/^NAME +RAFT +ROLE +STATE +LAG +ID$/);
+    expect(head).toMatch(/^NAME +RAFT +ROLE +STATE +LAG +ID +VERSION$/);
     expect(rows.length).toBe(3);
     for (const line of [head, ...rows]) expect(line.length).toBeLessThanOrEqual(80);
     const records = JSON.parse((await run('master', 'list', '--json')).stdout);

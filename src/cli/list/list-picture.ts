@@ -7,7 +7,7 @@ import type { Noun } from '../cluster/nouns.js';
 import { colorText } from '../severity-color.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { contextOf, emptyText, openView, orderText } from './rows.js';
+import { awaitedText, columnsFor, contextOf, emptyText, openView, orderText } from './rows.js';
 
 export interface PictureSize {
   readonly columns: number;
@@ -40,20 +40,22 @@ export class ListPicture<N extends TableName> {
     const view = this.#view;
     if (model === undefined || view === undefined) return [cutEnd('connecting ...   q quits', size.columns)];
     const now = model.masterTime(nowMs);
-    const headLines = this.#options.hasHeader ? 2 : 1;
+    const awaited = awaitedText(this.#noun, model.totals);
+    const caveat = awaited === undefined ? [] : [cutEnd(awaited, size.columns)];
+    const headLines = (this.#options.hasHeader ? 2 : 1) + caveat.length;
     const limit = this.#options.limit ?? 0;
     const space = Math.max(0, size.rows - headLines);
     const rows = view.window(0, limit === 0 ? space : Math.min(limit, space));
     const context = contextOf(this.#noun, rows, this.#options, now);
     const table = new ListTable(rows, context, {
-      columns: this.#options.columns,
+      columns: columnsFor(this.#noun, () => rows, this.#options, model),
       available: size.columns,
       color: this.#color,
     });
     const status = this.#statusLine(model, view, rows.length, { size, nowMs, now });
-    if (rows.length === 0) return [status, emptyText(this.#noun, this.#options.filter)].slice(0, size.rows);
+    if (rows.length === 0) return [status, emptyText(this.#noun, this.#options.filter), ...caveat].slice(0, size.rows);
     const head = this.#options.hasHeader ? [table.header()] : [];
-    return [status, ...head, ...rows.map((row) => table.line(row, context))].slice(0, size.rows);
+    return [status, ...caveat, ...head, ...rows.map((row) => table.line(row, context))].slice(0, size.rows);
   }
 
   #statusLine(

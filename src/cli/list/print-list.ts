@@ -7,7 +7,7 @@ import type { Session } from '../cluster/session.js';
 import { formatDocument } from '../output-form.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { awaitedText, contextOf, emptyText, footerOf, openView } from './rows.js';
+import { awaitedText, columnsFor, contextOf, emptyText, footerOf, openView } from './rows.js';
 
 /** Rows on a terminal, unless told otherwise. */
 export const TERMINAL_LIMIT = 200;
@@ -36,7 +36,8 @@ export async function printList<N extends TableName>(
     return;
   }
   if (rows.length === 0) return;
-  await printLines(linesOf(noun, rows, options, session, model.masterTime(nowMs())), session);
+  const columns = columnsFor(noun, () => view.window(0, Number.POSITIVE_INFINITY), options, model);
+  await printLines(linesOf(noun, rows, { ...options, columns }, session, model.masterTime(nowMs())), session);
   const footer = footerOf(rows.length, view.size, view.order);
   if (footer !== undefined) console.hint(footer);
 }

@@ -1,13 +1,16 @@
 /** What the forms of a list have in common: which rows, in which words. Pure. */
 import { MesoError } from '../../base/error.js';
 import { formatCount, shortIdWriter } from '../../base/text/format.js';
-import { plainContext, type RowContext } from '../../views/facts/field.js';
-import { fieldsOf } from '../../views/facts/index.js';
-import type { RowOf, TableName } from '../../views/facts/rows.js';
+import { type Column, plainContext, type RowContext } from '../../views/facts/field.js';
+import { columnsOf, fieldsOf } from '../../views/facts/index.js';
+import type { AgentRow, RowOf, TableName } from '../../views/facts/rows.js';
 import type { ClusterModel, Order, SortedView, Totals, ViewOptions } from '../../views/model/cluster-model.js';
 import { findUnfinishedPart } from '../../views/model/filter.js';
 import type { Noun } from '../cluster/nouns.js';
 import type { ListOptions } from './list-options.js';
+
+/** Next to the host name. */
+const RELEASE_PRIORITY = 3;
 
 /**
  * Throws BAD_INPUT for a filter that cannot be understood, or that a part of is missing: `framework=$NAME` without a NAME
@@ -39,6 +42,24 @@ export function contextOf<N extends TableName>(
 
 function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<string> {
   for (const row of rows) yield idOf(row);
+}
+
+/** Of agents also their release, as long as one of `rows` runs another than the leader: that is how an upgrade is followed. */
+export function columnsFor<N extends TableName>(
+  { table }: Noun<N>,
+  rows: () => readonly RowOf[N][],
+  { columns, isUncut }: ListOptions<RowOf[N]>,
+  { cluster }: ClusterModel,
+): readonly Column<RowOf[N]>[] {
+  const version = columnsOf(table).find(({ key }) => key === 'version');
+  if (table !== 'agents' || isUncut || version === undefined) return columns;
+  const isMixed = (rows() as readonly AgentRow[]).some(
+    ({ agent }) => agent.mesoctl_version !== undefined && agent.mesoctl_version !== cluster.info?.version,
+  );
+  if (!isMixed) return columns;
+  // Builds differ at the end: it is not cut, and on a narrow terminal amounts go before it.
+  const { maxWidth: _cut, isWide: _wide, ...whole } = version;
+  return [...columns, { ...whole, priority: RELEASE_PRIORITY }];
 }
 
 /** `No tasks.`, `No task fits "web".` */

@@ -12,7 +12,7 @@ import type { Event } from '../../wire/gen/mesoctl-api.js';
 import type { Noun } from '../cluster/nouns.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { contextOf, openView } from './rows.js';
+import { columnsFor, contextOf, openView } from './rows.js';
 import { touchedKeys } from './touched.js';
 
 const LOOK_EVERY_SECONDS = 1;
@@ -49,7 +49,7 @@ export class ChangeLines<N extends TableName> {
     const rows = keys === 'all' ? view.window(0, Number.POSITIVE_INFINITY) : [];
     if (keys === 'all') this.#context = contextOf(this.#noun, rows, this.#options, now);
     const context = { ...this.#context, now };
-    const lines = this.#begin(rows, context);
+    const lines = this.#begin(rows, context, model);
     if (keys === 'all') {
       this.#takeAll(rows, context, lines);
     } else
@@ -88,9 +88,10 @@ export class ChangeLines<N extends TableName> {
   }
 
   /** The header, once. */
-  #begin(rows: readonly RowOf[N][], context: RowContext): string[] {
-    const { form, columns, hasHeader } = this.#options;
+  #begin(rows: readonly RowOf[N][], context: RowContext, model: ClusterModel): string[] {
+    const { form, hasHeader } = this.#options;
     if (this.#table !== undefined || (form !== 'table' && form !== 'wide')) return [];
+    const columns = columnsFor(this.#noun, () => rows, this.#options, model);
     this.#table = new ListTable(rows, context, { columns, available: undefined, color: false });
     return hasHeader ? [`  ${this.#table.header()}`] : [];
   }

@@ -3,19 +3,13 @@ import type { SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import { plainContext } from '../../views/facts/field.js';
 import { MEMBER_COLUMNS, shortMemberId } from '../../views/facts/member-columns.js';
-import {
-  leaderOf,
-  type MemberRow,
-  memberRows,
-  toleranceOf,
-  toleranceText,
-  votersOf,
-} from '../../views/facts/member-rows.js';
+import { leaderOf, type MemberRow, toleranceOf, toleranceText, votersOf } from '../../views/facts/member-rows.js';
 import { type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
 import type { MastersSession } from './masters-session.js';
+import { rowsWithReleases } from './member-releases.js';
 
 export type MemberListFlags = SessionFlags & Pick<ListFlags, 'output' | 'json' | 'columns' | 'no-header'>;
 
@@ -32,8 +26,10 @@ function checkFlags(flags: MemberListFlags): void {
 export async function printMembers(flags: MemberListFlags, session: MastersSession): Promise<void> {
   const { client, console, timeoutMs } = session;
   const form = outputFormOf(flags);
-  const seen = await withinTimeout(timeoutMs, 'the list of masters', (signal) => client.members({ signal }));
-  const rows = memberRows(seen);
+  const { seen, rows } = await withinTimeout(timeoutMs, 'the list of masters', async (signal) => {
+    const seen = await client.members({ signal });
+    return { seen, rows: await rowsWithReleases(client, seen, signal) };
+  });
   const caveat = caveatOf(seen, rows);
   if (caveat !== undefined) console.say(caveat);
   if (form === 'json' || form === 'yaml') {
@@ -91,6 +87,7 @@ function memberRecord({ member, state, lag, severity }: MemberRow, { isLeader, m
     lag: lag ?? null,
     durable_index: member.durable_index === undefined ? null : Number(member.durable_index),
     features: member.features ?? null,
+    mesoctl_version: member.version ?? null,
     asked: member.self,
     by_leader: isLeader,
     term: Number(members.term),

@@ -6,7 +6,10 @@ import { formatAddress } from '../../net/address.js';
 import { leaderOf, type MemberRow, majorityOf, memberRows, votersOf } from '../../views/facts/member-rows.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 
-export type MastersClient = Pick<OperatorClient, 'changeMembers' | 'getInfo' | 'members' | 'openSnapshot'>;
+export type MastersClient = Pick<
+  OperatorClient,
+  'changeMembers' | 'getInfo' | 'members' | 'memberVersions' | 'openSnapshot'
+>;
 export type MastersSession = Session<MastersClient>;
 
 /** An election is over long before. Ms. */

@@ -5,6 +5,8 @@ import { listColumnsOf } from '../../cli/list/list-columns.js';
 /** The machines that run tasks. */
 export default class AgentList extends BaseCommand {
   static override summary = 'List agents: state, tasks, and what is allocated of what they have.';
+  static override description =
+    'While agents run another release than the leading master, the table has their VERSION.';
   static override examples = [
     'mesoctl agent list',
     "mesoctl agent list --filter '!state=ACTIVE'          what is not well",

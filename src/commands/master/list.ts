@@ -4,7 +4,7 @@ import { MEMBER_COLUMNS } from '../../views/facts/member-columns.js';
 
 /** Who keeps the state of the cluster, and how many of them may fail. */
 export default class MasterList extends BaseCommand {
-  static override summary = 'List masters: who leads, who votes, who is silent, how far each is behind.';
+  static override summary = 'List masters: who leads, who votes, who is silent, how far behind, which release.';
   static override examples = ['mesoctl master list', 'mesoctl --master m1:5050,m2:5050,m3:5050 master list -o wide'];
   static override helpExtras = {
     next: 'mesoctl master show · mesoctl master transfer NAME · mesoctl master add NAME=HOST:PORT',

@@ -107,7 +107,7 @@ export const AGENT_JSON: readonly JsonField<AgentRow>[] = [
     'mesoctl_version',
     'text?',
     ({ agent }) => agent.mesoctl_version,
-    'Of its software; null: it is older than this field, or unreachable.',
+    'Of its software; null: it is awaited or unreachable, or a master of 0.1.0 leads.',
   ),
   json(
     'attributes',

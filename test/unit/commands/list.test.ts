@@ -1,7 +1,9 @@
 /** Lists: which columns at which width, what is cut, options, change lines. */
 import { describe, expect, it } from 'vitest';
-import { OFFERS, TASKS } from '../../../src/cli/cluster/nouns.js';
+import { loadModel } from '../../../src/cli/cluster/load-model.js';
+import { AGENTS, OFFERS, TASKS } from '../../../src/cli/cluster/nouns.js';
 import { listOptionsOf } from '../../../src/cli/list/list-options.js';
+import { ListPicture } from '../../../src/cli/list/list-picture.js';
 import { ListTable } from '../../../src/cli/list/list-table.js';
 import { printList } from '../../../src/cli/list/print-list.js';
 import { contextOf, emptyText, footerOf } from '../../../src/cli/list/rows.js';
@@ -82,6 +84,33 @@ describe('list', () => {
     const words = '2 agents have not returned to the new leader yet: what is there is not listed.\n';
     expect((await list({}, {}, { agents })).stderr).toBe(`No tasks.\n${words}`);
     expect((await list({}, {}, { agents, tasks: [taskOf('web.1')] })).stderr).toBe(words);
+  });
+
+  it('says so in a picture that is painted over, too', async () => {
+    const client = new FakeCluster({ agents: [agentOf(1, { state: 'RECOVERED' })] });
+    const session = { client, console: new FakeConsole(), timeoutMs: 5000, nowMs: () => NOW_MS };
+    const picture = new ListPicture(TASKS, listOptionsOf(FLAGS, 'tasks'), false);
+    picture.show(await loadModel(session, TASKS.kinds, 'tasks'));
+    expect(picture.frame({ columns: 100, rows: 10 }, NOW_MS).slice(1)).toEqual([
+      'No tasks.',
+      '1 agent has not returned to the new leader yet: what is there is not listed.',
+    ]);
+  });
+
+  it('of agents has their release, whole, while one runs another than the leader', async () => {
+    const table = async (versions: readonly (string | undefined)[], flags = {}) => {
+      const client = new FakeCluster({ agents: versions.map((mesoctl_version, i) => agentOf(i, { mesoctl_version })) });
+      const console = new FakeConsole({ columns: 80 });
+      const session = { client, console, timeoutMs: 5000, nowMs: () => NOW_MS };
+      await printList(AGENTS, listOptionsOf({ ...FLAGS, ...flags }, 'agents'), session);
+      return console.stdout;
+    };
+    const long = '0.9.0-dev.20261226084300+abc1234';
+    expect(await table([INFO.version, undefined])).not.toContain('VERSION');
+    expect(await table([INFO.version], { output: 'wide' })).toContain('VERSION');
+    expect(await table([INFO.version, long])).toContain(long);
+    expect(await table([long, INFO.version, long], { limit: 1, sort: '-version' })).toMatch(/ VERSION\n.* 0\.9\.1\n$/);
+    expect(await table([long], { columns: 'host' })).toBe('HOST\nnode-0\n');
   });
 
   it('gives whole ids and all fields to programs', async () => {

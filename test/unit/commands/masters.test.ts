@@ -69,12 +69,12 @@ describe('master list', () => {
     ];
     const { stdout, stderr } = await print();
     expect(stdout.split('\n')).toEqual([
-      'NAME  RAFT           ROLE     STATE          LAG  ID',
-      'm1    10.0.0.1:5060  voter    connected        3  m1c4f1a2',
-      'm2    10.0.0.2:5060  leader   connected        -  m2c4f1a2',
-      'm3    10.0.0.3:5060  voter    silent 3s      115  m3c4f1a2',
-      'm4    10.0.0.4:5060  learner  connected        3  m4c4f1a2',
-      'm5    10.0.0.5:5060  leaving  not connected    3  m5c4f1a2',
+      'NAME  RAFT           ROLE     STATE          LAG  ID        VERSION',
+      'm1    10.0.0.1:5060  voter    connected        3  m1c4f1a2  0.1.0',
+      'm2    10.0.0.2:5060  leader   connected        -  m2c4f1a2  0.1.0',
+      'm3    10.0.0.3:5060  voter    silent 3s      115  m3c4f1a2  -',
+      'm4    10.0.0.4:5060  learner  connected        3  m4c4f1a2  0.1.0',
+      'm5    10.0.0.5:5060  leaving  not connected    3  m5c4f1a2  -',
       '',
     ]);
     expect(stderr).toBe('');
@@ -93,6 +93,38 @@ describe('master list', () => {
     expect((await print({ output: 'yaml' })).stdout).toMatch(/^- name: m1\n/);
     await expect(print({ columns: 'term' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     expect((await print({}, { columns: 80 })).stderr).toBe('3 voters survive the loss of 1\n');
+  });
+
+  it('has the releases that the leader tells', async () => {
+    const [, m2] = masters.members;
+    const told = { features: 4, version: '7.1.0+abc1234' };
+    masters.members = [
+      memberOf('m1', told),
+      memberOf('m2', { ...m2, ...told }),
+      memberOf('m3', { ...told, silent_seconds: 2 }),
+    ];
+    expect(await jsonOf()).toMatchObject(
+      [told.version, told.version, null].map((mesoctl_version) => ({ mesoctl_version })),
+    );
+  });
+
+  it('asks the other masters for releases that an old leader does not know', async () => {
+    const [, m2] = masters.members;
+    const later = { features: 4 };
+    masters.members = [memberOf('m1', later), memberOf('m2', m2), memberOf('m3', later), memberOf('m4', later)];
+    const [telling, older] = [await FakeMasters.start(), await FakeMasters.start()];
+    telling.members = [memberOf('m1', { ...FOLLOWER, version: '7.1.0' })];
+    older.members = [memberOf('m3', FOLLOWER)];
+    older.version = '7.0.0';
+    try {
+      const { stdout } = await print(
+        { columns: 'name,version', 'no-header': true },
+        { masters: [masters, telling, older].map(({ address }) => address).join() },
+      );
+      expect(stdout).toBe('m1    7.1.0\nm2    0.1.0\nm3    7.0.0\nm4    -\n');
+    } finally {
+      await Promise.all([telling.close(), older.close()]);
+    }
   });
 
   it('asks the leader that another one names', async () => {

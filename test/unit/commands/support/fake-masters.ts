@@ -33,6 +33,8 @@ export class FakeMasters {
   /** HOST:PORT of the leader, where that is another one. */
   leaderAt: string | undefined;
   clusterId: string | undefined = INFO.cluster_id;
+  /** Of `GET /version`. */
+  version = '0.1.0';
   /** What a change is answered with instead. */
   refusal: Refusal | undefined;
   /** Changes are carried out, and the connection is cut instead of an answer. */
@@ -70,7 +72,8 @@ export class FakeMasters {
 
   #answer({ call, path }: Seen, response: ServerResponse): void {
     const leadsElsewhere = this.leaderAt !== undefined || !this.members.some(({ self, leader }) => self && leader);
-    if (leadsElsewhere && call.type !== 'MEMBERS') this.#redirect(path, response);
+    if (path === '/version') response.end(JSON.stringify({ mesoctl_version: this.version }));
+    else if (leadsElsewhere && call.type !== 'MEMBERS') this.#redirect(path, response);
     else if (path.endsWith('/snapshot')) this.#sendSnapshot(response);
     else if (call.type === 'GET_INFO') reply(response, { type: 'GET_INFO', info: INFO });
     else if (call.type === 'MEMBERS') reply(response, { type: 'MEMBERS', members: this.#picture() });
