@@ -2,9 +2,12 @@
  * A cluster of the released version with something in it, whose masters and agents are replaced by those of today one after the other, and
  * what must hold after every step. Commands of both versions are used all the way.
  */
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { FIRST_RELEASE } from '../../src/base/release.js';
+import { readProductVersion } from '../../src/daemon/http/version.js';
 import { findLeader } from '../failover/api.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
@@ -35,6 +38,8 @@ const BOTH = [
 ] as const;
 const GOOD_STATES: ReadonlySet<string> = new Set(['TASK_STAGING', 'TASK_STARTING', 'TASK_RUNNING']);
 const SETTLED_MS = 60_000;
+/** Of a version that meets the directory of a newer one. */
+const REFUSAL = /WORK_DIR_NEWER|newer version of mesoctl/;
 
 export interface RollingOptions {
   /** How many; undefined: one that is told of no others. */
@@ -109,6 +114,42 @@ export class RollingCluster {
     await daemon.restart();
   }
 
+  /** Replaces it by the released version. Resolves with whether that starts, which is what `upgrade check` has said before. */
+  async goBack(daemon: Daemon, end: 'stop' | 'kill'): Promise<boolean> {
+    const said = (await this.askUpgrade()).back[`${daemon.kind}s`];
+    const hasStarted = await this.replace(daemon, 'old', end).then(
+      () => true,
+      (error: Error) => {
+        if (!REFUSAL.test(error.message)) throw error;
+        return false;
+      },
+    );
+    assert.deepEqual(
+      { to: said.to, possible: said.possible },
+      { to: FIRST_RELEASE, possible: hasStarted },
+      said.reason,
+    );
+    return hasStarted;
+  }
+
+  /** What `upgrade check` says when one may go on; the releases and the next step in it are those of this cluster. */
+  async askUpgrade(): Promise<Json> {
+    const said = JSON.parse(await this.run('new', 'upgrade', 'check', '--wait', '--timeout', '50secs', '--json'));
+    const isOld = (daemon: Daemon) => this.ageOf(daemon) === 'old';
+    assert.deepEqual(
+      said.masters.map(({ mesoctl_version }: Json) => mesoctl_version),
+      this.masters.map((master) => (isOld(master) ? FIRST_RELEASE : readProductVersion())),
+    );
+    const left = said.masters.filter(({ mesoctl_version }: Json) => mesoctl_version === FIRST_RELEASE);
+    const due = left.length === 1 ? left : left.filter(({ leader }: Json) => !leader);
+    const agents = left.length === 0 ? this.agents.filter(isOld).length : 0;
+    assert.deepEqual(
+      [said.verdict, said.next.masters, said.next.agents],
+      [left.length + agents === 0 ? 'DONE' : 'GO', due.map(({ name }: Json) => name), agents],
+    );
+    return said;
+  }
+
   /** Leadership goes to that master by the command of the other version. */
   async transferTo(master: Daemon): Promise<void> {
     await this.run(this.ageOf(master) === 'old' ? 'new' : 'old', 'master', 'transfer', master.name);
@@ -122,6 +163,7 @@ export class RollingCluster {
     const leader = await this.leader();
     if (this.masters.some((master) => this.ageOf(master) !== this.ageOf(leader)))
       this.ledOthers.add(this.ageOf(leader));
+    await this.askUpgrade();
     const commands = Array.from({ length: this.#commandsPerStep }, () => this.#takeCommand());
     for (const age of ['old', 'new'] as const) {
       const printed = await Promise.all(commands.map((words) => this.run(age, ...words, '--json')));

@@ -3,6 +3,7 @@
  * Run: node --import tsx test/upgrade/run.ts [--full]; --full tries every command at every step, and
  * does it all again with kill -9. Needs a built dist/ and the whole history of git.
  */
+import assert from 'node:assert/strict';
 import { Tier } from '../harness/tier.mjs';
 import { checkDriver } from './driver.js';
 import { checkLending } from './lending.js';
@@ -14,8 +15,6 @@ import { checkUserNamespaces } from './user-namespaces.js';
 
 const DEADLINE_MS = 10 * 60_000;
 const isFull = process.argv.includes('--full');
-/** Of a version that meets the directory of a newer one. */
-const REFUSAL = /WORK_DIR_NEWER|newer version of mesoctl/;
 const COMMANDS_PER_STEP = isFull ? 10 : 3;
 const tier = new Tier('upgrade', undefined);
 let released: ReleasedCheckout | undefined;
@@ -40,6 +39,19 @@ async function stopCluster(): Promise<void> {
   const stopped = cluster;
   cluster = undefined;
   await stopped?.stop();
+}
+
+/** And forth again. Resolves with whether the released version started. */
+async function sendFollowerBack(end: 'stop' | 'kill'): Promise<boolean> {
+  const rolling = current();
+  const leader = await rolling.leader();
+  const follower = rolling.masters.find((master) => master !== leader);
+  if (follower === undefined) throw new Error('no follower');
+  const hasStarted = await rolling.goBack(follower, end);
+  if (hasStarted) await rolling.check();
+  await rolling.replace(follower, 'new', end);
+  await rolling.check();
+  return hasStarted;
 }
 
 /** Masters first, a follower before the leader, as an operator would; then agents. */
@@ -70,7 +82,7 @@ function addRollingUpgrade(end: 'stop' | 'kill'): void {
     await rolling.transferTo(other);
     await rolling.change();
     await rolling.exchangeSnapshots();
-    await rolling.replace(first, 'old', end);
+    assert(await rolling.goBack(first, end), 'it was refused');
     await rolling.check();
     await rolling.replace(first, 'new', end);
     await rolling.check();
@@ -94,6 +106,8 @@ function addRollingUpgrade(end: 'stop' | 'kill'): void {
   });
   add(`the agents are replaced, and their tasks run on${how}`, async () => {
     const rolling = current();
+    const { possible, lasting } = (await rolling.askUpgrade()).back.agents;
+    assert.deepEqual({ possible, lasting }, { possible: true, lasting: false });
     for (const agent of rolling.agents) {
       await rolling.replace(agent, 'new', end);
       await rolling.check();
@@ -105,32 +119,22 @@ function addRollingUpgrade(end: 'stop' | 'kill'): void {
     const rolling = current();
     const [agent] = rolling.agents;
     if (agent === undefined) throw new Error('no agent');
-    const refusal = await rolling.replace(agent, 'old', end).then(
-      () => undefined,
-      (error: Error) => error,
-    );
-    if (refusal === undefined || !REFUSAL.test(refusal.message)) throw refusal ?? new Error('it was not refused');
+    assert(!(await rolling.goBack(agent, end)), 'it was not refused');
     await rolling.replace(agent, 'new', end);
     await rolling.check();
     return undefined;
   });
-  add(`a master that goes back after that works or says why not, and harms nothing${how}`, async () => {
-    const rolling = current();
-    const leader = await rolling.leader();
-    const follower = rolling.masters.find((master) => master !== leader);
-    if (follower === undefined) throw new Error('no follower');
-    const refusal = await rolling.replace(follower, 'old', end).then(
-      () => undefined,
-      (error: Error) => error,
-    );
-    if (refusal !== undefined && !REFUSAL.test(refusal.message)) throw refusal;
-    await rolling.check();
-    await rolling.replace(follower, 'new', end);
-    await rolling.check();
-    return refusal === undefined ? 'it works' : 'it refuses';
+  add(`a master can go back after that, and harms nothing${how}`, async () => {
+    assert(await sendFollowerBack(end), 'it was refused');
+    return undefined;
   });
   add(`frameworks store what they like when all masters are new${how}`, async () => {
     await checkStore(current().masters, []);
+    return undefined;
+  });
+  add(`a master that goes back then says why not, and harms nothing${how}`, async () => {
+    assert.deepEqual((await current().askUpgrade()).registry.contents, ['STORE']);
+    assert(!(await sendFollowerBack(end)), 'it was not refused');
     return undefined;
   });
   add(`the cluster stops${how}`, async () => {

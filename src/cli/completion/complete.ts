@@ -21,6 +21,7 @@ export type LiveKind =
   | 'OFFERS'
   | 'ROLES'
   | 'MASTERS'
+  | 'MACHINES'
   | 'CONTEXTS'
   | 'USERS'
   | 'TOKENS'
@@ -97,6 +98,7 @@ const LIVE_KINDS: Readonly<Record<string, LiveKind>> = {
   OFFER: 'OFFERS',
   ROLE: 'ROLES',
   MASTER: 'MASTERS',
+  MACHINE: 'MACHINES',
   CONTEXT: 'CONTEXTS',
   ACCOUNT: 'USERS',
   TOKEN: 'TOKENS',

@@ -102,11 +102,14 @@ async function ask(
     if (kind === 'MASTERS') return { known: mastersOf(await client.members({ signal })), isWhole: true };
     const accounts = await accountNames(client, kind, signal);
     if (accounts !== undefined) return { known: accounts, isWhole: true };
+    const members = kind === 'MACHINES' ? mastersOf(await client.members({ signal })) : [];
+    const sought = kind === 'MACHINES' ? 'AGENTS' : (kind as Findable);
     const { total, matches = [] } = await client.find(
-      { kind: kind as Findable, reference, limit: LIMIT, complete: true },
+      { kind: sought, reference, limit: LIMIT, complete: true },
       { signal },
     );
-    return { known: matches.flatMap((match) => knownOf(kind, match)), isWhole: total <= matches.length };
+    const known = [...members, ...matches.flatMap((match) => knownOf(sought, match))];
+    return { known, isWhole: total <= matches.length };
   } finally {
     client.close();
   }
@@ -114,7 +117,7 @@ async function ask(
 
 type Findable = Exclude<
   LiveQuestion['kind'],
-  'APPS' | 'JOBS' | 'MASTERS' | 'SANDBOX_PATHS' | 'USERS' | 'TOKENS' | 'NODES'
+  'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'USERS' | 'TOKENS' | 'NODES'
 >;
 
 /** Of secured clusters; undefined: it is of another kind. */

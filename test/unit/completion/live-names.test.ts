@@ -118,6 +118,25 @@ describe('liveNames', () => {
     }
   });
 
+  it('offers masters and agents as machines', async () => {
+    master.handler = ({ call }, response) => {
+      const members = {
+        term: 1,
+        commit_index: 1,
+        last_index: 1,
+        members: [memberOf('m1', { self: true, leader: true })],
+      };
+      const agent = { agent_id: { value: 'a-S1' }, state: 'ACTIVE', hostname: 'mars' } as const;
+      const answer: extension.Response =
+        call.type === 'MEMBERS'
+          ? { type: 'MEMBERS', members }
+          : { type: 'FIND', find: { total: 1, matches: [{ agent }] } };
+      response.writeHead(200, { 'Content-Type': 'application/x-protobuf' });
+      response.end(encodeProtobuf(extension.Response, answer));
+    };
+    expect((await names('m', 'MACHINES')).map(({ value }) => value)).toEqual(['m1', 'mars']);
+  });
+
   it('has none when nobody answers in time, and when nobody is there', async () => {
     master.handler = () => undefined;
     const surroundings = { env: { XDG_CACHE_HOME: home }, nowUnixMs: () => now };

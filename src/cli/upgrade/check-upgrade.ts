@@ -1,0 +1,83 @@
+/** `upgrade check`: asks, with `--wait` until one may go on, prints, and says by the exit status whether one may. */
+import { EXIT_STATUS_OF_ERROR, MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isVersion } from '../../base/release.js';
+import { formatSpan } from '../../base/text/format.js';
+import { pause } from '../../client/back-off.js';
+import { readProductVersion } from '../../daemon/http/version.js';
+import { sanitize } from '../../views/text/width.js';
+import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { Progress } from '../progress.js';
+import { judgeUpgrade } from './judge-upgrade.js';
+import { findMachine, type ReleasesClient, readReleases } from './read-releases.js';
+import { type UpgradeReport, upgradeRecord, upgradeText } from './upgrade-report.js';
+
+export interface UpgradeCheckFlags extends SessionFlags {
+  readonly output?: Exclude<OutputForm, 'wide' | 'name'> | undefined;
+  readonly json: boolean;
+  readonly to?: string | undefined;
+  readonly wait: boolean;
+}
+
+type Look = (signal: AbortSignal) => Promise<UpgradeReport>;
+
+const POLL_MS = 500;
+/** What a master that is started again causes. */
+const PASSING: ReadonlySet<MesoErrorCode> = new Set(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'] as const);
+
+/** `name`: of a master or an agent. Returns the exit status. */
+export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags): Promise<number> {
+  const form = outputFormOf(flags);
+  const { to } = flags;
+  if (to !== undefined && !isVersion(to))
+    throw new MesoError('BAD_INPUT', `--to: "${to}" is no version, such as 1.2.0 or 1.2.0+abc1234`, {
+      suggestions: ['mesoctl --version, where the wanted release is installed'],
+    });
+  const own = readProductVersion();
+  return withSession(flags, async (session) => {
+    const { client, console, timeoutMs } = session;
+    const look: Look = async (signal) => {
+      const cluster = await readReleases(client, signal);
+      const machine = name === undefined ? undefined : await findMachine(client, name, { cluster, signal });
+      return { cluster, machine, judgement: judgeUpgrade(cluster, { own, to, machine }) };
+    };
+    const report = await (flags.wait
+      ? waitForTurn(look, session)
+      : withinTimeout(timeoutMs, 'the releases of the cluster', look));
+    const isData = form === 'json' || form === 'yaml';
+    await console.print(isData ? await formatDocument(form, upgradeRecord(report)) : upgradeText(report));
+    const { verdict } = report.judgement;
+    return verdict === 'GO' || verdict === 'DONE' ? 0 : EXIT_STATUS_OF_ERROR.REFUSED;
+  });
+}
+
+/** Rejects with TIMEOUT, and what was waited for. */
+async function waitForTurn(look: Look, { console, nowMs, timeoutMs }: Session<ReleasesClient>): Promise<UpgradeReport> {
+  let why = 'no master has answered';
+  const progress = new Progress(console, `Waiting: ${why}`, nowMs);
+  try {
+    return await withinTimeout(timeoutMs, 'its turn', async (signal) => {
+      for (;;) {
+        const found = await look(signal).catch(keepPassing);
+        if (!(found instanceof MesoError) && found.judgement.verdict !== 'WAIT') return found;
+        const reasons = found instanceof MesoError ? [found] : found.judgement.reasons;
+        why = sanitize(reasons.map(({ message }) => message.replace(/\.$/, '')).join('; '));
+        progress.update(`Waiting: ${why}`);
+        await pause(POLL_MS, signal);
+        signal.throwIfAborted();
+      }
+    });
+  } catch (error) {
+    if (!(error instanceof MesoError) || error.code !== 'TIMEOUT') throw error;
+    throw new MesoError('TIMEOUT', `do not go on; after ${formatSpan(timeoutMs)} still: ${why}`, {
+      suggestions: ['mesoctl upgrade check', '--timeout 10mins to wait longer'],
+    });
+  } finally {
+    progress.end();
+  }
+}
+
+function keepPassing(error: unknown): MesoError {
+  if (error instanceof MesoError && PASSING.has(error.code)) return error;
+  throw error;
+}

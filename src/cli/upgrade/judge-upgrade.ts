@@ -1,0 +1,151 @@
+/**
+ * What may be upgraded next. Pure.
+ *
+ * No agent is to be newer than a master: so masters go first, one at a time and the leader last, and on the way back agents do.
+ */
+import { compareVersions, isBuildOf } from '../../base/release.js';
+import { leaderOf, majorityOf, votersOf } from '../../views/facts/member-rows.js';
+import {
+  type AgentGroup,
+  agentsWith,
+  agentVersions,
+  type ClusterReleases,
+  countOf,
+  type Machine,
+  masterVersions,
+  newestFirst,
+} from './cluster-releases.js';
+import { type Finding, findObstacles } from './obstacles.js';
+import { type WayBack, wayBackOfAgents, wayBackOfMasters } from './way-back.js';
+import { agentsText } from './words.js';
+
+export interface UpgradeQuestion {
+  /** The release of this command. */
+  readonly own: string;
+  /** undefined: the newest that is known. */
+  readonly to?: string | undefined;
+  readonly machine?: Machine | undefined;
+}
+
+export type Step =
+  | {
+      readonly kind: 'masters';
+      /** Any one of them. */
+      readonly names: readonly string[];
+      /** Set when it is the leader's turn: who can lead instead. */
+      readonly transferTo?: string | undefined;
+      /** The others are no majority. */
+      readonly pauses: boolean;
+    }
+  | { readonly kind: 'agents'; readonly groups: readonly AgentGroup[] };
+
+interface Decision {
+  /** REFUSED: no waiting helps. */
+  readonly verdict: 'GO' | 'DONE' | 'WAIT' | 'REFUSED';
+  /** Of WAIT and REFUSED. */
+  readonly reasons: readonly Finding[];
+  /** Of the whole cluster, also where one machine is asked about; undefined: nothing may be stopped, or nothing is left. */
+  readonly next?: Step | undefined;
+}
+
+export interface Judgement extends Decision {
+  readonly target: string;
+  readonly warnings: readonly Finding[];
+  readonly back: { readonly masters: WayBack; readonly agents: WayBack };
+}
+
+export function judgeUpgrade(cluster: ClusterReleases, { own, to, machine }: UpgradeQuestion): Judgement {
+  const known = newestFirst([own, ...masterVersions(cluster), ...agentVersions(cluster)]);
+  const target = to ?? known[0] ?? own;
+  const back = {
+    masters: wayBackOfMasters(cluster, { own, target }),
+    agents: wayBackOfAgents(cluster, { own, target }),
+  };
+  const about = { target, back, warnings: findWarnings(cluster, target, known) };
+  const refusals = findRefusals(cluster, target, back);
+  if (refusals.length > 0) return { ...about, verdict: 'REFUSED', reasons: refusals };
+  const obstacles = findObstacles(cluster);
+  if (obstacles.length > 0) return { ...about, verdict: 'WAIT', reasons: obstacles };
+  const next = nextStep(cluster, target);
+  return { ...about, ...(machine === undefined ? decideAll(next) : decideOne(machine, next, cluster, target)) };
+}
+
+function nextStep(cluster: ClusterReleases, target: string): Step | undefined {
+  const newer = agentsWith(cluster, (version) => compareVersions(version, target) > 0);
+  if (newer.length > 0) return { kind: 'agents', groups: newer };
+  const { masters } = cluster;
+  const left = masters.map(({ member }) => member).filter(({ version = '' }) => !isBuildOf(version, target));
+  const voters = votersOf(masters).length;
+  const pauses = voters - 1 < majorityOf(voters);
+  const standbys = left.filter(({ leader }) => !leader).map(({ name }) => name);
+  if (standbys.length > 0) return { kind: 'masters', names: standbys, pauses };
+  if (left.length > 0) {
+    const transferTo = pauses ? undefined : masters.find(({ member }) => !member.leader)?.member.name;
+    return { kind: 'masters', names: left.map(({ name }) => name), transferTo, pauses };
+  }
+  const groups = agentsWith(cluster, (version) => !isBuildOf(version, target));
+  return groups.length === 0 ? undefined : { kind: 'agents', groups };
+}
+
+function decideAll(next: Step | undefined): Decision {
+  if (next === undefined) return { verdict: 'DONE', reasons: [] };
+  if (next.kind === 'masters' || next.groups.some(({ connected }) => connected > 0))
+    return { verdict: 'GO', reasons: [], next };
+  return wait('AGENT_AWAY', `what is left is disconnected: ${agentsText(countOf(next.groups))}`);
+}
+
+function decideOne(machine: Machine, next: Step | undefined, cluster: ClusterReleases, target: string): Decision {
+  const { name } = machine;
+  if (machine.kind === 'agent' && machine.isAway) return { ...wait('AGENT_AWAY', `${name} is not connected`), next };
+  const { version = '' } =
+    machine.kind === 'agent' ? machine : (cluster.masters.find(({ member }) => member.name === name)?.member ?? {});
+  if (next === undefined || isBuildOf(version, target)) return { verdict: 'DONE', reasons: [], next };
+  const isNext =
+    next.kind === 'masters'
+      ? machine.kind === 'master' && next.names.includes(name)
+      : machine.kind === 'agent' && next.groups.some((group) => group.version === version);
+  if (isNext) return { verdict: 'GO', reasons: [], next };
+  if (next.kind === 'agents') return { ...wait('NOT_ITS_TURN', `agents that are newer than ${target} go first`), next };
+  const leads = machine.kind === 'master' && leaderOf(cluster.masters)?.name === name;
+  const first = next.names.join(', ');
+  const message = leads
+    ? `${name} leads: upgrade ${first} first, or mesoctl master transfer ${next.names[0]}`
+    : `masters go first: ${first}`;
+  return { ...wait('NOT_ITS_TURN', message), next };
+}
+
+function wait(code: string, message: string): Decision {
+  return { verdict: 'WAIT', reasons: [{ code, message }] };
+}
+
+/** Where the target is older than what runs, and would not start there. */
+function findRefusals(cluster: ClusterReleases, target: string, back: Judgement['back']): readonly Finding[] {
+  const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
+  return (['masters', 'agents'] as const)
+    .filter((kind) => back[kind].isOpen === false && versions[kind].some((one) => compareVersions(one, target) > 0))
+    .map((kind) => ({ code: 'NO_WAY_BACK', message: `${kind} cannot go back to ${target}` }));
+}
+
+function findWarnings(cluster: ClusterReleases, target: string, known: readonly string[]): readonly Finding[] {
+  const warnings: Finding[] = [];
+  const oldest = masterVersions(cluster).at(-1);
+  const ahead = countOf(agentsWith(cluster, (version) => oldest !== undefined && compareVersions(version, oldest) > 0));
+  if (ahead > 0)
+    warnings.push({
+      code: 'AGENTS_NEWER',
+      message: `a master runs ${oldest}, which is older than ${agentsText(ahead)}`,
+    });
+  const others = known.filter((version) => compareVersions(version, target) === 0 && !isBuildOf(version, target));
+  if (others.length > 0)
+    warnings.push({
+      code: 'ORDER_UNKNOWN',
+      message: `whether ${target} is newer than ${others.join(', ')} is not known: --to chooses the build`,
+    });
+  const unreachable = cluster.agents?.unreachable ?? 0;
+  if (unreachable > 0)
+    warnings.push({
+      code: 'AGENTS_UNREACHABLE',
+      message: `unreachable, and so not judged: ${agentsText(unreachable)}`,
+    });
+  return warnings;
+}

@@ -1,0 +1,40 @@
+/** What has to pass before any machine is stopped, whatever it runs. Pure. */
+import { formatCount } from '../../base/text/format.js';
+import { stateText } from '../../views/facts/member-columns.js';
+import { type MemberRow, toleranceOf, votersOf } from '../../views/facts/member-rows.js';
+import type { ClusterReleases } from './cluster-releases.js';
+import { agentsText } from './words.js';
+
+/** docs/schemas/upgrade-check.json has the codes. */
+export interface Finding {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** More than are on their way to a master that keeps up. Entries of the log. */
+const MAX_LAG = 100;
+
+export function findObstacles({ masters, agents }: ClusterReleases): readonly Finding[] {
+  if (agents === undefined) return [{ code: 'NO_LEADER', message: 'no leader answers' }];
+  const obstacles = masters.flatMap((row) => obstacleOf(row) ?? []);
+  const { away, survives } = toleranceOf(votersOf(masters));
+  if (away > 0 && survives === 0)
+    obstacles.push({ code: 'QUORUM', message: 'to stop another master would leave no majority' });
+  if (agents.awaited > 0)
+    obstacles.push({ code: 'AGENTS_AWAITED', message: `the new leader still awaits ${agentsText(agents.awaited)}` });
+  return obstacles;
+}
+
+function obstacleOf(row: MemberRow): Finding | undefined {
+  const { member, state, lag = 0 } = row;
+  const { name, role } = member;
+  if (state !== 'connected') return { code: 'MASTER_AWAY', message: `${name} is ${stateText(row)}` };
+  if (role !== 'VOTER')
+    return { code: 'MEMBERS_CHANGE', message: `${name} ${role === 'LEAVING' ? 'is leaving' : 'does not vote yet'}` };
+  if (lag > MAX_LAG) return { code: 'MASTER_BEHIND', message: `${name} is ${formatCount(lag)} entries behind` };
+  if (member.version !== undefined) return undefined;
+  return {
+    code: 'RELEASE_UNKNOWN',
+    message: `the leader does not know the release of ${name}: name all masters in --master`,
+  };
+}

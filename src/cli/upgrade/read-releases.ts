@@ -1,0 +1,98 @@
+/** Asks the masters for what an upgrade is judged by. */
+import { MesoError } from '../../base/error.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
+import { rowsWithReleases } from '../master/member-releases.js';
+import type { AgentReleases, ClusterReleases, Machine } from './cluster-releases.js';
+
+export type ReleasesClient = Pick<OperatorClient, 'find' | 'getReleases' | 'members' | 'memberVersions' | 'watch'>;
+
+/** As many as a leader names. */
+const NAMED_HOSTS = 3;
+const AWAY: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
+
+/** Rejects where no master answers; that none leads is an answer. */
+export async function readReleases(client: ReleasesClient, signal: AbortSignal): Promise<ClusterReleases> {
+  const first = await client.members({ signal });
+  const led = first.isLeader ? await askLeader(client, signal) : undefined;
+  // Again, for a master is stopped by it: to count agents may take long, and a new leader awaits them all.
+  const seen = await client.members({ signal });
+  const masters = await rowsWithReleases(client, seen, signal);
+  const isSameLeader = seen.isLeader && seen.members.term === first.members.term;
+  return isSameLeader && led !== undefined ? { masters, ...led } : { masters, agents: undefined, registry: undefined };
+}
+
+/** undefined: it leads no more, and nobody else does. */
+async function askLeader(
+  client: ReleasesClient,
+  signal: AbortSignal,
+): Promise<Omit<ClusterReleases, 'masters'> | undefined> {
+  try {
+    const { agents = [], registry_contents: contents = [], ...told } = await client.getReleases({ signal });
+    const groups = agents.map(({ hostnames = [], ...group }) => ({ ...group, hostnames }));
+    return {
+      agents: { groups, awaited: told.awaited_agents, unreachable: told.unreachable_agents },
+      registry: { format: told.registry_format, contents },
+    };
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    if (error.details.status === 501) return { agents: await countAgents(client, signal), registry: undefined };
+    if (error.code === 'NO_LEADER') return undefined;
+    throw error;
+  }
+}
+
+/** For a leader that is too old to count them itself. */
+async function countAgents(client: ReleasesClient, signal: AbortSignal): Promise<AgentReleases> {
+  const agents = new Map<string, api.Agent>();
+  for await (const event of client.watch({ kinds: ['AGENTS'], snapshot_only: true }, signal)) {
+    if (event.type === 'SUBSCRIBED') agents.clear();
+    if (event.type === 'SNAPSHOT')
+      for (const agent of event.snapshot?.agents ?? []) agents.set(agent.agent_id.value, agent);
+  }
+  signal.throwIfAborted();
+  const groups = new Map<string | undefined, { connected: number; disconnected: number; hostnames: string[] }>();
+  const absent = { RECOVERED: 0, UNREACHABLE: 0 };
+  for (const { state, hostname = '', mesoctl_version: version } of agents.values()) {
+    if (state === 'RECOVERED' || state === 'UNREACHABLE') {
+      absent[state]++;
+      continue;
+    }
+    const group = groups.get(version) ?? { connected: 0, disconnected: 0, hostnames: [] };
+    groups.set(version, group);
+    if (state === 'DISCONNECTED') group.disconnected++;
+    else if (group.connected++ < NAMED_HOSTS) group.hostnames.push(hostname);
+  }
+  return {
+    groups: Array.from(groups, ([version, group]) => ({ version, ...group })),
+    awaited: absent.RECOVERED,
+    unreachable: absent.UNREACHABLE,
+  };
+}
+
+/** A master of that name, else an agent; undefined: only a leader could say. Rejects with NOT_FOUND or AMBIGUOUS. */
+export async function findMachine(
+  client: ReleasesClient,
+  name: string,
+  { cluster, signal }: { readonly cluster: ClusterReleases; readonly signal: AbortSignal },
+): Promise<Machine | undefined> {
+  const masters = cluster.masters.map(({ member }) => member.name);
+  if (masters.includes(name)) return { kind: 'master', name };
+  if (cluster.agents === undefined) return undefined;
+  try {
+    const { agent } = await findOne(client, AGENT_REFERENCE, name, { signal });
+    const isAway = agent === undefined || AWAY.has(agent.state);
+    return { kind: 'agent', name: agent?.hostname ?? name, version: agent?.mesoctl_version, isAway };
+  } catch (error) {
+    if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+    throw new MesoError(
+      'NOT_FOUND',
+      `${error.message.replace(/([^.?])$/, '$1.')} The masters are ${masters.join(', ')}.`,
+      {
+        details: { ...error.details, masters },
+        suggestions: error.suggestions,
+      },
+    );
+  }
+}

@@ -1,0 +1,166 @@
+/** What `upgrade check` prints, for people and for programs. Pure. */
+import { compareVersions } from '../../base/release.js';
+import { formatCount } from '../../base/text/format.js';
+import { stateText } from '../../views/facts/member-columns.js';
+import type { MemberRow } from '../../views/facts/member-rows.js';
+import { sanitize } from '../../views/text/width.js';
+import { type AgentGroup, type ClusterReleases, countOf, type Machine } from './cluster-releases.js';
+import type { Judgement, Step } from './judge-upgrade.js';
+import type { WayBack } from './way-back.js';
+import { agentsText } from './words.js';
+
+export interface UpgradeReport {
+  readonly cluster: ClusterReleases;
+  readonly machine: Machine | undefined;
+  readonly judgement: Judgement;
+}
+
+type Section = readonly [label: string, lines: readonly string[]];
+
+const LABEL_WIDTH = 9;
+const UNKNOWN = 'unknown';
+/** Lines of agents; the rest are counted. */
+const MAX_GROUPS = 8;
+
+export function upgradeText(report: UpgradeReport): string {
+  const { cluster, judgement } = report;
+  const { back, target, warnings } = judgement;
+  const sections: readonly Section[] = [
+    ['MASTERS', masterLines(cluster.masters)],
+    ['AGENTS', agentLines(cluster)],
+    ['TARGET', [target]],
+    ['WARNING', warnings.map(({ message }) => message)],
+    verdictSection(report),
+    ['BACK', [backLine('masters', back.masters), backLine('agents', back.agents)]],
+  ];
+  return sections
+    .flatMap(([label, lines]) =>
+      lines.map((line, i) => `${(i === 0 ? label : '').padEnd(LABEL_WIDTH)}${sanitize(line)}\n`),
+    )
+    .join('');
+}
+
+function masterLines(masters: readonly MemberRow[]): readonly string[] {
+  const versions = [...new Set(masters.map(({ member }) => member.version))].sort(byAge);
+  const names = (version: string | undefined) =>
+    masters.filter(({ member }) => member.version === version).map(masterText);
+  return aligned(versions.map((version) => [version ?? UNKNOWN, names(version).join(', ')]));
+}
+
+function masterText(row: MemberRow): string {
+  const { name, leader } = row.member;
+  if (row.state !== 'connected') return `${name} (${stateText(row)})`;
+  return leader ? `${name} (leader)` : name;
+}
+
+function agentLines({ agents }: ClusterReleases): readonly string[] {
+  if (agents === undefined) return ['only a leader knows'];
+  const groups = sortedGroups(agents.groups);
+  const rest = groups.slice(MAX_GROUPS);
+  const rows = groups.slice(0, MAX_GROUPS).map((group) => {
+    const away = group.disconnected === 0 ? '' : `, ${formatCount(group.disconnected)} disconnected`;
+    const why = group.version === undefined ? ' (this leader does not say)' : '';
+    return [group.version ?? UNKNOWN, `${formatCount(countOf([group]))}${away}${why}`] as const;
+  });
+  const others = [
+    [`${rest.length} others`, countOf(rest)],
+    ['awaited', agents.awaited],
+    ['unreachable', agents.unreachable],
+  ] as const;
+  const lines = aligned([
+    ...rows,
+    ...others.filter(([, count]) => count > 0).map(([what, count]) => [what, formatCount(count)] as const),
+  ]);
+  return lines.length === 0 ? ['none'] : lines;
+}
+
+function verdictSection({ machine, judgement: { verdict, reasons, next, target } }: UpgradeReport): Section {
+  if (verdict === 'WAIT' || verdict === 'REFUSED') return [verdict, reasons.map(({ message }) => message)];
+  if (verdict === 'DONE' || next === undefined)
+    return ['DONE', [machine === undefined ? 'nothing is left to upgrade' : `${machine.name} runs ${target}`]];
+  const who = machine === undefined ? stepText(next) : `${machine.kind} ${machine.name} may be stopped now`;
+  return ['NEXT', [who, ...adviceOf(next, machine === undefined ? target : undefined)]];
+}
+
+function stepText(step: Step): string {
+  if (step.kind === 'masters')
+    return `master ${step.names.join(' or ')}${step.names.length > 1 ? ', one at a time' : ''}`;
+  const hosts = step.groups.flatMap(({ hostnames }) => hostnames).slice(0, 3);
+  const count = countOf(step.groups);
+  return `${agentsText(count)}: ${hosts.join(', ')}${count > hosts.length ? ', ...' : ''}`;
+}
+
+/** `target`: set where all agents are meant. */
+function adviceOf(step: Step, target: string | undefined): readonly string[] {
+  if (step.kind === 'agents') {
+    const filter = `!version${target?.includes('+') ? '==' : '='}${target}`;
+    return target === undefined ? [] : [`which: mesoctl agent list --filter '${filter}'`];
+  }
+  if (step.pauses) return ['the cluster pauses while it is away: tasks run on, nothing can be launched or changed'];
+  return step.transferTo === undefined
+    ? []
+    : [`it leads; to spare an election, first: mesoctl master transfer ${step.transferTo}`];
+}
+
+function backLine(who: string, { to, isOpen, reason }: WayBack): string {
+  if (isOpen === undefined) return `${who} to ${to}: not known; ${reason}`;
+  return `${who} to ${to}: ${isOpen ? 'yes' : 'no'}, ${reason}`;
+}
+
+function aligned(rows: readonly (readonly [string, string])[]): readonly string[] {
+  const width = Math.max(...rows.map(([first]) => first.length));
+  return rows.map(([first, second]) => `${first.padEnd(width)}  ${second}`);
+}
+
+function sortedGroups(groups: readonly AgentGroup[]): readonly AgentGroup[] {
+  return [...groups].sort((left, right) => byAge(left.version, right.version));
+}
+
+/** Newest first, unknown ones last. */
+function byAge(left: string | undefined, right: string | undefined): number {
+  return compareVersions(right ?? '', left ?? '');
+}
+
+/** docs/schemas/upgrade-check.json */
+export function upgradeRecord({ cluster, machine, judgement }: UpgradeReport): object {
+  const { agents, masters, registry } = cluster;
+  const { back, next, reasons, target, verdict, warnings } = judgement;
+  const step = next?.kind === 'masters' ? next : undefined;
+  return {
+    verdict,
+    target,
+    machine: machine === undefined ? null : { kind: machine.kind, name: machine.name },
+    next: {
+      masters: step?.names ?? [],
+      transfer_to: step?.transferTo ?? null,
+      pauses: step?.pauses ?? false,
+      agents: next?.kind === 'agents' ? countOf(next.groups) : 0,
+    },
+    reasons,
+    warnings,
+    masters: masters.map(({ member, state }) => ({
+      name: member.name,
+      mesoctl_version: member.version ?? null,
+      leader: member.leader,
+      state: state.toUpperCase(),
+    })),
+    agents:
+      agents === undefined
+        ? null
+        : {
+            releases: sortedGroups(agents.groups).map(({ version, connected, disconnected }) => ({
+              mesoctl_version: version ?? null,
+              connected,
+              disconnected,
+            })),
+            awaited: agents.awaited,
+            unreachable: agents.unreachable,
+          },
+    registry: registry ?? null,
+    back: { masters: backRecord(back.masters), agents: backRecord(back.agents) },
+  };
+}
+
+function backRecord({ to, isOpen, isLasting, reason }: WayBack): object {
+  return { to, possible: isOpen ?? null, lasting: isLasting, reason };
+}

@@ -1,0 +1,169 @@
+/** `upgrade check`: what is next, what to wait for and the way back, as tables. */
+import { describe, expect, it } from 'vitest';
+import type { AgentGroup, ClusterReleases, Machine } from '../../../src/cli/upgrade/cluster-releases.js';
+import { OWN_FORMATS } from '../../../src/cli/upgrade/formats.js';
+import { judgeUpgrade, type UpgradeQuestion } from '../../../src/cli/upgrade/judge-upgrade.js';
+import { upgradeRecord, upgradeText } from '../../../src/cli/upgrade/upgrade-report.js';
+import { CHECKPOINT_FORMAT } from '../../../src/daemon/agent/checkpoint/checkpoint-file.js';
+import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
+import { memberRows } from '../../../src/views/facts/member-rows.js';
+import type * as api from '../../../src/wire/gen/mesoctl-api.js';
+import { schemaErrors } from '../../harness/schemas.js';
+import { memberOf } from './support/fake-masters.js';
+
+const OLD = '0.1.0';
+const PREVIEW = '0.2.0-dev.20261226084300+abc1234';
+const NEW = '0.2.0+abc1234';
+const LATER = '0.3.0+def5678';
+const RAISED = { format: 4, contents: ['ACCOUNTS', 'STORE'] } as const;
+const GONE = { connected: false, silent_seconds: undefined };
+
+type Master = string | Partial<api.Response_Member>;
+interface More extends Partial<Omit<ClusterReleases, 'masters'>> {
+  readonly awaited?: number;
+  readonly unreachable?: number;
+}
+
+function group(version: string | undefined, connected: number, disconnected = 0): AgentGroup {
+  return { version, connected, disconnected, hostnames: ['a', 'b', 'c'].slice(0, connected) };
+}
+
+/** The first master leads. */
+function cluster(masters: readonly Master[], groups: readonly AgentGroup[] = [], more: More = {}): ClusterReleases {
+  const members = masters.map((facts, i) =>
+    memberOf(`m${i + 1}`, {
+      leader: i === 0,
+      self: i === 0,
+      ...(typeof facts === 'string' ? { version: facts } : facts),
+    }),
+  );
+  const { awaited = 0, unreachable = 0, ...rest } = more;
+  return {
+    masters: memberRows({ members: { term: 1, commit_index: 812, last_index: 815, members }, isLeader: true }),
+    agents: { groups, awaited, unreachable },
+    registry: { format: 3, contents: [] },
+    ...rest,
+  };
+}
+
+function check(seen: ClusterReleases, question: Partial<UpgradeQuestion> = {}) {
+  const report = { cluster: seen, machine: question.machine, judgement: judgeUpgrade(seen, { own: NEW, ...question }) };
+  const record = upgradeRecord(report);
+  expect(schemaErrors('upgrade-check', record)).toEqual([]);
+  const { verdict, reasons, warnings } = report.judgement;
+  const words = [verdict, ...[...reasons, ...warnings].map(({ code }) => code)].join(' ');
+  return { ...report.judgement, words, record, text: upgradeText(report) };
+}
+
+describe('the next step', () => {
+  it.each<[string, ClusterReleases, string, object, Partial<UpgradeQuestion>?]>([
+    ['standbys first', cluster([OLD, OLD, OLD], [group(undefined, 2)]), 'GO', { masters: ['m2', 'm3'], pauses: false }],
+    ['the leader last', cluster([OLD, NEW, NEW]), 'GO', { masters: ['m1'], transfer_to: 'm2' }],
+    ['a standby behind a new leader', cluster([NEW, NEW, OLD]), 'GO', { masters: ['m3'], transfer_to: null }],
+    ['a single master', cluster([OLD]), 'GO', { masters: ['m1'], pauses: true, transfer_to: null }],
+    ['one of two', cluster([OLD, OLD]), 'GO', { masters: ['m2'], pauses: true }],
+    ['then agents', cluster([NEW], [group(OLD, 5, 1), group(PREVIEW, 1), group(NEW, 9)]), 'GO', { agents: 7 }],
+    ['nothing', cluster([NEW], [group(NEW, 2, 1)]), 'DONE', { masters: [], agents: 0 }],
+    ['nothing that can be reached', cluster([NEW], [], { unreachable: 1 }), 'DONE AGENTS_UNREACHABLE', {}],
+    ['agents that are ahead', cluster([NEW, NEW, OLD], [group(NEW, 2)]), 'GO AGENTS_NEWER', { masters: ['m3'] }],
+    ['a cluster newer than the command', cluster([NEW, LATER, NEW]), 'GO', { masters: ['m3'] }],
+    ['another build', cluster(['0.2.0+fffffff']), 'GO ORDER_UNKNOWN', { masters: ['m1'] }],
+    ['any build', cluster(['0.2.0+fffffff']), 'DONE', {}, { to: '0.2.0' }],
+    ['back, agents first', cluster([NEW], [group(NEW, 2)]), 'GO', { masters: [], agents: 2 }, { to: PREVIEW }],
+    ['back, then masters', cluster([OLD, NEW, OLD], [group(OLD, 2)]), 'GO', { masters: ['m2'] }, { to: OLD }],
+  ])('%s', (_, seen, words, next, question) => {
+    expect(check(seen, question)).toMatchObject({ words, record: { next } });
+  });
+
+  it.each<[string, ClusterReleases, Partial<UpgradeQuestion>?]>([
+    ['WAIT NO_LEADER', cluster([OLD, GONE, GONE], [], { agents: undefined, registry: undefined })],
+    ['WAIT MASTER_AWAY QUORUM', cluster([OLD, OLD, GONE])],
+    ['WAIT MASTER_AWAY', cluster([OLD, OLD, OLD, OLD, { silent_seconds: 3 }])],
+    ['WAIT MASTER_BEHIND', cluster([NEW, NEW, { version: NEW, durable_index: 714 }])],
+    ['WAIT MEMBERS_CHANGE', cluster([OLD, { version: NEW, role: 'LEARNER' }])],
+    ['WAIT RELEASE_UNKNOWN', cluster([OLD, OLD, { features: 4 }])],
+    ['WAIT AGENTS_AWAITED', cluster([NEW, OLD, OLD], [], { awaited: 2 })],
+    ['WAIT AGENT_AWAY', cluster([NEW], [group(OLD, 0, 1)])],
+    ['REFUSED NO_WAY_BACK', cluster([NEW], [], { registry: RAISED }), { to: OLD }],
+    ['REFUSED NO_WAY_BACK', cluster([NEW], [group(NEW, 1)]), { to: OLD }],
+  ])('is none: %s', (words, seen, question) => {
+    expect(check(seen, question)).toMatchObject({ words, record: { next: { masters: [], agents: 0 } } });
+  });
+});
+
+describe('one machine', () => {
+  const master = (name: string): Machine => ({ kind: 'master', name });
+  const agent = (version: string, isAway = false): Machine => ({ kind: 'agent', name: 'a', version, isAway });
+  const begun = cluster([OLD, OLD, NEW], [group(OLD, 2)]);
+  const halfway = cluster([NEW], [group(OLD, 1, 1), group(NEW, 1)]);
+
+  it.each<[ClusterReleases, Machine, string, string]>([
+    [begun, master('m2'), 'GO', 'master m2 may be stopped now'],
+    [begun, master('m3'), 'DONE', `m3 runs ${NEW}`],
+    [begun, master('m1'), 'WAIT NOT_ITS_TURN', 'upgrade m2 first, or mesoctl master transfer m2'],
+    [begun, agent(OLD), 'WAIT NOT_ITS_TURN', 'masters go first: m2'],
+    [cluster([OLD]), master('m1'), 'GO', 'the cluster pauses while it is away: tasks run on'],
+    [cluster([OLD, OLD, GONE]), master('m3'), 'WAIT MASTER_AWAY QUORUM', 'm3 is not connected'],
+    [halfway, agent(OLD), 'GO', 'agent a may be stopped now'],
+    [halfway, agent(NEW), 'DONE', `a runs ${NEW}`],
+    [halfway, agent(OLD, true), 'WAIT AGENT_AWAY', 'a is not connected'],
+  ])('case %#', (seen, machine, words, text) => {
+    expect(check(seen, { machine })).toMatchObject({ words, text: expect.stringContaining(text) });
+  });
+});
+
+describe('the way back', () => {
+  const UNTOLD = { registry: undefined };
+
+  it('is judged by the formats that the daemons have', () => {
+    expect(OWN_FORMATS).toEqual({ registry: MIGRATIONS.length, checkpoint: CHECKPOINT_FORMAT });
+  });
+
+  it.each<['masters' | 'agents', ClusterReleases, string, boolean | undefined, boolean]>([
+    ['masters', cluster([NEW]), OLD, true, false],
+    ['masters', cluster([OLD, NEW, NEW], [], UNTOLD), OLD, true, false],
+    ['masters', cluster([NEW], [], UNTOLD), OLD, undefined, false],
+    ['masters', cluster([NEW], [], { registry: RAISED }), OLD, false, false],
+    ['masters', cluster([NEW], [], { registry: { format: 4, contents: [] } }), OLD, false, false],
+    ['masters', cluster([PREVIEW, NEW, NEW], [], { registry: RAISED }), PREVIEW, true, true],
+    ['masters', cluster([NEW, LATER, NEW], [], { registry: RAISED }), NEW, true, false],
+    ['masters', cluster([LATER, '0.4.0', LATER]), LATER, undefined, false],
+    ['agents', cluster([NEW], [group(OLD, 2)]), OLD, true, false],
+    ['agents', cluster([NEW], [group(OLD, 2), group(NEW, 0, 1)]), OLD, false, false],
+    ['agents', cluster([OLD], [group(undefined, 2)]), OLD, undefined, false],
+    ['agents', cluster([NEW], [group(OLD, 2)], { awaited: 1 }), OLD, undefined, false],
+    ['agents', cluster([NEW], [group(PREVIEW, 2), group(NEW, 1)], { unreachable: 1 }), PREVIEW, true, true],
+    ['agents', cluster([LATER], [group(NEW, 2), group(LATER, 1)]), NEW, undefined, false],
+  ])('of %s, case %#', (kind, seen, to, isOpen, isLasting) => {
+    expect(check(seen).back[kind]).toMatchObject({ to, isOpen, isLasting });
+  });
+});
+
+describe('the report', () => {
+  it('is a few lines for 50,000 agents', () => {
+    const seen = cluster([NEW, NEW, NEW], [group(OLD, 37_990, 7), group(NEW, 12_000)], {
+      unreachable: 3,
+      registry: RAISED,
+    });
+    expect(check(seen).text.split('\n')).toEqual([
+      'MASTERS  0.2.0+abc1234  m1 (leader), m2, m3',
+      'AGENTS   0.2.0+abc1234  12,000',
+      '         0.1.0          37,997, 7 disconnected',
+      '         unreachable    3',
+      'TARGET   0.2.0+abc1234',
+      'WARNING  unreachable, and so not judged: 3 agents',
+      'NEXT     37,997 agents: a, b, c, ...',
+      "         which: mesoctl agent list --filter '!version==0.2.0+abc1234'",
+      'BACK     masters to 0.1.0: no, the registry has format 4 (accounts, the store), 0.1.0 reads up to 3',
+      '         agents to 0.1.0: no, 0.1.0 refuses the checkpoint of 12,000 agents; only an empty work directory goes back',
+      '',
+    ]);
+  });
+
+  it('stays short and harmless whatever agents say that they run', () => {
+    const groups = Array.from({ length: 500 }, (_, i) => group(`\u001b[2J${i}`, 1));
+    const { text } = check(cluster([NEW], groups));
+    expect(text).toMatch(/492 others +492\n/);
+    expect(text).not.toContain('\u001b');
+  });
+});
