@@ -110,6 +110,7 @@ describe('list', () => {
     expect(await table([INFO.version], { output: 'wide' })).toContain('VERSION');
     expect(await table([INFO.version, long])).toContain(long);
     expect(await table([long, INFO.version, long], { limit: 1, sort: '-version' })).toMatch(/ VERSION\n.* 0\.9\.1\n$/);
+    expect(await table([long, INFO.version], { columns: 'host', filter: `!version==${long}` })).toBe('HOST\nnode-1\n');
     expect(await table([long], { columns: 'host' })).toBe('HOST\nnode-0\n');
   });
 
