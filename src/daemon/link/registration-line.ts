@@ -17,6 +17,8 @@ export interface Registration {
 export const LOT = { count: 32, bytes: 64 * 1024 };
 /** A master that has other work to catch up with takes a lot this often: agents come back under any load. Ms. */
 export const BUSY_INTERVAL_MS = 10;
+/** Its turns may be longer than that: it then takes as many lots at once as were due, up to these. */
+export const MOST_LOTS = 3;
 /** Beyond either the first go in at once. The place of a small one takes many times its bytes. */
 export const MAX_WAITING_BYTES = 512 * 1024 * 1024;
 export const MAX_WAITING_COUNT = 200_000;
@@ -93,15 +95,23 @@ export class RegistrationLine {
   #onTurn(): void {
     this.#nextTurn = undefined;
     const hasWaiting = this.#places.size > 0;
-    if (hasWaiting && this.#isBusy()) this.#pause ??= setTimeout(() => this.#makeRoom(), BUSY_INTERVAL_MS);
-    else this.#makeRoom();
+    if (hasWaiting && this.#isBusy()) this.#pause ??= this.#makeRoomLater();
+    else this.#makeRoom(1);
     if (hasWaiting) this.#admitLot();
   }
 
-  #makeRoom(): void {
+  #makeRoomLater(): NodeJS.Timeout {
+    const sinceMs = performance.now();
+    return setTimeout(() => {
+      const due = Math.floor((performance.now() - sinceMs) / BUSY_INTERVAL_MS);
+      this.#makeRoom(Math.min(Math.max(due, 1), MOST_LOTS));
+    }, BUSY_INTERVAL_MS);
+  }
+
+  #makeRoom(lots: number): void {
     clearTimeout(this.#pause);
     this.#pause = undefined;
-    this.#room = { ...LOT };
+    this.#room = { count: lots * LOT.count, bytes: lots * LOT.bytes };
   }
 
   #admit(place: Place): void {

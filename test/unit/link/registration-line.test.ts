@@ -6,6 +6,7 @@ import {
   LOT,
   MAX_WAITING_BYTES,
   MAX_WAITING_COUNT,
+  MOST_LOTS,
   RegistrationLine,
 } from '../../../src/daemon/link/registration-line.js';
 
@@ -45,7 +46,7 @@ test('of large ones fewer go in, and at least one', async () => {
 });
 
 test('a master that is behind takes them more slowly, but takes them', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const busy = new Line(4, LOT.bytes);
   busy.isBusy = true;
@@ -55,6 +56,27 @@ test('a master that is behind takes them more slowly, but takes them', async () 
   for (let turn = 0; turn < 5; turn++) await nextTurn();
   busy.isBusy = false;
   expect(await busy.counts()).toEqual([2, 3, 4]);
+});
+
+test.each([
+  [2.5, 2],
+  [100, MOST_LOTS],
+])('after a turn of %d intervals it takes %d lots', async (intervals, lots) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => {
+    clock.mockRestore();
+    vi.useRealTimers();
+  });
+  const busy = new Line(10, LOT.bytes);
+  busy.isBusy = true;
+  await nextTurn();
+  clock.mockReturnValue(intervals * BUSY_INTERVAL_MS);
+  vi.advanceTimersByTime(BUSY_INTERVAL_MS);
+  for (let turn = 0; turn < 5; turn++) await nextTurn();
+  expect(busy.admitted).toHaveLength(1 + lots);
+  busy.isBusy = false;
+  await busy.counts();
 });
 
 test('what waits is bounded: beyond that the first go in at once', async () => {
