@@ -32,8 +32,9 @@ const GOOD_LIFE_MS = 60_000;
 /** One that leaves three questions unanswered hangs. */
 const PING_INTERVAL_MS = 5_000;
 const MAX_UNANSWERED = 3;
-/** From its start to the first word. */
+/** From its start to the first word: doubled when it has passed, or a machine that is too slow for it would try for ever. */
 const START_DEADLINE_MS = 30_000;
+const MAX_START_DEADLINE_MS = 240_000;
 /** It gives its office back, and tells those who wait. */
 const STOP_DEADLINE_MS = 3_000;
 /** Offers, heartbeats and links of the master go first. */
@@ -44,6 +45,7 @@ export class ServicesChild {
   #child: ChildProcess | undefined;
   #startedAtMs = 0;
   #delayMs = FIRST_DELAY_MS;
+  #startDeadlineMs = START_DEADLINE_MS;
   #unanswered = 0;
   #restart: NodeJS.Timeout | undefined;
   #watch: NodeJS.Timeout | undefined;
@@ -67,7 +69,10 @@ export class ServicesChild {
     child.on('message', (message) => this.#take(message as FromServices));
     child.once('error', (error) => this.#onGone(child, messageOf(error)));
     child.once('exit', (status, signal) => this.#onGone(child, signal ?? `status ${status}`));
-    this.#watch = setTimeout(() => this.#kill('it did not start'), START_DEADLINE_MS);
+    this.#watch = setTimeout(() => {
+      this.#startDeadlineMs = Math.min(MAX_START_DEADLINE_MS, 2 * this.#startDeadlineMs);
+      this.#kill('it did not start');
+    }, this.#startDeadlineMs);
   }
 
   /** Whatever it has to know by now. One that is away is told at its next start. */

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { afterEach, describe, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Logger } from '../../../src/base/system/logger.js';
 import type { ServicesSettings } from '../../../src/client/services-channel.js';
 import { ServicesChild, type ServicesChildOptions } from '../../../src/daemon/master/services-child.js';
@@ -54,6 +55,21 @@ describe('the process of services', () => {
     const { processes, restarts } = start('process.exit(3)');
     await until('four starts', () => processes.length === 4, 30_000);
     expect(restarts().slice(0, 3)).toEqual([200, 400, 800]);
+  });
+
+  test('one that is too slow to start has twice the time at its next try', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { processes } = start(`process.on('message', () => process.exit(0))`);
+    for (const deadlineMs of [30_000, 60_000]) {
+      const slow = processes.at(-1) as ChildProcess;
+      vi.advanceTimersByTime(deadlineMs - 1);
+      expect(slow.killed).toBe(false);
+      vi.advanceTimersByTime(1);
+      await once(slow, 'exit');
+      vi.advanceTimersToNextTimer();
+    }
+    expect(processes).toHaveLength(3);
   });
 
   test('one that cannot be started is tried again', async () => {
