@@ -29,7 +29,7 @@ export type MesoErrorCode =
   | 'ISOLATION_MISSING'
   | 'SUPERVISOR_MISSING'
   | 'SQLITE_MISSING' // or it cannot be loaded
-  | 'CLIENT_ONLY' // the system is no Linux
+  | 'NOT_LINUX'
   | 'LAUNCH_FAILED'
   | 'IMAGE_FAILED' // an image cannot be had
   | 'ENGINE_AWAY' // no Docker engine answers
@@ -71,7 +71,7 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   ISOLATION_MISSING: 1,
   SUPERVISOR_MISSING: 1,
   SQLITE_MISSING: 1,
-  CLIENT_ONLY: 1,
+  NOT_LINUX: 1,
   LAUNCH_FAILED: 125,
   IMAGE_FAILED: 125,
   ENGINE_AWAY: 125,

@@ -8,7 +8,7 @@ import { CommandFailure } from './command-failure.js';
 /** EX_CONFIG of sysexits.h. */
 const NEEDS_MENDING_STATUS = 78;
 const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
-  'CLIENT_ONLY',
+  'NOT_LINUX',
   'ISOLATION_MISSING',
   'SQLITE_MISSING',
   'SUPERVISOR_MISSING',

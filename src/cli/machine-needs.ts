@@ -11,18 +11,14 @@ const NEWER_SQLITE = { major: 13, nodeApi: 10, node: '22.14' } as const;
 const SYSTEMS: Readonly<Record<string, string>> = { darwin: 'macOS', win32: 'Windows' };
 const INSTALL_AGAIN = 'install mesoctl again';
 
-/** For what runs a master or an agent. Throws CLIENT_ONLY or SQLITE_MISSING. */
-export async function needDaemonMachine(command: string): Promise<void> {
+/** For what needs the supervisor: agents, and masters that are children. A master by itself runs elsewhere, too. Throws NOT_LINUX or SQLITE_MISSING. */
+export async function needLinux(command: string): Promise<void> {
   const { platform } = process;
   if (platform !== 'linux')
-    throw new MesoError(
-      'CLIENT_ONLY',
-      `"mesoctl ${command}" needs Linux: with ${SYSTEMS[platform] ?? platform} this machine can be a client only`,
-      {
-        details: { platform },
-        suggestions: ['the same on Linux, and here: mesoctl context add NAME --master HOST:PORT'],
-      },
-    );
+    throw new MesoError('NOT_LINUX', `"mesoctl ${command}" needs Linux, and this is ${SYSTEMS[platform] ?? platform}`, {
+      details: { platform },
+      suggestions: ['the same on Linux, and here: mesoctl context add NAME --master HOST:PORT'],
+    });
   await needSqlite(command);
 }
 

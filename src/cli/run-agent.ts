@@ -6,11 +6,11 @@ import { startAgent } from '../daemon/agent/main.js';
 import { type ConfigSources, loadAgentConfig } from '../daemon/config/load-config.js';
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
 import { withDaemonStatus } from './daemon-failure.js';
-import { needDaemonMachine } from './machine-needs.js';
+import { needLinux } from './machine-needs.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runAgent(sources: ConfigSources, debug: boolean): Promise<void> {
-  await withDaemonStatus(() => needDaemonMachine('agent join'));
+  await withDaemonStatus(() => needLinux('agent join'));
   const { config, warnings } = loadAgentConfig(sources);
   const logger = createDaemonLogger('mesoctl-agent', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);

@@ -15,7 +15,7 @@ import { exitStatusOfAll } from './launch/report-result.js';
 import { launchOf } from './launch/requested-launch.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from './launch/task-request.js';
 import { TaskRun } from './launch/task-run.js';
-import { needDaemonMachine } from './machine-needs.js';
+import { needLinux } from './machine-needs.js';
 import { type Output, openOutput } from './task/output.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
@@ -43,7 +43,7 @@ const STANDING_PORT = 5050;
 
 /** Returns the exit status. `input`: the task; undefined: the cluster stays until a signal comes. */
 export async function runDev(input: TaskRequestInput | undefined, options: DevOptions): Promise<number> {
-  await needDaemonMachine('dev');
+  await needLinux('dev');
   const request =
     input === undefined ? undefined : parseTaskRequest(input, { userName: accountName(), env: process.env });
   if (options.local) checkLocal(input);

@@ -3,11 +3,11 @@ import { type ConfigSources, loadMasterConfig } from '../daemon/config/load-conf
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
 import { startMaster } from '../daemon/master/main.js';
 import { withDaemonStatus } from './daemon-failure.js';
-import { needDaemonMachine } from './machine-needs.js';
+import { needSqlite } from './machine-needs.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runMaster(sources: ConfigSources, debug: boolean): Promise<void> {
-  await withDaemonStatus(() => needDaemonMachine('master start'));
+  await withDaemonStatus(() => needSqlite('master start'));
   const { config, warnings } = loadMasterConfig(sources);
   const logger = createDaemonLogger('mesoctl-master', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);

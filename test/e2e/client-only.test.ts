@@ -165,16 +165,21 @@ describe('what needs more than a client has', () => {
     expect(existsSync(workDir)).toBe(false);
   }
 
-  it.each(DAEMONS)('%s says that it needs Linux', async (name, args, status) => {
-    const text = new RegExp(
-      `"mesoctl ${name}" needs Linux: with macOS this machine can be a client only\n.*CLIENT_ONLY`,
-    );
-    expectRefusal(await onLaptop(...args), status, text);
+  it.each(DAEMONS.filter(([name]) => name !== 'master start'))(
+    '%s says that it needs Linux',
+    async (name, args, status) => {
+      const text = new RegExp(`"mesoctl ${name}" needs Linux, and this is macOS\n.*NOT_LINUX`);
+      expectRefusal(await onLaptop(...args), status, text);
+    },
+  );
+
+  it('master start does not ask for Linux', async () => {
+    expectRefusal(await onLaptop('master', 'start', '--work-dir', workDir), 78, /needs SQLite/);
   });
 
   it('doctor says the same', async () => {
     const { status, stdout } = await onLaptop('doctor', '--json');
-    expect([status, stdout]).toEqual([1, expect.stringContaining('this machine can be a client only')]);
+    expect([status, stdout]).toEqual([1, expect.stringContaining('run agents on Linux')]);
   });
 
   it.each([...DAEMONS, ['master snapshot restore', RESTORE, 1] as const])(

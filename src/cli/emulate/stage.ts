@@ -5,7 +5,7 @@ import type { Random } from '../../base/random.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { OwnMasters } from '../../daemon/emulator/own-masters.js';
 import type { Console } from '../console.js';
-import { needDaemonMachine } from '../machine-needs.js';
+import { needLinux } from '../machine-needs.js';
 import type { Progress } from '../progress.js';
 import type { EmulateFlags } from './emulation-plan.js';
 import { enrol } from './enrol.js';
@@ -31,7 +31,7 @@ export interface Stage {
 const INHERITED = ['NODE_OPTIONS', 'PATH', 'HOME', 'TZ'];
 
 export async function startMasters(options: EmulateOptions, ending: AbortController): Promise<OwnMasters> {
-  await needDaemonMachine('emulate');
+  await needLinux('emulate');
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.includes(name));
   return OwnMasters.start(
     {

@@ -52,7 +52,7 @@ export function judgeMachine(facts: DoctorFacts): DoctorReport {
 
 function platformRow({ platform, operatingSystem }: DoctorFacts): MachineRow {
   if (platform === 'linux') return { name: 'system', state: 'ok', found: operatingSystem };
-  const remedy = 'run masters and agents on Linux; this machine can be a client only';
+  const remedy = 'run agents on Linux; masters and the command line work here';
   return { name: 'system', state: 'missing', found: `${platform} has no containers`, remedy };
 }
 

@@ -9,7 +9,7 @@ describe('exit status of a daemon', () => {
     ['ISOLATION_MISSING', 78],
     ['SUPERVISOR_MISSING', 78],
     ['SQLITE_MISSING', 78],
-    ['CLIENT_ONLY', 78],
+    ['NOT_LINUX', 78],
     ['WORK_DIR_NEWER', 78],
     ['WORK_DIR_CORRUPT', 78],
     ['PORT_IN_USE', 1],
