@@ -1,15 +1,36 @@
-/** Where `npm run build` puts the compiled supervisor: dist/supervisor below the package, from source and from dist alike. */
-import { existsSync } from 'node:fs';
+/** Where the compiled supervisor lies: in dist/supervisor below the package, by the kind of processor, from source and from dist alike. */
+import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
 import { MesoError } from '../base/error.js';
 
-/** Throws SUPERVISOR_MISSING when it was never compiled. */
+const ROOT = join(dirname(fileURLToPath(import.meta.url)), '../..');
+
+/** Throws SUPERVISOR_MISSING when it is not there, or may not run. */
 export function getSupervisorPath(): string {
-  const here = dirname(fileURLToPath(import.meta.url));
-  const path = join(here, '../../dist/supervisor/mesoctl-supervisor');
-  if (existsSync(path)) return path;
-  throw new MesoError('SUPERVISOR_MISSING', `the supervisor was not compiled: ${path} is missing`, {
-    suggestions: ['apt-get install gcc libc6-dev', 'npm run build'],
-  });
+  const path = join(ROOT, 'dist/supervisor', process.arch, 'mesoctl-supervisor');
+  try {
+    accessSync(path, constants.X_OK);
+    return path;
+  } catch (cause) {
+    if (!existsSync(path))
+      throw new MesoError('SUPERVISOR_MISSING', `there is no supervisor for ${process.arch}: ${path} is missing`, {
+        suggestions: waysToSupervisor(),
+      });
+    const remedy = isSea()
+      ? 'set MESOCTL_PROGRAM_DIR to a directory where programs may run'
+      : 'install mesoctl where programs may run';
+    throw new MesoError('SUPERVISOR_MISSING', `${path} may not run: is its file system mounted noexec?`, {
+      suggestions: [remedy],
+      cause,
+    });
+  }
+}
+
+/** What gives a supervisor to who has none: a checkout compiles it, a release brings it. */
+export function waysToSupervisor(): readonly string[] {
+  return existsSync(join(ROOT, 'src/runtime/supervisor/supervisor.c'))
+    ? ['apt-get install gcc libc6-dev', 'npm run build']
+    : ['install mesoctl again: releases run agents on x64 and arm64, a checkout on others'];
 }

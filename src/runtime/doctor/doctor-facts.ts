@@ -27,6 +27,8 @@ export interface DoctorFacts {
   /** Effective capabilities as bits; undefined where the kernel does not tell. */
   readonly capabilities?: bigint | undefined;
   readonly supervisorFound: boolean;
+  /** Why not, where no compiler would help. */
+  readonly supervisorTrouble?: { readonly found: string; readonly remedy: string } | undefined;
   /** Name of a C compiler on the PATH. */
   readonly compiler?: string | undefined;
   readonly cgroups: CgroupFacts;

@@ -89,8 +89,9 @@ function hasCapability(capabilities: bigint | undefined, bit: bigint): boolean {
   return capabilities === undefined || ((capabilities >> bit) & 1n) === 1n;
 }
 
-function supervisorRow({ supervisorFound, compiler }: DoctorFacts): MachineRow {
+function supervisorRow({ supervisorFound, supervisorTrouble, compiler }: DoctorFacts): MachineRow {
   if (supervisorFound) return { name: 'supervisor', state: 'ok', found: 'compiled' };
+  if (supervisorTrouble !== undefined) return { name: 'supervisor', state: 'missing', ...supervisorTrouble };
   const build = 'npm run build';
   const remedy = compiler === undefined ? `apt-get install gcc libc6-dev, then ${build}` : build;
   const found = compiler === undefined ? 'not compiled, and there is no C compiler' : 'not compiled';

@@ -3,6 +3,7 @@ import { constants } from 'node:fs';
 import { access, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { MesoError } from '../../base/error.js';
 import { parseWrittenPlace } from '../../net/place.js';
 import { EngineClient } from '../docker/engine/engine-client.js';
 import { type EngineFinding, lookAtEngine } from '../docker/engine-finding.js';
@@ -53,7 +54,7 @@ export async function readDoctorFacts({ dockerSocket }: DoctorOptions): Promise<
     findCompiler(process.env.PATH ?? ''),
     canAccess('/proc/pressure/memory', constants.R_OK),
   ]);
-  const supervisorFound = isSupervisorThere();
+  const { supervisorFound, supervisorTrouble } = findSupervisor();
   return {
     hostname: hostname(),
     platform: process.platform,
@@ -63,6 +64,7 @@ export async function readDoctorFacts({ dockerSocket }: DoctorOptions): Promise<
     isRoot: process.geteuid?.() === 0,
     capabilities: parseCapabilities(status),
     supervisorFound,
+    supervisorTrouble,
     compiler,
     cgroups,
     ownCgroupWritable: await isOwnCgroupWritable(cgroups),
@@ -110,12 +112,16 @@ export function parseSwapTotalKb(meminfo: string): number | undefined {
   return total === undefined ? undefined : Number(total);
 }
 
-function isSupervisorThere(): boolean {
+function findSupervisor(): Pick<DoctorFacts, 'supervisorFound' | 'supervisorTrouble'> {
   try {
     getSupervisorPath();
-    return true;
-  } catch {
-    return false;
+    return { supervisorFound: true };
+  } catch (error) {
+    if (!(error instanceof MesoError) || error.suggestions.includes('npm run build')) return { supervisorFound: false };
+    return {
+      supervisorFound: false,
+      supervisorTrouble: { found: error.message, remedy: error.suggestions.join('; ') },
+    };
   }
 }
 

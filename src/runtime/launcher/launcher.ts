@@ -11,6 +11,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import { deferred } from '../deferred.js';
+import { waysToSupervisor } from '../supervisor-path.js';
 import { describeErrno } from './failure.js';
 import {
   EventDecoder,
@@ -323,6 +324,6 @@ function settle(ready: { resolve(): void; reject(error: Error): void }, refusal:
 function missingSupervisor(path: string, cause: Error): MesoError {
   return new MesoError('SUPERVISOR_MISSING', `cannot start ${path}: ${cause.message}`, {
     cause,
-    suggestions: ['apt-get install gcc libc6-dev', 'npm run build'],
+    suggestions: waysToSupervisor(),
   });
 }

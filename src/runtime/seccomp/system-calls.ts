@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { waysToSupervisor } from '../supervisor-path.js';
 
 export type SystemCalls = ReadonlyMap<string, number>;
 
@@ -14,7 +15,7 @@ export async function readSystemCalls(supervisorPath: string): Promise<SystemCal
     return new Map(Object.entries(JSON.parse(await readFile(path, 'utf8')) as Record<string, number>));
   } catch (error) {
     throw new MesoError('SUPERVISOR_MISSING', `the numbers of system calls cannot be read from ${path}`, {
-      suggestions: ['npm run build'],
+      suggestions: waysToSupervisor(),
       cause: error,
     });
   }

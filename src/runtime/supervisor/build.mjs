@@ -1,13 +1,13 @@
-// Compiles the supervisor into dist/supervisor/mesoctl-supervisor, statically, so that it starts fast and runs in any
-// mount namespace; and beside it writes down the numbers of this machine's system calls, as the compiler's headers have
-// them. Does nothing when the program is newer than its sources.
+// `build.mjs [DIRECTORY]` compiles the supervisor, statically, so that it starts fast and runs in any mount namespace; and beside it
+// writes down the numbers of its system calls, as the compiler's headers have them. Into dist/supervisor/ARCH for this machine;
+// CC names another compiler. Does nothing when the program is newer than its sources.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const sourceDir = dirname(fileURLToPath(import.meta.url));
-const outputDir = join(sourceDir, '../../../dist/supervisor');
+const outputDir = resolve(process.argv[2] ?? join(sourceDir, '../../../dist/supervisor', process.arch));
 const output = join(outputDir, 'mesoctl-supervisor');
 const systemCalls = join(outputDir, 'system-calls.json');
 const FLAGS = [
@@ -59,8 +59,10 @@ if (process.platform !== 'linux') {
     fail('no C compiler found. On Debian or Ubuntu: apt-get install gcc libc6-dev linux-libc-dev');
   mkdirSync(outputDir, { recursive: true });
   const temporary = `${output}.${process.pid}`;
-  const sources = inputs.filter((path) => path.endsWith('.c'));
-  const result = spawnSync(compiler, [...FLAGS, '-static', '-s', '-o', temporary, ...sources], { stdio: 'inherit' });
+  // By their names alone, and in one order: the program is the same wherever the sources lie.
+  const sources = inputs.filter((path) => path.endsWith('.c')).map((path) => basename(path));
+  const args = [...FLAGS, '-static', '-s', '-o', temporary, ...sources.sort()];
+  const result = spawnSync(compiler, args, { cwd: sourceDir, stdio: 'inherit' });
   if (result.status !== 0) {
     rmSync(temporary, { force: true });
     fail('it does not compile. On Debian or Ubuntu it needs: apt-get install gcc libc6-dev linux-libc-dev');

@@ -72,6 +72,13 @@ describe('judgeMachine', () => {
     ['root in a box', { capabilities: 0n }, 'privileges', 'missing', /CAP_SYS_ADMIN/],
     ['root without resource', { capabilities: 0x1fffeffffffn }, 'privileges', 'warning', /CAP_SYS_RESOURCE/],
     ['no supervisor', { supervisorFound: false }, 'supervisor', 'missing', /^npm run build$/],
+    [
+      'a supervisor that may not run',
+      { supervisorFound: false, supervisorTrouble: { found: 'noexec', remedy: 'move it' } },
+      'supervisor',
+      'missing',
+      /^move it$/,
+    ],
     ['no compiler', { supervisorFound: false, compiler: undefined }, 'supervisor', 'missing', /apt-get install gcc/],
     ['no delegation', { isRoot: false, ownCgroupWritable: false }, 'delegation', 'warning', /Delegate=yes/],
     ['few files', { openFilesLimit: 1024 }, 'open files', 'warning', /ulimit -Hn/],
