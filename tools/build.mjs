@@ -57,6 +57,19 @@ function clear() {
   for (const name of readdirSync(dist)) if (name !== SUPERVISOR) rmSync(join(dist, name), { recursive: true });
 }
 
+/** The folders below node_modules that these files belong to: a release names their packages, and brings their licences. */
+function packagesOf(files) {
+  const folders = files.flatMap((file) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
+  return [...new Set(folders)].sort();
+}
+
+async function buildProgram() {
+  const files = await bundle();
+  await run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']);
+  await keepCode().catch((error) => console.error(`build: commands will start slower: ${error.message}`));
+  return files;
+}
+
 const commit = currentCommit();
 const stamp = join(dist, '.built-from');
 const wanted = fingerprint(commit);
@@ -67,9 +80,7 @@ clear();
 writeFileSync(join(dist, 'commit'), commit);
 const supervisor = process.platform === 'linux' && existsSync(join(root, 'src/runtime/supervisor/supervisor.c'));
 const parts = await Promise.allSettled([
-  bundle()
-    .then(() => run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']))
-    .then(() => keepCode().catch((error) => console.error(`build: commands will start slower: ${error.message}`))),
+  buildProgram(),
   buildWeb(),
   run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/client']),
   supervisor &&
@@ -78,4 +89,6 @@ const parts = await Promise.allSettled([
 const failures = parts.filter(({ status }) => status === 'rejected');
 for (const { reason } of failures) console.error(`build: failed: ${reason.message}`);
 if (failures.length > 0) process.exit(1);
+const [program, web] = parts;
+writeFileSync(join(dist, '.bundled.json'), JSON.stringify(packagesOf([...program.value, ...web.value])));
 writeFileSync(stamp, wanted);

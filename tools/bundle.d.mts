@@ -3,4 +3,4 @@ export function bundle(options?: {
   readonly entries?: readonly string[];
   readonly outdir?: string;
   readonly outbase?: string;
-}): Promise<void>;
+}): Promise<readonly string[]>;

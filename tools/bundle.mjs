@@ -85,14 +85,18 @@ const COMMON = {
   // Native; compilers, which oclif looks for; tools for the developers of ink.
   external: ['better-sqlite3', 'typescript', 'tsx', 'ts-node', 'react-devtools-core'],
   logLevel: 'warning',
+  absWorkingDir: root,
+  metafile: true,
 };
 
-const sources = readdirSync(src, { recursive: true }).filter((name) => /\.tsx?$/.test(name));
+const sources = readdirSync(src, { recursive: true })
+  .filter((name) => /\.tsx?$/.test(name))
+  .sort();
 
-/** Writes the program, or ES modules made of these `entries`, below `outdir`, which lies in a directory dist/. */
+/** Writes the program, or ES modules made of these `entries`, below `outdir`, which lies in a directory dist/. Resolves with the files that went into it. */
 export async function bundle({ entries, outdir = join(root, 'dist'), outbase = src } = {}) {
   const modules = [...MODULES, ...sources.filter((name) => name.endsWith('-worker.ts'))].map((name) => join(src, name));
-  await Promise.all([
+  const results = await Promise.all([
     build({
       ...COMMON,
       entryPoints: entries ?? modules,
@@ -102,14 +106,16 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
       banner: { js: COMMON_JS },
       plugins: [staticPackages, placeOfModules, lateStringWidth],
     }),
-    entries === undefined && bundleProgram(outdir),
+    ...(entries === undefined ? [bundleProgram(outdir)] : []),
   ]);
+  const outputs = results.flatMap(({ metafile }) => Object.values(metafile.outputs));
+  return outputs.flatMap(({ inputs }) => Object.keys(inputs).filter((name) => inputs[name].bytesInOutput > 0));
 }
 
 /** esbuild shares code between files only as ES modules: these are made first, then turned into CommonJS one by one. */
 async function bundleProgram(outdir) {
   const names = [...PROGRAM, ...sources.filter((name) => name.startsWith('commands/'))];
-  const { outputFiles } = await build({
+  const result = await build({
     ...COMMON,
     entryPoints: names.map((name) => join(src, name)),
     outbase: src,
@@ -119,7 +125,8 @@ async function bundleProgram(outdir) {
     write: false,
     plugins: [staticPackages, placeOfModules, lateStringWidth, canvasApart],
   });
-  await Promise.all(outputFiles.map(writeCommonJs));
+  await Promise.all(result.outputFiles.map(writeCommonJs));
+  return result;
 }
 
 async function writeCommonJs({ path, text }) {

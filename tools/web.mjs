@@ -25,13 +25,16 @@ const COMMON = {
 
 const PAGES = ['index.html', 'terminal.html'];
 
+/** Resolves with the files that went into the pages. */
 export async function buildWeb() {
   rmSync(outDir, { recursive: true, force: true });
   // One after the other: what both need is in both, so that each asks for one script and one style.
-  for (const page of PAGES) await buildPage(page);
+  const outputs = [];
+  for (const page of PAGES) outputs.push(...(await buildPage(page)).output);
   finishPages(await renderFirstFrame());
   const names = readdirSync(outDir, { recursive: true }).filter((name) => /\.(js|css|html|svg)$/.test(name));
   await Promise.all(names.map((name) => compress(join(outDir, name))));
+  return outputs.flatMap(({ moduleIds = [] }) => moduleIds);
 }
 
 function buildPage(name) {

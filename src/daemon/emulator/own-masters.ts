@@ -45,8 +45,6 @@ interface Member {
 const PORTS = { first: 20_000, count: 10_000 };
 const START_MS = 120_000;
 const WEIGH_MS = 120_000;
-/** Of Node. Code that is dropped because it has not run for a while would count against what is being weighed. */
-const WEIGHING = ['--expose-gc', '--no-flush-bytecode', `--import=${new URL('./heap-worker.js', import.meta.url)}`];
 
 export class OwnMasters implements Masters {
   readonly own = this;
@@ -206,10 +204,10 @@ export class OwnMasters implements Masters {
     );
     const log = join(this.#directory, `${name}.log`);
     const stderr = openSync(log, 'w');
-    const child = startTiedWorker(import.meta.url, '../../../bin/run', {
+    const child = startTiedWorker(import.meta.url, areWeighed ? 'heap-worker' : '../../../bin/run', {
       args: ['master', 'start', ...flags, ...args],
       environment: { MESOS_SERVICES: 'false', ...environment },
-      flags: areWeighed ? WEIGHING : [],
+      flags: areWeighed ? ['--expose-gc'] : [],
       niceness: 0,
       stderr,
     });

@@ -2,9 +2,9 @@
  * Programs that go on beside ours and are read or talked to meanwhile. Who starts one ends it: `killGroup` also ends what it started.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { MesoError } from '../../base/error.js';
 import { findDescriptorLack } from '../../base/system/descriptors.js';
+import { nodeCommand } from '../../base/system/node-command.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 
 export type { ChildProcess };
@@ -31,9 +31,10 @@ export function startWorkerProcess(
   { environment, flags }: { readonly environment: Readonly<Record<string, string>>; readonly flags: readonly string[] },
 ): ChildProcess {
   requireDescriptors(name);
-  return spawn(process.execPath, [...flags, fileURLToPath(new URL(`./${name}.js`, moduleUrl))], {
+  const node = nodeCommand(new URL(`./${name}.js`, moduleUrl), flags, environment);
+  return spawn(process.execPath, node.args, {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-    env: { ...environment },
+    env: node.environment,
     cwd: '/',
     detached: true,
   });
@@ -61,11 +62,12 @@ export function startTiedWorker(
   },
 ): ChildProcess {
   requireDescriptors(name);
-  const program = [process.execPath, ...flags, fileURLToPath(new URL(`./${name}.js`, moduleUrl)), ...args];
+  const node = nodeCommand(new URL(`./${name}.js`, moduleUrl), flags, environment);
+  const program = [process.execPath, ...node.args, ...args];
   return spawn(getSupervisorPath(), ['--tied', String(process.pid), String(niceness), ...program], {
     stdio: ['ignore', 'ignore', stderr, 'ipc'],
     serialization: 'advanced',
-    env: { ...environment },
+    env: node.environment,
     cwd: '/',
     // What a terminal tells everybody in front of it is for us to pass on.
     detached: true,

@@ -1,0 +1,49 @@
+/** Releases for the cases: a quick one of this checkout, or real ones of clones. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { projectRoot } from '../harness/process.mjs';
+
+export class Release {
+  constructor(readonly directory: string) {}
+
+  /** The one file whose name ends so. */
+  file(ending: string): string {
+    const names = readdirSync(this.directory).filter((name) => name.endsWith(ending));
+    if (names.length !== 1) throw new Error(`${names.length} files of the release end in ${ending}`);
+    return join(this.directory, names[0] as string);
+  }
+
+  /** As `mesoctl --version` has it, without the commit. */
+  get version(): string {
+    return /mesoctl-([^/]+)\.cdx\.json$/.exec(this.file('.cdx.json'))?.[1] ?? '';
+  }
+}
+
+export async function releaseCheckout(out: string, flags: readonly string[]): Promise<Release> {
+  await execa(process.execPath, ['tools/release.mjs', '--out', out, ...flags], { cwd: projectRoot });
+  return new Release(out);
+}
+
+/** As the manual has it, in a new clone at `directory`. `setting`: shell commands that come before. */
+export async function releaseClone(
+  directory: string,
+  commit: string,
+  flags: readonly string[],
+  setting = 'true',
+): Promise<Release> {
+  const script = `${setting} && git clone -q --no-checkout "$1" "$2" && cd "$2" && git checkout -q "$3" && shift 3 &&
+    npm ci --ignore-scripts --no-audit --no-fund && npm run release -- "$@"`;
+  await execa('sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
+  return new Release(join(directory, 'release'));
+}
+
+export async function git(...args: readonly string[]): Promise<string> {
+  return (await execa('git', args, { cwd: projectRoot })).stdout;
+}
+
+/** The first commit that makes a Debian package. */
+export async function findFirstPackaged(): Promise<string> {
+  const commits = await git('log', '--diff-filter=A', '--format=%H', '--', 'tools/release/deb.mjs');
+  return commits.split('\n').at(-1) as string;
+}

@@ -1,0 +1,121 @@
+/** The one file: where there is nothing else, where it cannot unpack itself, and with the processes that it has to start of itself. */
+import assert from 'node:assert/strict';
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { cleanEnvironment } from '../harness/cluster.mjs';
+import type { Tier } from '../harness/tier.mjs';
+import type { Release } from './make.js';
+
+const NOBODY = 65_534;
+const DEADLINE_MS = 300_000;
+
+async function librariesOf(program: string): Promise<readonly string[]> {
+  return (await execa('ldd', [program])).stdout.match(/\/\S+(?= \(0x)/g) ?? [];
+}
+
+export function addOneFileCases(tier: Tier, scratch: string, release: () => Release): void {
+  const skip = process.getuid?.() === 0 ? undefined : 'needs root, for mounts and other users';
+  const add = (name: string, act: () => Promise<string | undefined> | Promise<void>) =>
+    tier.add(`one file: ${name}`, act, { skip, deadlineMs: DEADLINE_MS });
+  const file = () => release().file(`-linux-${process.arch}`);
+  const run = (args: readonly string[], home = join(scratch, 'program')) =>
+    execa(file(), args, { env: cleanEnvironment({ MESOCTL_PROGRAM_DIR: home }), extendEnv: false, reject: false });
+
+  /** In mounts of its own, after `before`; without any variable but those of `environment`. */
+  function runAs(uid: number, before: string, environment: readonly string[], args: readonly string[]) {
+    const user = ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', 'env', '-i', 'PATH=/usr/bin:/bin'];
+    const script = ['sh', '-c', `${before} && exec "$@"`, 'sh', ...user, ...environment, file(), ...args];
+    return execa('unshare', ['--mount', ...script], { reject: false, cwd: '/' });
+  }
+
+  add('runs a task in a root directory that has libraries, echo and nothing else', async () => {
+    const root = mkdtempSync(join(scratch, 'root-'));
+    const libraries = new Set([...(await librariesOf(file())), ...(await librariesOf('/bin/echo'))]);
+    for (const path of [...libraries, '/bin/echo']) cpSync(path, join(root, path), { dereference: true });
+    copyFileSync(file(), join(root, 'mesoctl'));
+    for (const name of ['proc', 'dev', 'tmp']) mkdirSync(join(root, name));
+    const script = `mount --bind "$0" "$0" && mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" &&
+      exec env -i PATH=/bin "$(command -v chroot)" "$0" /mesoctl dev -- echo hi`;
+    assert.equal((await execa('unshare', ['--mount', 'sh', '-c', script, root])).stdout, 'hi');
+    return `${libraries.size} libraries`;
+  });
+
+  add('in a home that is mounted noexec it is a client, and says why it is no more', async () => {
+    const home = mkdtempSync(join(scratch, 'home-'));
+    const mount = `mount -t tmpfs -o noexec,uid=${NOBODY} none ${home}`;
+    const as = (...args: string[]) => runAs(NOBODY, mount, [`HOME=${home}`], args);
+    assert.equal((await as('context', 'add', 'prod', '--master', '127.0.0.1:1')).exitCode, 0);
+    for (const args of [
+      ['dev', '--', 'echo', 'hi'],
+      ['master', 'start', '--port', '0'],
+    ]) {
+      const { exitCode, stderr } = await as(...args);
+      assert.match(stderr, /noexec[\s\S]*MESOCTL_PROGRAM_DIR/);
+      assert.doesNotMatch(stderr, /^\s+at |fault of mesoctl/m);
+      assert.notEqual(exitCode, 0);
+    }
+    const other = mkdtempSync(join(scratch, 'other-'));
+    chownSync(other, NOBODY, NOBODY);
+    const mended = await runAs(
+      NOBODY,
+      mount,
+      [`HOME=${home}`, `MESOCTL_PROGRAM_DIR=${other}`],
+      ['dev', '--', 'echo', 'hi'],
+    );
+    assert.equal(mended.stdout, 'hi', mended.stderr);
+  });
+
+  add('without a home, or room in it, it says so in one line', async () => {
+    const small = mkdtempSync(join(scratch, 'small-'));
+    for (const [uid, before, environment, why] of [
+      [54_321, 'true', [], /this user has no home/],
+      [NOBODY, 'true', ['HOME=/nonexistent'], /permission denied.*\/nonexistent/],
+      [NOBODY, `mount -t tmpfs -o size=1m,uid=${NOBODY} none ${small}`, [`HOME=${small}`], /no space left/],
+    ] as const) {
+      const { exitCode, stderr } = await runAs(uid, before, environment, ['--version']);
+      assert.match(stderr, /^mesoctl: cannot unpack itself \(.+\): set MESOCTL_PROGRAM_DIR to [^\n]+$/);
+      assert.match(stderr, why);
+      assert.equal(exitCode, 78);
+    }
+  });
+
+  add('four first starts may meet', async () => {
+    const home = join(scratch, 'a home with blanks');
+    for (const { stdout, stderr } of await Promise.all([1, 2, 3, 4].map(() => run(['--version'], home))))
+      assert.ok(stdout.startsWith(`mesoctl/${release().version}`), stderr);
+    assert.equal(readdirSync(home).length, 1);
+  });
+
+  add('fetches in a process of its own, and leaves --env-file to the command', async () => {
+    const [data, variables] = [join(scratch, 'data.txt'), join(scratch, 'variables')];
+    writeFileSync(data, 'fetched\n');
+    chmodSync(data, 0o644);
+    writeFileSync(variables, 'WORD=passed\nNODE_OPTIONS=--no-such-flag\n');
+    const { stdout, stderr } = await run([
+      'dev',
+      '--uri',
+      data,
+      '--env-file',
+      variables,
+      '--',
+      'cat data.txt; echo $WORD',
+    ]);
+    assert.equal(stdout, 'fetched\npassed', stderr);
+  });
+
+  add('starts masters of itself, with flags for Node', async () => {
+    const { exitCode, stdout, stderr } = await run(['emulate', '--ladder', '10', '--duration', '1secs']);
+    assert.equal(exitCode, 0, stderr);
+    assert.match(stdout, /HEAP/);
+  });
+}

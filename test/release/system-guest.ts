@@ -1,0 +1,158 @@
+/**
+ * A machine in QEMU that boots a bare Debian from a disk, with systemd as its first process and cgroup v2. Commands go in by a serial line.
+ * Its network leads nowhere; one port of 127.0.0.1 here leads to its port 5050.
+ */
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { basename, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { execa, type ResultPromise } from 'execa';
+import { freePorts } from '../harness/cluster.mjs';
+import { projectRoot, until } from '../harness/process.mjs';
+import { bareDebian, GUEST_CACHE } from './bare-debian.js';
+
+/** What QEMU's own network gives. */
+export const GUEST_IP = '10.0.2.15';
+const MODULES = ['virtio_pci', 'virtio_blk', 'virtio_net', 'crc32c_generic', 'ext4', 'overlay'];
+const DEADLINE_MS = 600_000;
+
+const INIT = `#!/bin/busybox sh
+/bin/busybox --install -s /bin
+mount -t devtmpfs devtmpfs /dev
+for module in $(cat /modules/order); do insmod /modules/$module; done
+ip address add ${GUEST_IP}/24 dev eth0 && ip link set eth0 up
+until mount -t ext4 /dev/vda /root; do sleep 0.1; done
+exec switch_root /root /sbin/init
+`;
+
+/** Each line is a script in base64; each answer its exit status and its output. */
+const LISTENER = `stty raw -echo
+echo up
+while read -r line; do
+  printf %s "$line" | base64 -d >/run/script
+  sh -e /run/script </dev/null >/run/output 2>&1
+  echo "$? $(base64 -w0 /run/output)"
+done
+`;
+
+const LISTENER_UNIT = `[Service]
+Environment=HOME=/root DEBIAN_FRONTEND=noninteractive
+ExecStart=/bin/sh -c 'exec sh /listener </dev/ttyS1 >/dev/ttyS1'
+`;
+
+async function makeInitramfs(directory: string): Promise<string> {
+  const tree = join(directory, 'initramfs.tree');
+  for (const name of ['bin', 'dev', 'modules', 'root']) mkdirSync(join(tree, name), { recursive: true });
+  copyFileSync('/bin/busybox', join(tree, 'bin/busybox'));
+  writeFileSync(join(tree, 'init'), INIT, { mode: 0o755 });
+  const version = readFileSync(join(GUEST_CACHE, 'kernel-version'), 'utf8').trim();
+  const asked = ['-d', join(GUEST_CACHE, 'kernel'), '-S', version, '--show-depends', '--all', ...MODULES];
+  const paths = new Set((await execa('modprobe', asked)).stdout.match(/(?<=^insmod )\S+/gm));
+  for (const path of paths) copyFileSync(path, join(tree, 'modules', basename(path)));
+  writeFileSync(join(tree, 'modules/order'), [...paths].map((path) => basename(path)).join('\n'));
+  await execa('sh', ['-c', 'find . | cpio --quiet -o -H newc -R 0:0 >../initramfs'], { cwd: tree });
+  return join(directory, 'initramfs');
+}
+
+async function makeDisk(directory: string, files: Readonly<Record<string, string>>): Promise<string> {
+  const [tree, disk] = [join(directory, 'root'), join(directory, 'disk')];
+  await execa('cp', ['-a', await bareDebian(), tree]);
+  writeFileSync(join(tree, 'etc/hostname'), 'guest\n');
+  writeFileSync(join(tree, 'listener'), LISTENER);
+  const units = join(tree, 'etc/systemd/system');
+  writeFileSync(join(units, 'listener.service'), LISTENER_UNIT);
+  symlinkSync('../listener.service', join(units, 'multi-user.target.wants/listener.service'));
+  // It would wait for udev, which is not there.
+  symlinkSync('/dev/null', join(units, 'serial-getty@ttyS0.service'));
+  for (const [to, from] of Object.entries(files)) copyFileSync(from, join(tree, to));
+  await execa('mkfs.ext4', ['-q', '-d', tree, disk, '4G']);
+  return disk;
+}
+
+export class SystemGuest {
+  readonly #lines: string[] = [];
+  #line: Socket | undefined;
+  #machine: ResultPromise<{ reject: false }> | undefined;
+
+  private constructor(
+    readonly directory: string,
+    /** Leads to its port 5050. */
+    readonly port: number,
+  ) {}
+
+  /** `files`: of this machine, by their paths in the guest. */
+  static async boot(directory: string, files: Readonly<Record<string, string>>): Promise<SystemGuest> {
+    await execa(join(projectRoot, 'test/vm/guest.sh'), ['--setup']);
+    const [initramfs, disk] = await Promise.all([makeInitramfs(directory), makeDisk(directory, files)]);
+    const guest = new SystemGuest(directory, (await freePorts(1))[0] as number);
+    try {
+      await guest.#start(initramfs, disk);
+      return guest;
+    } catch (error) {
+      await guest.stop();
+      throw error;
+    }
+  }
+
+  async #start(initramfs: string, disk: string): Promise<void> {
+    const server = createServer((line) => {
+      this.#line = line;
+      line.on('error', () => undefined);
+      createInterface({ input: line }).on('line', (text) => this.#lines.push(text));
+      server.close();
+    });
+    await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+    const kernel =
+      'console=ttyS0 quiet cgroup_no_v1=all mitigations=off nokaslr audit=0 apparmor=0 nowatchdog no_timer_check cryptomgr.notests random.trust_cpu=on';
+    const flags =
+      `-M q35 -accel tcg,thread=multi -cpu qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+rdseed -smp 2 -m 2048
+      -nodefaults -no-user-config -display none -monitor none -device virtio-net-pci,netdev=net,romfile=`.split(/\s+/);
+    this.#machine = execa(
+      'qemu-system-x86_64',
+      [
+        ...flags,
+        ...['-kernel', join(GUEST_CACHE, 'vmlinux'), '-initrd', initramfs, '-append', kernel],
+        ...['-drive', `file=${disk},format=raw,if=virtio,cache=unsafe`],
+        ...['-netdev', `user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:${this.port}-:5050`],
+        ...['-serial', `file:${join(this.directory, 'console')}`],
+        ...['-serial', `tcp:127.0.0.1:${(server.address() as AddressInfo).port}`],
+      ],
+      { reject: false },
+    );
+    await this.#untilUp();
+  }
+
+  async #next(what: string): Promise<string> {
+    const probe = async () => {
+      if (this.#machine?.exitCode !== null) throw new Error(`QEMU has ended: ${(await this.#machine)?.stderr}`);
+      return this.#lines.shift();
+    };
+    const explain = () => readFileSync(join(this.directory, 'console'), 'utf8').slice(-3000);
+    return until(what, probe, { deadlineMs: DEADLINE_MS, explain });
+  }
+
+  async #untilUp(): Promise<void> {
+    while (!(await this.#next('the guest boots')).endsWith('up'));
+  }
+
+  /** As root, by `sh -e`. Resolves with stdout and stderr in one. */
+  async run(script: string): Promise<string> {
+    this.#line?.write(`${Buffer.from(script).toString('base64')}\n`);
+    const [status, encoded = ''] = (await this.#next(script)).split(' ');
+    const output = Buffer.from(encoded, 'base64').toString().trim();
+    if (status !== '0') throw new Error(`exit status ${status} of: ${script}\n${output}`);
+    return output;
+  }
+
+  async reboot(): Promise<void> {
+    this.#line?.write(`${Buffer.from('systemctl reboot').toString('base64')}\n`);
+    await this.#untilUp();
+  }
+
+  async stop(): Promise<void> {
+    this.#machine?.kill('SIGKILL');
+    await this.#machine;
+    this.#line?.destroy();
+  }
+}

@@ -1,0 +1,89 @@
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  utimesSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { chooseHome, keepInUse, removeUnused, unpack } from '../../../src/cli/one-file/program-directory.js';
+
+const DAY_MS = 86_400_000;
+const CONTENTS = {
+  name: 'mesoctl-1.0.0-0123456789abcdef',
+  unixSeconds: 1_700_000_000,
+  files: [
+    { path: 'bin/run', size: 3, mode: 0o755 },
+    { path: 'dist/a/empty', size: 0, mode: 0o644 },
+    { path: 'dist/b', size: 4, mode: 0o644 },
+  ],
+};
+const readFiles = () => Buffer.from('runtext');
+
+let home: string;
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), 'mesoctl-program-'));
+});
+afterEach(() => rmSync(home, { recursive: true }));
+
+describe('unpack', () => {
+  test('writes each file with its mode and the time of the build, and nothing the next time', () => {
+    const directory = unpack(home, CONTENTS, readFiles);
+    expect(CONTENTS.files.map(({ path }) => readFileSync(join(directory, path), 'utf8'))).toEqual(['run', '', 'text']);
+    expect(statSync(join(directory, 'bin/run'))).toMatchObject({ mode: 0o100755, mtimeMs: 1_700_000_000_000 });
+    expect(unpack(home, CONTENTS, () => expect.unreachable())).toBe(directory);
+  });
+
+  test('mends what a crash has left empty, and what a cleaner has taken', () => {
+    const directory = unpack(home, CONTENTS, readFiles);
+    truncateSync(join(directory, 'dist/b'));
+    rmSync(join(directory, 'bin'), { recursive: true });
+    unpack(home, CONTENTS, readFiles);
+    expect(['bin/run', 'dist/b'].map((path) => readFileSync(join(directory, path), 'utf8'))).toEqual(['run', 'text']);
+    expect(readdirSync(join(directory, 'dist')).sort()).toEqual(['a', 'b']);
+  });
+
+  test('refuses a directory that others may write to, and a link', () => {
+    const directory = unpack(home, CONTENTS, readFiles);
+    chmodSync(directory, 0o777);
+    expect(() => unpack(home, CONTENTS, readFiles)).toThrow(/others may change/);
+    rmSync(directory, { recursive: true });
+    symlinkSync(home, directory);
+    expect(() => unpack(home, CONTENTS, readFiles)).toThrow(/others may change/);
+  });
+});
+
+test('programs go when nobody has run them for a week; what is no program stays', () => {
+  const [own, unused, used, foreign] = [
+    'mesoctl-3-3333333333333333',
+    'mesoctl-1-1111111111111111',
+    'mesoctl-2-2222222222222222',
+    'mesoctl-notes',
+  ].map((name) => {
+    const path = join(home, name);
+    mkdirSync(path);
+    utimesSync(path, 0, 0);
+    return path;
+  }) as [string, string, string, string];
+  keepInUse(used);
+  removeUnused(home, own, Date.now() + 6 * DAY_MS);
+  expect([own, unused, used, foreign].map((path) => existsSync(path))).toEqual([true, false, true, true]);
+  removeUnused(home, own, Date.now() + 8 * DAY_MS);
+  expect(existsSync(used)).toBe(false);
+});
+
+test.each([
+  [{ MESOCTL_PROGRAM_DIR: '/opt/m' }, true, '/opt/m'],
+  [{ XDG_CACHE_HOME: '/home/a/cache' }, true, '/var/lib/mesoctl/program'],
+  [{ XDG_CACHE_HOME: '/home/a/cache', MESOCTL_PROGRAM_DIR: '' }, false, '/home/a/cache/mesoctl'],
+])('the home of %j, root %s, is %s', (env, isRoot, expected) => {
+  expect(chooseHome(env, isRoot)).toBe(expected);
+});

@@ -1,0 +1,95 @@
+// `npm run release [-- FLAGS]`: all files of a release, from the commit that is checked out; the same bytes whenever it is repeated on the same
+// Debian with the same Node. packaging/README.md tells how it is made, and why so.
+import { createHash } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { ARCHITECTURES, requireTools } from './release/architectures.mjs';
+import { makeArchive } from './release/archive.mjs';
+import { makeBill } from './release/bill.mjs';
+import { makeDeb } from './release/deb.mjs';
+import { identify } from './release/identity.mjs';
+import { makeNpmPackage } from './release/npm-package.mjs';
+import { makeOneFile } from './release/one-file.mjs';
+import { gatherParts } from './release/parts.mjs';
+import { Refusal, root } from './release/shell.mjs';
+
+const USAGE = `npm run release -- [--out DIR] [--only npm,deb,file,archive] [--arch x64,arm64] [--quick]
+  --quick  for trying: hardly compressed, and of files that need not be committed`;
+const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeOneFile, archive: makeArchive };
+const KINDS = ['npm', ...Object.keys(FOR_EACH_ARCHITECTURE)];
+/** What a release before this one has left. */
+const OURS = /^(mesoctl[-_]\d.*|SHA256SUMS.*)$/;
+
+function readOptions() {
+  const options = { out: { type: 'string' }, only: { type: 'string' }, arch: { type: 'string' } };
+  let values;
+  try {
+    ({ values } = parseArgs({ options: { ...options, quick: { type: 'boolean', default: false } } }));
+  } catch (error) {
+    throw new Refusal(`${error.message}\n${USAGE}`);
+  }
+  return {
+    out: resolve(values.out ?? join(root, 'release')),
+    kinds: choose(values.only, KINDS),
+    architectures: choose(values.arch, Object.keys(ARCHITECTURES)),
+    isQuick: values.quick,
+  };
+}
+
+function choose(list, all) {
+  const chosen = list?.split(',') ?? all;
+  const unknown = chosen.find((name) => !all.includes(name));
+  if (unknown !== undefined) throw new Refusal(`"${unknown}" is none of ${all.join(', ')}\n${USAGE}`);
+  return all.filter((name) => chosen.includes(name));
+}
+
+function empty(out) {
+  mkdirSync(out, { recursive: true });
+  const names = readdirSync(out);
+  const foreign = names.find((name) => !OURS.test(name));
+  if (foreign !== undefined) throw new Refusal(`${join(out, foreign)} is of no release: give another --out`);
+  for (const name of names) rmSync(join(out, name));
+}
+
+function writeSums(out) {
+  const names = readdirSync(out).sort();
+  const hashOf = (name) =>
+    createHash('sha256')
+      .update(readFileSync(join(out, name)))
+      .digest('hex');
+  writeFileSync(join(out, 'SHA256SUMS'), names.map((name) => `${hashOf(name)}  ${name}\n`).join(''));
+  for (const name of [...names, 'SHA256SUMS'])
+    console.log(`${(statSync(join(out, name)).size / 1e6).toFixed(1).padStart(6)} MB  ${join(out, name)}`);
+}
+
+async function release(scratch) {
+  const { out, kinds, architectures, isQuick } = readOptions();
+  const identity = identify({ mayBeDirty: isQuick });
+  requireTools(architectures, kinds);
+  empty(out);
+  process.umask(0o022);
+  const job = { ...identity, out, scratch, architectures, isQuick };
+  const parts = await gatherParts(job, kinds);
+  if (kinds.includes('npm')) await makeNpmPackage(job, parts);
+  for (const [kind, make] of Object.entries(FOR_EACH_ARCHITECTURE))
+    if (kinds.includes(kind)) for (const architecture of architectures) await make(job, parts, architecture);
+  makeBill(job, parts);
+  writeSums(out);
+}
+
+const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-release-'));
+process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
+for (const [signal, status] of [
+  ['SIGINT', 130],
+  ['SIGTERM', 143],
+])
+  process.on(signal, () => process.exit(status));
+try {
+  await release(scratch);
+} catch (error) {
+  if (!(error instanceof Refusal)) throw error;
+  console.error(`release: ${error.message}`);
+  process.exitCode = 1;
+}

@@ -1,0 +1,29 @@
+// The kinds of machines that a release is for, by Node's names, and the programs that it takes to build for them.
+import { spawnSync } from 'node:child_process';
+import { Refusal } from './shell.mjs';
+
+export const ARCHITECTURES = {
+  x64: { debian: 'amd64', compiler: 'x86_64-linux-gnu-gcc', strip: 'x86_64-linux-gnu-strip' },
+  arm64: { debian: 'arm64', compiler: 'aarch64-linux-gnu-gcc', strip: 'aarch64-linux-gnu-strip' },
+};
+
+const CROSS_PACKAGES = {
+  x64: 'gcc-x86-64-linux-gnu libc6-dev-amd64-cross',
+  arm64: 'gcc-aarch64-linux-gnu libc6-dev-arm64-cross',
+};
+
+/** Before anything is built, and all at once. */
+export function requireTools(architectures, kinds) {
+  if (process.platform !== 'linux' || !Object.hasOwn(ARCHITECTURES, process.arch))
+    throw new Refusal('releases are made on Debian, on x64 or arm64');
+  const packagesOf = new Map([
+    ['tar', 'tar'],
+    ['gzip', 'gzip'],
+  ]);
+  if (kinds.includes('deb')) packagesOf.set('dpkg-deb', 'dpkg');
+  for (const name of architectures)
+    packagesOf.set(ARCHITECTURES[name].compiler, name === process.arch ? 'gcc libc6-dev' : CROSS_PACKAGES[name]);
+  const missing = [...packagesOf].filter(([program]) => spawnSync(program, ['--version']).status !== 0);
+  if (missing.length > 0)
+    throw new Refusal(`programs are missing: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`);
+}

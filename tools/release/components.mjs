@@ -1,0 +1,75 @@
+// What others wrote and a release holds. Packages are those that the bundlers took something from, whatever package.json calls them:
+// React and xterm.js of the web UI are among them, and dependencies of which nothing is used are not.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ARCHITECTURES } from './architectures.mjs';
+import { PINNED } from './pinned.mjs';
+import { Refusal, readJson, root, run, write } from './shell.mjs';
+
+const LICENCE_FILE = /^(licen[cs]e|copying|notice)\b/i;
+/** These ask for nothing but to be named. Whoever brings in another reads it first. */
+const PERMISSIVE = /^(MIT|MIT\/X11|ISC|BSD-[23]-Clause|0BSD|Apache-2\.0|BlueOak-1\.0\.0|\(MIT OR [^)]+\))$/;
+
+function describePackage(directory) {
+  const { name, version, license, author } = readJson(join(directory, 'package.json'));
+  if (!PERMISSIVE.test(license ?? ''))
+    throw new Refusal(
+      `${name} has the licence ${license}: if it may be shipped, add it to tools/release/components.mjs`,
+    );
+  const texts = readdirSync(directory)
+    .filter((file) => LICENCE_FILE.test(file))
+    .sort()
+    .map((file) => readFileSync(join(directory, file), 'utf8').trim());
+  const text =
+    texts.join('\n\n') ||
+    `By ${author?.name ?? author ?? 'its authors'}. The package names its licence, and has no text of it.`;
+  return { name, version, licence: license, purl: `pkg:npm/${name.replace('@', '%40')}@${version}`, text };
+}
+
+function describeSqlite(sqlite) {
+  const [, version] = /#define SQLITE_VERSION +"(.+)"/.exec(
+    readFileSync(join(sqlite, 'deps/sqlite3/sqlite3.h'), 'utf8'),
+  );
+  const text = 'In the public domain.';
+  return { name: 'sqlite', version, licence: 'blessing', purl: `pkg:generic/sqlite@${version}`, text };
+}
+
+function describeNode(architecture, { sha256, licence }) {
+  const { version } = PINNED[`node-linux-${architecture}`];
+  const purl = `pkg:generic/node@${version}?arch=${architecture}`;
+  return { name: 'node', version, licence: 'MIT', purl, sha256, text: readFileSync(licence, 'utf8').trim() };
+}
+
+async function describeLibc(architecture) {
+  const input = '#include <features.h>\n__GLIBC__ __GLIBC_MINOR__\n';
+  const printed = await run(ARCHITECTURES[architecture].compiler, ['-E', '-P', '-'], { input });
+  const version = printed.trim().split('\n').at(-1).replace(' ', '.');
+  const text = [
+    'Linked statically into mesoctl-supervisor. To link that with another, compile src/runtime/supervisor of the sources of mesoctl.',
+    readFileSync('/usr/share/common-licenses/LGPL-2.1', 'utf8').trim(),
+  ].join('\n\n');
+  return { name: 'glibc', version, licence: 'LGPL-2.1-or-later', purl: `pkg:generic/glibc@${version}`, text };
+}
+
+/** Each `{ name, version, licence, purl, text, sha256? }` once, sorted. */
+export async function listComponents({ architectures }, { sqlite, nodes }) {
+  const bundled = readJson(join(root, 'dist/.bundled.json')).map((folder) => join(root, folder));
+  const all = [
+    ...[...bundled, sqlite].map(describePackage),
+    describeSqlite(sqlite),
+    ...architectures.flatMap((name) => (nodes[name] === undefined ? [] : describeNode(name, nodes[name]))),
+    ...(await Promise.all(architectures.map(describeLibc))),
+  ];
+  const byPurl = new Map(all.map((component) => [component.purl, component]));
+  return [...byPurl.keys()].sort().map((purl) => byPurl.get(purl));
+}
+
+export function writeLicences(path, components) {
+  const sections = components.map(
+    ({ name, version, licence, text }) => `== ${name} ${version} (${licence})\n\n${text}\n`,
+  );
+  write(
+    path,
+    ['What others wrote and mesoctl holds. Its npm package holds no Node.\n', ...new Set(sections)].join('\n'),
+  );
+}

@@ -1,0 +1,35 @@
+// What a release is called, and when it counts as made: all from the commit.
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { Refusal, readJson, root } from './shell.mjs';
+
+function git(...args) {
+  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
+  if (status !== 0) throw new Refusal('a release is made from a clone of the repository, with git');
+  return stdout.trim();
+}
+
+/**
+ * The commit with the tag `v0.2.0` is 0.2.0. Any other is on its way there, and is named by its time, so that npm and dpkg put later ones after
+ * earlier ones: 0.2.0-dev.20261226084300, for Debian 0.2.0~dev.20261226084300.
+ */
+export function versionOf(declared, tags, unixSeconds) {
+  const stamp = new Date(unixSeconds * 1000).toISOString().replace(/\D/g, '').slice(0, 'YYYYMMDDhhmmss'.length);
+  const [planned] = declared.split('-');
+  const version = tags.includes(`v${declared}`) ? declared : `${planned}-dev.${stamp}`;
+  return { version, debianVersion: version.replaceAll('-', '~') };
+}
+
+export function identify({ mayBeDirty }) {
+  const changed = git('status', '--porcelain');
+  if (changed !== '' && !mayBeDirty)
+    throw new Refusal(`commit these first, or try with --quick:\n${changed.split('\n', 10).join('\n')}`);
+  const declared = readJson(join(root, 'package.json')).version;
+  const tags = git('tag', '--points-at', 'HEAD').split('\n');
+  const other = tags.find((tag) => /^v\d/.test(tag) && tag !== `v${declared}`);
+  if (other !== undefined && !tags.includes(`v${declared}`))
+    throw new Refusal(`this commit has the tag ${other}, and its package.json says ${declared}`);
+  const [commit, seconds, maintainer] = git('log', '-1', '--format=%H%n%ct%n%cn <%ce>').split('\n');
+  const unixSeconds = Number(seconds);
+  return { ...versionOf(declared, tags, unixSeconds), commit, unixSeconds, maintainer };
+}

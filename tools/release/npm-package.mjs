@@ -1,0 +1,26 @@
+// The npm package: the program for the Node of whoever installs it, with the types of the SDK and all supervisors. Nothing is compiled or run
+// when it is installed.
+import { join } from 'node:path';
+import { PINNED } from './pinned.mjs';
+import { copy, level, listFiles, readJson, root, run, writeJson } from './shell.mjs';
+
+export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, documents, supervisors }) {
+  const tree = join(scratch, 'npm');
+  for (const part of [program, documents]) copy(part, tree);
+  for (const [name, directory] of Object.entries(supervisors)) copy(directory, join(tree, 'dist/supervisor', name));
+  for (const name of listFiles(join(root, 'dist')))
+    if (name.endsWith('.d.ts') && !name.startsWith('test/')) copy(join(root, 'dist', name), join(tree, 'dist', name));
+  copy(join(root, 'man'), join(tree, 'man'));
+  copy(join(root, 'packaging/npm-bin.js'), join(tree, 'bin/mesoctl.js'));
+  const { exports, man } = readJson(join(root, 'package.json'));
+  writeJson(join(tree, 'package.json'), {
+    ...readJson(join(program, 'package.json')),
+    engines: { node: '>=22' },
+    bin: { mesoctl: 'bin/mesoctl.js' },
+    exports,
+    man,
+    dependencies: { 'better-sqlite3': PINNED['better-sqlite3'].version },
+  });
+  level(tree, unixSeconds);
+  await run('npm', ['pack', '--ignore-scripts', '--pack-destination', out], { cwd: tree });
+}

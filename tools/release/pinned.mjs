@@ -1,0 +1,22 @@
+// What a release carries and a checkout has not: the packages of packaging/pinned.json, by npm and held against their hashes.
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Refusal, readJson, root, run } from './shell.mjs';
+
+export const PINNED = readJson(join(root, 'packaging/pinned.json'));
+
+/** Resolves with the directory that has these `paths` of it. */
+export async function fetchPinned(name, paths, scratch) {
+  const { version, integrity } = PINNED[name];
+  const directory = join(scratch, name);
+  mkdirSync(directory);
+  await run('npm', ['pack', '--prefer-offline', '--ignore-scripts', `${name}@${version}`], { cwd: directory });
+  const archive = join(directory, `${name}-${version}.tgz`);
+  const found = `sha512-${createHash('sha512').update(readFileSync(archive)).digest('base64')}`;
+  if (found !== integrity) throw new Refusal(`${name} ${version} is ${found}, not what packaging/pinned.json says`);
+  const members = paths.map((path) => `package/${path}`);
+  await run('tar', ['-xzf', archive, '--no-same-owner', '--strip-components=1', ...members], { cwd: directory });
+  rmSync(archive);
+  return directory;
+}

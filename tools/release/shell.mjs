@@ -1,0 +1,61 @@
+// Programs and files, as all parts of a release use them.
+import {
+  chmodSync,
+  cpSync,
+  lstatSync,
+  lutimesSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
+
+export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
+const LONGEST_MS = 30 * 60_000;
+
+/** What the person who releases can mend: told in a line, without a stack. */
+export class Refusal extends Error {}
+
+/** Resolves with what it printed. */
+export async function run(program, args, options = {}) {
+  const env = { LC_ALL: 'C', TZ: 'UTC', ...options.env };
+  const ran = await execa(program, args, { timeout: LONGEST_MS, reject: false, ...options, env });
+  if (ran.failed) throw new Refusal(`${ran.shortMessage}\n${ran.stderr ?? ''}`);
+  return ran.stdout;
+}
+
+export function readJson(path) {
+  return JSON.parse(readFileSync(path, 'utf8'));
+}
+
+export function write(path, content) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
+
+export function writeJson(path, value) {
+  write(path, `${JSON.stringify(value, undefined, 2)}\n`);
+}
+
+export function copy(from, to, filter) {
+  cpSync(from, to, { recursive: true, verbatimSymlinks: true, filter });
+}
+
+/** Of regular files, from `directory`, sorted. */
+export function listFiles(directory) {
+  const names = readdirSync(directory, { recursive: true });
+  return names.filter((name) => lstatSync(join(directory, name)).isFile()).sort();
+}
+
+/** Takes away what tells when, and with which umask, the tree was made. */
+export function level(directory, unixSeconds) {
+  for (const name of ['', ...readdirSync(directory, { recursive: true })]) {
+    const path = join(directory, name);
+    const found = lstatSync(path);
+    if (!found.isSymbolicLink()) chmodSync(path, found.isDirectory() || found.mode & 0o100 ? 0o755 : 0o644);
+    lutimesSync(path, unixSeconds, unixSeconds);
+  }
+}
