@@ -14,6 +14,8 @@ const PARTS = {
   founding: ['test/founding/run.ts', '--rounds', '10'],
   kills: ['test/kills/run.ts', '--sequences', '500'],
   upgrade: ['test/upgrade/run.ts', '--full'],
+  mixed: ['test/upgrade/mixed.ts', '--duration', '1h'],
+  release: ['test/release/run.ts', '--full'],
   failover: ['test/failover/run.ts', '--full'],
   secured: ['test/secured/run.ts', '--full'],
   services: ['test/services/run.ts', '--full'],

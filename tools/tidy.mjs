@@ -30,14 +30,14 @@ const RULES = [
   { in: /^src\//, pattern: /\b(TODO|FIXME|XXX|HACK|not implemented|unimplemented yet)\b/i, say: 'unfinished mark' },
   { in: /^test\//, pattern: /\b(it|test|describe)\.only\(|\bdebugger;/, say: 'focused test or debugger' },
   {
-    in: /^(src|test|docs|tools|bin|examples|man)\//,
+    in: /^(src|test|docs|tools|bin|examples|man|packaging)\//,
     pattern: /(^|[^A-Za-z0-9_.])\/(work|farm)\//,
     say: 'path of one machine',
   },
   { in: PURE, pattern: /\bnew Date\(\)/, say: 'a pure core reads no clock: inject an Instant' },
 ];
 
-const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man'].flatMap((dir) => walk(join(root, dir)));
+const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man', 'packaging'].flatMap((dir) => walk(join(root, dir)));
 const texts = new Map(
   readdirSync(root)
     .filter((name) => /\.(md|mjs|cjs|ts)$/.test(name))
