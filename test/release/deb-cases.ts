@@ -113,7 +113,7 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
   });
 
   add('the hardened master keeps an app running', async () => {
-    await run('mesoctl app run sleeper --cpus 0.1 --mem 32 -- sleep 86400');
+    await run('mesoctl app run sleeper --timeout 8mins --cpus 0.1 --mem 32 -- sleep 86400');
     await untilRunning('sleeper');
   });
 

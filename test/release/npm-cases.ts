@@ -64,8 +64,9 @@ export function addNpmCases(
   tier.add(
     'npm: tells a Node that is too old for its SQLite',
     async () => {
-      const ran = await execa(process.execPath, [join(installed, 'bin/mesoctl.js'), 'dev'], { reject: false });
-      assert.match(ran.stderr, /^mesoctl: this package needs Node 22 or newer[^\n]+$/);
+      const args = [join(installed, 'bin/mesoctl.js'), 'master', 'start', '--work-dir', join(scratch, 'unused')];
+      const ran = await execa(process.execPath, args, { reject: false });
+      assert.match(ran.stderr, /too old for it\nTry: Node 22\.14 or newer/);
       assert.equal(ran.exitCode, 78);
     },
     { skip: process.versions.node.startsWith('20.') ? undefined : 'needs Node 20' },

@@ -15,7 +15,7 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
   const { exports, man } = readJson(join(root, 'package.json'));
   writeJson(join(tree, 'package.json'), {
     ...readJson(join(program, 'package.json')),
-    engines: { node: '>=22' },
+    engines: { node: '>=22.14' },
     bin: { mesoctl: 'bin/mesoctl.js' },
     exports,
     man,
