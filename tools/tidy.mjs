@@ -37,7 +37,9 @@ const RULES = [
   { in: PURE, pattern: /\bnew Date\(\)/, say: 'a pure core reads no clock: inject an Instant' },
 ];
 
-const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man', 'packaging'].flatMap((dir) => walk(join(root, dir)));
+const files = ['src', 'test', 'docs', 'tools', 'bin', 'examples', 'man', 'packaging'].flatMap((dir) =>
+  walk(join(root, dir)),
+);
 const texts = new Map(
   readdirSync(root)
     .filter((name) => /\.(md|mjs|cjs|ts)$/.test(name))

@@ -21,8 +21,20 @@ const get = (path: string) => `GET ${path} HTTP/1.0\\r\\nHost: localhost\\r\\n\\
 const OURS = '/mesoctl.deb';
 const SUBJECTS: readonly Subject[] = [
   { name: OURS, start: 'mesoctl master start', port: 5050, asked: get('/leader'), answer: '"self":true' },
-  { name: 'docker.io', start: 'dockerd -H tcp://127.0.0.1:2375 --tls=false', port: 2375, asked: get('/_ping'), answer: '^OK' },
-  { name: 'zookeeper', start: '/usr/share/zookeeper/bin/zkServer.sh start-foreground', port: 2181, asked: 'srvr', answer: '^Mode' },
+  {
+    name: 'docker.io',
+    start: 'dockerd -H tcp://127.0.0.1:2375 --tls=false',
+    port: 2375,
+    asked: get('/_ping'),
+    answer: '^OK',
+  },
+  {
+    name: 'zookeeper',
+    start: '/usr/share/zookeeper/bin/zkServer.sh start-foreground',
+    port: 2181,
+    asked: 'srvr',
+    answer: '^Mode',
+  },
   { name: 'etcd-server', start: 'etcd', port: 2379, asked: get('/health'), answer: '"health":"true"' },
 ];
 
@@ -61,7 +73,9 @@ async function measure({ name, start, port, asked, answer }: Subject, root: stri
   const disk = (await megabytesOf(root)) - before;
   const probe = `(exec 3<>/dev/tcp/127.0.0.1/${port} && printf '${asked}' >&3 && timeout 1 grep -q '${answer}' <&3) 2>/dev/null`;
   const waiting = `until ${probe}; do kill -0 $! || { cat /log >&2; exit 1; }; sleep 0.02; done`;
-  const times = await inside(root, `echo $EPOCHREALTIME; ${start} >/log 2>&1 & ${waiting}; echo $EPOCHREALTIME`, { isOffline: true });
+  const times = await inside(root, `echo $EPOCHREALTIME; ${start} >/log 2>&1 & ${waiting}; echo $EPOCHREALTIME`, {
+    isOffline: true,
+  });
   const [from = 0, to = 0] = times.split('\n').map(Number);
   return { packages: files.length, download, disk, installSeconds, startSeconds: to - from };
 }
@@ -73,7 +87,9 @@ try {
       const root = join(scratch, 'root');
       const { packages, download, disk, installSeconds, startSeconds } = await measure(subject, root);
       const sizes = `${packages} packages, ${download.toFixed(1)} MB, ${disk.toFixed(0)} MB on disk`;
-      console.log(`${subject.name}: ${sizes}; installed in ${installSeconds.toFixed(1)} s, answers after ${startSeconds.toFixed(2)} s`);
+      console.log(
+        `${subject.name}: ${sizes}; installed in ${installSeconds.toFixed(1)} s, answers after ${startSeconds.toFixed(2)} s`,
+      );
       rmSync(root, { recursive: true });
     }
 } finally {

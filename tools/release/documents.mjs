@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { copy, listFiles, root } from './shell.mjs';
 
 const FIRST = ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs', 'examples', 'monitoring'];
-const LINK = /\]\(([^)#:\s]+)[^)]*\)/g;
+/** Not those with a scheme, nor those within a page. */
+const LINK = /\]\(([^)#:\s]+)(?:#[^)]*)?\)/g;
 /** The program lies beside these pages, and holds none of its sources. */
 const SOURCE = /^src\/.*\.(ts|tsx|c|h|mjs)$/;
 

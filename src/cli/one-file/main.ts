@@ -17,7 +17,7 @@ function unpackProgram(): string {
   const contents: Contents = JSON.parse(getAsset('contents', 'utf8'));
   try {
     const home = chooseHome(process.env, process.geteuid?.() === 0);
-    const directory = unpack(home, contents, () => gunzipSync(getRawAsset('files') as ArrayBuffer));
+    const directory = unpack(home, contents, () => gunzipSync(getRawAsset('files')));
     keepInUse(directory);
     removeUnused(home, directory, Date.now());
     return directory;
