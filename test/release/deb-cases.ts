@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { cleanEnvironment, startAgent } from '../harness/cluster.mjs';
 import { isAlive, mesoctlPath, sweep, until } from '../harness/process.mjs';
 import type { Tier } from '../harness/tier.mjs';
-import { findFirstPackaged, type Release, releaseClone } from './make.js';
+import { type Release, releaseFirst } from './make.js';
 import { GUEST_IP, SystemGuest } from './system-guest.js';
 
 const DEADLINE_MS = 30 * 60_000;
@@ -63,11 +63,7 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
 
   add('is installed on a bare Debian, and starts nothing', async () => {
     mkdirSync(directory);
-    first = await releaseClone(join(directory, 'first'), await findFirstPackaged(), [
-      '--only=deb',
-      '--arch=x64',
-      '--quick',
-    ]);
+    first = await releaseFirst(join(directory, 'first'));
     await execa('sh', ['-c', 'apt-get download libatomic1 && mv libatomic1_*.deb libatomic1.deb'], { cwd: directory });
     booted = await SystemGuest.boot(directory, {
       '/srv/first.deb': first.file('_amd64.deb'),

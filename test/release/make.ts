@@ -42,8 +42,10 @@ export async function git(...args: readonly string[]): Promise<string> {
   return (await execa('git', args, { cwd: projectRoot })).stdout;
 }
 
-/** The first commit that makes a Debian package. */
-export async function findFirstPackaged(): Promise<string> {
+/** The Debian package of the first commit that makes one. MESOCTL_FIRST_RELEASE names a directory that has it already. */
+export async function releaseFirst(directory: string): Promise<Release> {
+  const given = process.env.MESOCTL_FIRST_RELEASE;
+  if (given !== undefined) return new Release(given);
   const commits = await git('log', '--diff-filter=A', '--format=%H', '--', 'tools/release/deb.mjs');
-  return commits.split('\n').at(-1) as string;
+  return releaseClone(directory, commits.split('\n').at(-1) as string, ['--only=deb', '--arch=x64', '--quick']);
 }

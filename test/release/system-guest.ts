@@ -103,8 +103,9 @@ export class SystemGuest {
       server.close();
     });
     await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+    // Without norandmaps QEMU translates Node anew for each of its starts.
     const kernel =
-      'console=ttyS0 quiet cgroup_no_v1=all mitigations=off nokaslr audit=0 apparmor=0 nowatchdog no_timer_check cryptomgr.notests random.trust_cpu=on';
+      'console=ttyS0 quiet cgroup_no_v1=all mitigations=off nokaslr norandmaps init_on_alloc=0 audit=0 apparmor=0 nowatchdog no_timer_check cryptomgr.notests random.trust_cpu=on';
     const flags =
       `-M q35 -accel tcg,thread=multi -cpu qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+rdseed -smp 2 -m 2048
       -nodefaults -no-user-config -display none -monitor none -device virtio-net-pci,netdev=net,romfile=`.split(/\s+/);
