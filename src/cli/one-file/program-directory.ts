@@ -78,8 +78,14 @@ export function unpack(home: string, { name, unixSeconds, files }: Contents, rea
   return directory;
 }
 
+/** Whatever the umask: /var/lib/mesoctl may be made here, and tasks of other users have their sandboxes below it. */
 function makeDirectory(path: string): void {
-  mkdirSync(path, { recursive: true, mode: 0o755 });
+  const umask = process.umask(0o022);
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o755 });
+  } finally {
+    process.umask(umask);
+  }
 }
 
 /** In a home such as /tmp somebody else may have been there first, with a program of theirs. */

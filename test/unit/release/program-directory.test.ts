@@ -42,6 +42,16 @@ describe('unpack', () => {
     expect(unpack(home, CONTENTS, () => expect.unreachable())).toBe(directory);
   });
 
+  test('makes directories that all may enter, whatever the umask', () => {
+    const umask = process.umask(0o077);
+    try {
+      const directory = unpack(join(home, 'a/b'), CONTENTS, readFiles);
+      for (const path of [join(home, 'a'), join(directory, 'dist/a')]) expect(statSync(path).mode & 0o777).toBe(0o755);
+    } finally {
+      expect(process.umask(umask)).toBe(0o077);
+    }
+  });
+
   test('mends what a crash has left empty, and what a cleaner has taken', () => {
     const directory = unpack(home, CONTENTS, readFiles);
     truncateSync(join(directory, 'dist/b'));
