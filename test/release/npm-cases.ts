@@ -35,6 +35,25 @@ export function addNpmCases(
     return (await mesoctl('--version')).stdout;
   });
 
+  const others = process.env.MESOCTL_OTHER_NODES?.split(':') ?? [];
+  tier.add(
+    'npm: runs a task on other versions of Node',
+    async () => {
+      const versions: string[] = [];
+      for (const folder of others) {
+        const env = { ...options.env, PATH: `${join(folder, 'bin')}:${path}` };
+        const run = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, { ...options, env });
+        assert.equal((await run('dev', '--', 'echo', 'hi')).stdout, 'hi');
+        versions.push((await run('--version')).stdout.replace(/.* /, ''));
+      }
+      return versions.join(' ');
+    },
+    {
+      skip: others.length > 0 ? undefined : 'MESOCTL_OTHER_NODES names no FOLDER[:FOLDER...] with bin/node',
+      deadlineMs: DEADLINE_MS,
+    },
+  );
+
   add('holds what runs, and every page that a page links to', async () => {
     const names = (readdirSync(installed, { recursive: true }) as string[]).filter(
       (name) => !name.startsWith('node_modules'),

@@ -8,7 +8,7 @@ import { Refusal, readJson, root, run, write } from './shell.mjs';
 
 const LICENCE_FILE = /^(licen[cs]e|copying|notice)\b/i;
 /** These ask for nothing but to be named. Whoever brings in another reads it first. */
-const PERMISSIVE = /^(MIT|MIT\/X11|ISC|BSD-[23]-Clause|0BSD|Apache-2\.0|BlueOak-1\.0\.0|\(MIT OR [^)]+\))$/;
+const PERMISSIVE = /^(MIT|ISC|BSD-[23]-Clause|0BSD|Apache-2\.0|BlueOak-1\.0\.0|\(MIT OR [^)]+\))$/;
 
 function describePackage(directory) {
   const { name, version, license, author } = readJson(join(directory, 'package.json'));

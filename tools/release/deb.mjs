@@ -70,7 +70,7 @@ export async function makeDeb(job, parts, architecture) {
   const { debian } = ARCHITECTURES[architecture];
   const tree = join(job.scratch, `deb-${architecture}`);
   copyWithNode(parts, architecture, join(tree, 'usr/lib/mesoctl'));
-  mkdirSync(join(tree, 'usr/bin'));
+  for (const name of ['usr/bin', 'etc/mesoctl']) mkdirSync(join(tree, name), { recursive: true });
   symlinkSync('../lib/mesoctl/bin/mesoctl', join(tree, 'usr/bin/mesoctl'));
   for (const [from, to] of Object.entries(PLACES)) copy(join(root, 'packaging', from), join(tree, to));
   for (const [shell, place] of Object.entries(COMPLETIONS))
