@@ -19,6 +19,7 @@ import { addOneFileCases } from './one-file-cases.js';
 const isFull = process.argv.includes('--full');
 const architectures = isFull ? ['x64', 'arm64'] : [process.arch];
 const given = process.env.MESOCTL_RELEASE;
+const commit = await git('rev-parse', 'HEAD');
 const LONG = { deadlineMs: 40 * 60_000 };
 
 const tier = new Tier(
@@ -53,7 +54,7 @@ if (given === undefined)
     'a release is made',
     async () => {
       made = isFull
-        ? await releaseClone(join(scratch, 'clone'), await git('rev-parse', 'HEAD'), [])
+        ? await releaseClone(join(scratch, 'clone'), commit, [])
         : await releaseCheckout(join(scratch, 'release'), ['--quick', '--arch', process.arch]);
       return made.version;
     },
@@ -65,7 +66,7 @@ if (isFull)
     'it is the same again, byte for byte: in another directory, time zone, language and umask',
     async () => {
       const setting = 'umask 077 && export TZ=Asia/Tokyo LC_ALL=C.UTF-8';
-      const again = await releaseClone(join(scratch, 'a second clone'), await git('rev-parse', 'HEAD'), [], setting);
+      const again = await releaseClone(join(scratch, 'a second clone'), commit, [], setting);
       const [first, second] = [release(), again].map((one) => readFileSync(one.file('SHA256SUMS'), 'utf8'));
       assert.equal(second, first);
     },
