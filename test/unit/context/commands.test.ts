@@ -5,7 +5,7 @@ import { projectRoot } from '../../harness/process.mjs';
 
 const ONLY_LOOK = [
   /^(agent|app|framework|image|job|maintenance|master|offer|quota|role|security|store|task|token|user):(list|show|watch|logs|files|get)$/,
-  /^(app:history|events|top|ui|why|simulate|master:snapshot:save|whoami)$/,
+  /^(app:history|events|top|ui|why|simulate|master:snapshot:save|upgrade:check|whoami)$/,
 ];
 /** About this machine, whatever cluster commands are about. */
 const OF_THIS_MACHINE =
