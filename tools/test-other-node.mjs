@@ -2,18 +2,16 @@
 // folder, with another better-sqlite3: the one that releases carry, which is compiled already. A Node that is too old for it gets that of the
 // checkout, built anew with the headers in FOLDER (`include/node`).
 import { execFileSync, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { delimiter, join, resolve } from 'node:path';
+import { fetchPinned } from './release/pinned.mjs';
+import { readJson, root } from './release/shell.mjs';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 /** That of a checkout is built for the version of Node that installed it. What else is native speaks Node-API, which all versions have. */
 const SQLITE = 'better-sqlite3';
 /** Node has it since 22.14. Without it the SQLite of releases ends with a segmentation fault. */
 const NODE_API_OF_RELEASES = 10;
-const DOWNLOAD_MS = 300_000;
 
 function refuse(what) {
   console.error(`usage: npm run test:node -- FOLDER [TEST...]: FOLDER holds ${what} of another Node`);
@@ -30,7 +28,6 @@ if (!isAsReleased && !existsSync(join(home, 'include/node/node.h'))) refuse('bin
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-other-node-'));
 const sqlite = join(scratch, 'node_modules', SQLITE);
 const env = { ...process.env, PATH: `${join(home, 'bin')}${delimiter}${process.env.PATH}` };
-const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
 function copyProject() {
   // Programs that other tests have compiled may go while they are copied.
@@ -43,21 +40,8 @@ function copyProject() {
     if (name !== SQLITE) symlinkSync(join(root, 'node_modules', name), join(scratch, 'node_modules', name));
 }
 
-function takeReleasedSqlite() {
-  const pinned = readJson(join(root, 'packaging/pinned.json'))[SQLITE];
-  const wanted = `${SQLITE}@${pinned.version}`;
-  execFileSync('npm', ['pack', wanted, '--loglevel=error', '--pack-destination', scratch], {
-    cwd: root,
-    stdio: ['ignore', 'ignore', 'inherit'],
-    timeout: DOWNLOAD_MS,
-  });
-  const tarball = join(scratch, `${SQLITE}-${pinned.version}.tgz`);
-  const integrity = `sha512-${createHash('sha512').update(readFileSync(tarball)).digest('base64')}`;
-  if (integrity !== pinned.integrity)
-    throw new Error(`${wanted} of the registry is ${integrity}, and packaging/pinned.json says ${pinned.integrity}`);
-  mkdirSync(sqlite);
-  execFileSync('tar', ['-xzf', tarball, '-C', sqlite, '--strip-components=1'], { stdio: 'inherit' });
-  rmSync(tarball);
+async function takeReleasedSqlite() {
+  renameSync(await fetchPinned(SQLITE, ['package.json', 'lib', 'prebuilds'], scratch), sqlite);
 }
 
 function rebuildSqlite() {
@@ -69,7 +53,7 @@ function rebuildSqlite() {
 
 try {
   copyProject();
-  if (isAsReleased) takeReleasedSqlite();
+  if (isAsReleased) await takeReleasedSqlite();
   else rebuildSqlite();
   console.log(`Node ${versions.node}, ${SQLITE} ${readJson(join(sqlite, 'package.json')).version}`);
   const args = ['tools/test.mjs', ...(tests.length > 0 ? tests : ['test/unit'])];
