@@ -5,12 +5,14 @@ import type { AgentEnd } from '../daemon/agent/agent-handle.js';
 import { startAgent } from '../daemon/agent/main.js';
 import { type ConfigSources, loadAgentConfig } from '../daemon/config/load-config.js';
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
+import { takeAgentUmask } from '../daemon/lifecycle/umask.js';
 import { withDaemonStatus } from './daemon-failure.js';
 import { needLinux } from './machine-needs.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runAgent(sources: ConfigSources, debug: boolean): Promise<void> {
   await withDaemonStatus(() => needLinux('agent join'));
+  takeAgentUmask();
   const { config, warnings } = loadAgentConfig(sources);
   const logger = createDaemonLogger('mesoctl-agent', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);

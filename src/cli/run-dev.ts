@@ -5,6 +5,7 @@
 import { accountName } from '../base/system/account.js';
 import type { LogLevel } from '../base/system/logger.js';
 import { type DevCluster, startDevCluster } from '../daemon/dev/dev-cluster.js';
+import { takeAgentUmask } from '../daemon/lifecycle/umask.js';
 import { formatAddress } from '../net/address.js';
 import { describeLosses } from '../runtime/isolators/losses.js';
 import { parseFaults } from './dev/fault-plan.js';
@@ -48,6 +49,7 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
     input === undefined ? undefined : parseTaskRequest(input, { userName: accountName(), env: process.env });
   if (options.local) checkLocal(input);
   const plan = options.faults === undefined ? [] : parseFaults(options.faults);
+  const umask = takeAgentUmask();
   const interrupts = new Interrupts(INTERRUPT_STAGES);
   const output = openOutput(interrupts);
   const level: LogLevel = options.debug ? 'debug' : 'error';
@@ -70,7 +72,7 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
     try {
       describeIsolation(cluster, output);
       if (request === undefined) return await stayUp(cluster, interrupts, output);
-      if (options.local) return await runLocal(localCommandOf(request), cluster.master, interrupts);
+      if (options.local) return await runLocal(localCommandOf(request, umask), cluster.master, interrupts);
       return await runAsTask(cluster, request, { options, interrupts, output });
     } finally {
       faults.stop();
@@ -110,11 +112,12 @@ async function runAsTask(
 }
 
 /** A command line goes to a shell, as it would for a task. */
-function localCommandOf({ command }: TaskRequest): LocalCommand {
+function localCommandOf({ command }: TaskRequest, umask: number): LocalCommand {
   const variables = command.environment?.variables ?? [];
   return {
     words: command.shell === true ? ['/bin/sh', '-c', command.value ?? ''] : (command.arguments ?? []),
     variables: Object.fromEntries(variables.map(({ name, value }) => [name, value ?? ''])),
+    umask,
   };
 }
 

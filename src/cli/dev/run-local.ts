@@ -1,5 +1,6 @@
 /** Runs the command of `dev --local` on this terminal, with the address of the cluster in its environment. */
 import { MesoError, messageOf } from '../../base/error.js';
+import { withUmask } from '../../daemon/lifecycle/umask.js';
 import { formatAddress } from '../../net/address.js';
 import { runAttached } from '../../runtime/process/run-attached.js';
 import { CommandFailure } from '../command-failure.js';
@@ -17,6 +18,8 @@ export interface LocalCommand {
   readonly words: readonly string[];
   /** Besides our own. */
   readonly variables: Readonly<Record<string, string>>;
+  /** Of whoever started us: ours is that of agents. */
+  readonly umask: number;
 }
 
 /** It is no task: what only a task can have would be forgotten silently. Throws BAD_INPUT. */
@@ -48,18 +51,19 @@ export function checkLocal(input: TaskRequestInput | undefined): void {
 
 /** Returns its exit status. A first interrupt is passed on, a second one kills it. */
 export async function runLocal(
-  { variables, words: [program = '', ...args] }: LocalCommand,
+  { umask, variables, words: [program = '', ...args] }: LocalCommand,
   master: { readonly ip: string; readonly port: number },
   interrupts: Interrupts,
 ): Promise<number> {
   const address = formatAddress({ host: master.ip, port: master.port });
-  const command = runAttached(program, args, {
+  const environment = {
     ...process.env,
     ...variables,
     MESOS_MASTER: address,
     MESOCTL_MASTER: address,
     MESOCTL_CONTEXT: undefined,
-  });
+  };
+  const command = withUmask(umask, () => runAttached(program, args, environment));
   const passOn = () => {
     const signal = interrupts.first?.signal ?? SIGINT;
     // A terminal tells everybody in front of it of Ctrl-C.
