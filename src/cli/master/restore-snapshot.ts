@@ -8,12 +8,14 @@ import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { defaultMemberName } from '../../daemon/config/master-flags.js';
+import { registryDirectory, registryFile } from '../../daemon/master/registry/registry-location.js';
 import {
   checkNoRegistry,
   type RegistrySnapshot,
   readSnapshot,
 } from '../../daemon/master/registry/registry-snapshot.js';
-import { markForServices } from '../../daemon/master/services-choice.js';
+import { markForServices, servicesMark } from '../../daemon/master/services-choice.js';
+import { giveToOwner } from '../../daemon/master/work-dir-owner.js';
 import { formatAddress, parseAddress } from '../../net/address.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
 import { confirmByName, type NameOptions } from '../confirm.js';
@@ -65,11 +67,24 @@ export async function restoreRegistry(
     const text = `Found a new cluster with the master ${name} in ${workDir}?`;
     if (!(await confirmByName({ text, items: dropTexts(plan), name }, options, console))) return 1;
   }
-  const restored = options.dryRun ? undefined : plan.snapshot.restore(plan);
-  if (restored !== undefined && plan.snapshot.hasServices) await markForServices(plan.workDir);
+  const restored = options.dryRun ? undefined : await restore(plan);
   const result = resultOf(plan, restored);
   await console.print(options.json ? `${JSON.stringify(result, null, 2)}\n` : textOf(plan, result));
+  if (restored?.owner !== undefined)
+    console.say(`The files belong to the owner of ${plan.workDir}: start the master as user ${restored.owner}.`);
   return 0;
+}
+
+/** `owner`: who has got the files, if not we. */
+async function restore(plan: Plan): Promise<{ readonly clusterId: string; readonly owner: string | undefined }> {
+  const { snapshot, workDir } = plan;
+  const { clusterId } = snapshot.restore(plan);
+  const written = [registryFile(workDir), registryDirectory(workDir)];
+  if (snapshot.hasServices) {
+    await markForServices(workDir);
+    written.push(servicesMark(workDir));
+  }
+  return { clusterId, owner: giveToOwner(workDir, written) };
 }
 
 /** Reads and verifies everything, writes nothing. Throws BAD_INPUT, REFUSED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK. */

@@ -74,6 +74,7 @@ import { storeLimits } from './store/limits.js';
 import { StoreDesk } from './store/store-desk.js';
 import { addWebUi } from './views/web-ui.js';
 import { readWhitelist, type Whitelist, watchWhitelist } from './whitelist.js';
+import { checkOwnFiles } from './work-dir-owner.js';
 import type { Announcer } from './zookeeper/announcer.js';
 
 export type { MasterHandle, MasterStartOptions };
@@ -94,6 +95,7 @@ export async function startMaster(
   logger: Logger,
   options: MasterStartOptions = {},
 ): Promise<MasterHandle> {
+  checkOwnFiles(config);
   const security = securityOfMaster(config);
   const tls = readOwnTls(config, logger);
   const whitelist = config.whitelist === undefined ? null : readWhitelist(config.whitelist, logger);

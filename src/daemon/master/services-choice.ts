@@ -38,7 +38,7 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
     throw new MesoError('BAD_INPUT', `${flag}: this master demands credentials, and its services would have none`, {
       suggestions: ['--security optional', 'mesoctl services start, by somebody who is logged in'],
     });
-  const wasMarked = existsSync(join(workDir, MARK));
+  const wasMarked = existsSync(servicesMark(workDir));
   const isMarked = wasMarked || services === true || !existsSync(registryFile(workDir));
   if (isMarked && !wasMarked) await markForServices(workDir);
   return services ?? (isMarked && !isLockedOut);
@@ -46,7 +46,11 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
 
 /** Also of a work directory that is restored from a cluster which had them. */
 export function markForServices(workDir: string): Promise<void> {
-  return writeDurably(join(workDir, MARK), MARK_TEXT);
+  return writeDurably(servicesMark(workDir), MARK_TEXT);
+}
+
+export function servicesMark(workDir: string): string {
+  return join(workDir, MARK);
 }
 
 function demandsCredentials(settings: Settings): boolean {

@@ -25,6 +25,11 @@ export function securityDirectory(workDir: string): string {
   return join(workDir, 'security');
 }
 
+/** All that a node may have. */
+export function keyFiles(workDir: string): readonly string[] {
+  return Object.values(FILES).map((name) => join(securityDirectory(workDir), name));
+}
+
 /** Whether a node of a secured cluster keeps its keys there. */
 export function hasKeys(workDir: string): boolean {
   return existsSync(join(securityDirectory(workDir), FILES.certificate));

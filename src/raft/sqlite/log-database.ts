@@ -12,6 +12,7 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../base/error.js';
+import { LOCK_FILES } from './lock-files.js';
 import { corrupt, fileError, isSqliteError, newer } from './log-error.js';
 import { publishFile, syncDirectory } from './publish-file.js';
 import { OWN_TABLES, RaftTables } from './raft-tables.js';
@@ -19,9 +20,6 @@ import { findWalDamage } from './wal-check.js';
 
 /** Of a SQLite database. */
 const HEADER_BYTES = 100;
-
-const OWNER = 'owner.pid';
-const LOCK = 'owner.lock';
 
 /** Pages in the write-ahead log after which a commit also writes them back: fewer of them cost throughput, more cost latency. */
 const CHECKPOINT_PAGES = 4_000;
@@ -86,7 +84,7 @@ export function openLogDatabase({ file, migrations }: LogDatabaseOptions): LogDa
 }
 
 function lockDirectory(directory: string, file: string): Database {
-  const lock = new Sqlite(join(directory, LOCK), { timeout: 0 });
+  const lock = new Sqlite(join(directory, LOCK_FILES.lock), { timeout: 0 });
   try {
     lock.pragma('journal_mode = MEMORY');
     lock.exec('BEGIN EXCLUSIVE');
@@ -94,7 +92,7 @@ function lockDirectory(directory: string, file: string): Database {
     lock.close();
     throw isBusy(error) ? locked(directory, file, error) : error;
   }
-  writeFileSync(join(directory, OWNER), `${process.pid}\n`);
+  writeFileSync(join(directory, LOCK_FILES.pid), `${process.pid}\n`);
   return lock;
 }
 
@@ -154,7 +152,7 @@ function isBusy(error: unknown): boolean {
 }
 
 function locked(directory: string, file: string, cause: unknown): MesoError {
-  const owner = readOwner(join(directory, OWNER));
+  const owner = readOwner(join(directory, LOCK_FILES.pid));
   return new MesoError(
     'WORK_DIR_LOCKED',
     `${file} is in use by another master${owner === undefined ? '' : ` (pid ${owner})`}`,

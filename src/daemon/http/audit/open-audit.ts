@@ -23,9 +23,14 @@ export async function openAudit({
   readonly logger: Logger;
   member(): string | undefined;
 }): Promise<OpenAudit | undefined> {
-  const path = auditLog ?? (isSecured ? join(workDir, 'audit.log') : 'none');
+  const path = auditLog ?? (isSecured ? usualAuditLog(workDir) : 'none');
   if (path === 'none') return undefined;
   const file = await AuditFile.open({ path, logger: surroundings.logger });
   const auditor = new Auditor({ ...surroundings, write: (line) => file.add(line) });
   return { auditor, close: () => file.close() };
+}
+
+/** Of a secured daemon without --audit-log. */
+export function usualAuditLog(workDir: string): string {
+  return join(workDir, 'audit.log');
 }
