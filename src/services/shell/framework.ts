@@ -1,11 +1,12 @@
 /**
  * The scheduler of services as the masters see it: their events become events of the core, what the core wants becomes calls.
  *
- * Invariants: the framework keeps its id for as long as the masters know it; a call whose answer was lost is never repeated here, the core
- * hears of it where it matters.
+ * Invariants: the id of the framework is stored before the masters hear of it, and kept for as long as they know it; a call whose answer was lost
+ * is never repeated here, the core hears of it where it matters.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
+import { randomUuid } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../client/scheduler-client.js';
@@ -28,6 +29,8 @@ export interface FrameworkOptions {
   readonly logger: Logger;
   readonly signal: AbortSignal;
   post(event: ServicesEvent): void;
+  /** Resolves when whoever schedules next will find it. */
+  storeId(id: string): Promise<void>;
 }
 
 /** What is for the masters. */
@@ -54,10 +57,13 @@ const NAME = 'marathon';
 /** A cluster whose scheduler is away keeps what runs. Whoever wants an end to it tears the framework down. */
 const FAILOVER_TIMEOUT_SECONDS = 365 * 24 * 3600;
 const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES'] as const;
+/** Hexadecimal, and all random at the end of a UUID. */
+const ID_DIGITS = 12;
 const RETRY_MS = 1_000;
 
 export class Framework {
   readonly #options: FrameworkOptions;
+  /** Of an earlier term, or one that the masters have taken. */
   #id: string | undefined;
   /** The masters give the framework that of our login. */
   #principal: string | undefined;
@@ -84,21 +90,21 @@ export class Framework {
     this.#listed = await this.#insist(() => askListedRoles(operator, signal));
   }
 
-  /** Until the signal. `id`: of a framework that there is. Rejects where the masters do not have us. */
+  /** Until the signal. `id`: what is stored. Rejects where the masters do not have us. */
   async run(id: string | undefined): Promise<void> {
     const { logger, signal } = this.#options;
     this.#id = id;
     if (this.#options.client.access !== undefined) this.#principal = await this.#whoAmI();
     while (!signal.aborted) {
       try {
-        await this.#follow(this.#open());
+        await this.#follow(this.#open(this.#id ?? (await this.#newId())));
       } catch (error) {
         if (signal.aborted) return;
         const known = this.#id;
         if (known === undefined || !isRefused(error) || (await this.#isKnown(known))) throw error;
         logger.warn(
           { frameworkId: known, reason: messageOf(error) },
-          'the framework of services was torn down: it begins anew',
+          'the framework of services was torn down, or never admitted: it begins anew',
         );
         this.#id = undefined;
       }
@@ -124,12 +130,19 @@ export class Framework {
     else if (client !== undefined) this.#send(effect.kind, call(client, effect));
   }
 
-  #open(): SchedulerClient {
+  /** Ours, not one of the masters: with each answer that is lost they would make another framework, and keep it for its failover timeout. */
+  async #newId(): Promise<string> {
+    const id = `services-${randomUuid().slice(-ID_DIGITS)}`;
+    await this.#options.storeId(id);
+    return id;
+  }
+
+  #open(id: string): SchedulerClient {
     const { client, signal } = this.#options;
     this.#toldRoles = this.#roles;
     this.#client = new SchedulerClient({
       ...client,
-      framework: { ...this.#info(), id: this.#id === undefined ? undefined : { value: this.#id } },
+      framework: { ...this.#info(), id: { value: id } },
       suppressedRoles: this.#suppressedRoles(),
       waitForMaster: true,
       signal,

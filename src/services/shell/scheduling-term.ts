@@ -79,6 +79,10 @@ export async function runTerm(
     operator,
     signal,
     post,
+    storeId: (id) => {
+      const changes = records.encode([{ type: 'persist', kind: 'put', record: { kind: 'framework', id } }]);
+      return Promise.race([failed, new Promise<void>((resolve) => writer.write(changes, resolve))]);
+    },
   });
   const agents = new Agents({ operator, logger, signal, post });
   const prober = new Prober({
