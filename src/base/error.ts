@@ -86,6 +86,9 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   INTERNAL: 1,
 };
 
+/** Exit status where no restart helps: EX_CONFIG of sysexits.h. */
+export const NEEDS_MENDING_STATUS = 78;
+
 export interface MesoErrorOptions {
   readonly cause?: unknown;
   /** Facts for the log and for `--json`; plain data. */

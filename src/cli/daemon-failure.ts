@@ -2,11 +2,9 @@
  * Exit status of a daemon that no restart helps: whoever keeps it running can tell it from a crash and stop trying (systemd's
  * RestartPreventExitStatus). What passes by itself, a port in use or a locked directory, stays 1.
  */
-import { MesoError, type MesoErrorCode } from '../base/error.js';
+import { MesoError, type MesoErrorCode, NEEDS_MENDING_STATUS } from '../base/error.js';
 import { CommandFailure } from './command-failure.js';
 
-/** EX_CONFIG of sysexits.h. */
-const NEEDS_MENDING_STATUS = 78;
 const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
   'NOT_LINUX',
   'ISOLATION_MISSING',

@@ -6,12 +6,9 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';
 import { gunzipSync } from 'node:zlib';
-import { messageOf } from '../../base/error.js';
+import { messageOf, NEEDS_MENDING_STATUS } from '../../base/error.js';
 import { WORKER_OF } from '../../base/system/node-command.js';
 import { type Contents, chooseHome, keepInUse, PROGRAM_DIR, removeUnused, unpack } from './program-directory.js';
-
-/** EX_CONFIG of sysexits.h, as for daemons that no restart helps. */
-const NEEDS_MENDING_STATUS = 78;
 
 function unpackProgram(): string {
   const contents: Contents = JSON.parse(getAsset('contents', 'utf8'));

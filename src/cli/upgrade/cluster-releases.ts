@@ -1,16 +1,11 @@
 /** What an upgrade is judged by: which releases run where, and what is away. Pure. */
 import { compareVersions } from '../../base/release.js';
+import type { ReleaseGroup } from '../../base/release-groups.js';
 import type { MemberRow } from '../../views/facts/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
-export interface AgentGroup {
-  /** undefined: the leader does not say. */
-  readonly version: string | undefined;
-  readonly connected: number;
-  readonly disconnected: number;
-  /** Of a few that are connected. */
-  readonly hostnames: readonly string[];
-}
+/** Without a version: the leader does not say. */
+export type AgentGroup = Readonly<ReleaseGroup<string | undefined>>;
 
 export interface AgentReleases {
   readonly groups: readonly AgentGroup[];

@@ -1,5 +1,6 @@
 /** Asks the masters for what an upgrade is judged by. */
 import { MesoError } from '../../base/error.js';
+import { ReleaseGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
@@ -8,8 +9,6 @@ import type { AgentReleases, ClusterReleases, Machine } from './cluster-releases
 
 export type ReleasesClient = Pick<OperatorClient, 'find' | 'getReleases' | 'members' | 'memberVersions' | 'watch'>;
 
-/** As many as a leader names. */
-const NAMED_HOSTS = 3;
 const AWAY: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
 
 /** Rejects where no master answers; that none leads is an answer. */
@@ -52,20 +51,14 @@ async function countAgents(client: ReleasesClient, signal: AbortSignal): Promise
       for (const agent of event.snapshot?.agents ?? []) agents.set(agent.agent_id.value, agent);
   }
   signal.throwIfAborted();
-  const groups = new Map<string | undefined, { connected: number; disconnected: number; hostnames: string[] }>();
+  const groups = new ReleaseGroups<string | undefined>();
   const absent = { RECOVERED: 0, UNREACHABLE: 0 };
   for (const { state, hostname = '', mesoctl_version: version } of agents.values()) {
-    if (state === 'RECOVERED' || state === 'UNREACHABLE') {
-      absent[state]++;
-      continue;
-    }
-    const group = groups.get(version) ?? { connected: 0, disconnected: 0, hostnames: [] };
-    groups.set(version, group);
-    if (state === 'DISCONNECTED') group.disconnected++;
-    else if (group.connected++ < NAMED_HOSTS) group.hostnames.push(hostname);
+    if (state === 'RECOVERED' || state === 'UNREACHABLE') absent[state]++;
+    else groups.add(version, hostname, state !== 'DISCONNECTED');
   }
   return {
-    groups: Array.from(groups, ([version, group]) => ({ version, ...group })),
+    groups: groups.list(),
     awaited: absent.RECOVERED,
     unreachable: absent.UNREACHABLE,
   };
