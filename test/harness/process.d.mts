@@ -30,6 +30,9 @@ export function isAlive(pid: number): boolean;
 /** Where cgroup v2 is mounted. */
 export function cgroupMount(): string | undefined;
 
+/** With all below it; one that still has processes is an error. */
+export function removeCgroup(path: string): void;
+
 /** Pids whose command line or environment holds `text`, this process excepted. */
 export function findProcesses(text: string): number[];
 

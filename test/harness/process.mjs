@@ -206,7 +206,7 @@ export function cgroupMount() {
 }
 
 /** Deepest first; one that still has processes is an error, since everything was killed. */
-function removeCgroup(path) {
+export function removeCgroup(path) {
   for (const entry of readdirSync(path, { withFileTypes: true }))
     if (entry.isDirectory()) removeCgroup(join(path, entry.name));
   rmdirSync(path);

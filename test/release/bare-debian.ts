@@ -8,9 +8,9 @@ import { execa } from 'execa';
 export const GUEST_CACHE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'mesoctl-vm');
 const SUITE = 'bookworm';
 
-/** Needs root and mmdebstrap. Resolves with its root directory, which must not be changed. */
-export async function bareDebian(): Promise<string> {
-  const directory = join(GUEST_CACHE, SUITE);
+/** With `packages` besides. Needs root and mmdebstrap. Resolves with its root directory, which must not be changed. */
+export async function bareDebian(packages: readonly string[] = []): Promise<string> {
+  const directory = join(GUEST_CACHE, [SUITE, ...packages].join('+'));
   if (existsSync(directory)) return directory;
   const targets = await execa('apt-get', [
     'indextargets',
@@ -24,7 +24,13 @@ export async function bareDebian(): Promise<string> {
   mkdirSync(GUEST_CACHE, { recursive: true });
   const fresh = mkdtempSync(`${directory}.`);
   chmodSync(fresh, 0o755);
-  await execa('mmdebstrap', ['--variant=apt', '--include=systemd-sysv', SUITE, fresh, mirror]);
+  await execa('mmdebstrap', [
+    '--variant=apt',
+    `--include=${['systemd-sysv', ...packages].join(',')}`,
+    SUITE,
+    fresh,
+    mirror,
+  ]);
   renameSync(fresh, directory);
   return directory;
 }

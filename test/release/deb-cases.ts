@@ -6,7 +6,8 @@ import { execa } from 'execa';
 import { cleanEnvironment, startAgent } from '../harness/cluster.mjs';
 import { isAlive, mesoctlPath, sweep, until } from '../harness/process.mjs';
 import type { Tier } from '../harness/tier.mjs';
-import { type Release, releaseFirst } from './make.js';
+import { CLOCK, describeTicks } from './clock-task.js';
+import type { Release, Releases } from './make.js';
 import { GUEST_IP, SystemGuest } from './system-guest.js';
 
 const DEADLINE_MS = 30 * 60_000;
@@ -14,11 +15,8 @@ const UNITS = 'mesoctl-master mesoctl-agent';
 const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
 /** Open, so that this machine can be an agent and ask it: commands take long in the guest. */
 const SETTINGS = `MESOS_IP=0.0.0.0\nMESOS_ADVERTISE_IP=${GUEST_IP}\nMESOS_INSECURE=true`;
-/** Writes its pid once, and the seconds since boot ten times a second, and reads a file in /tmp. */
-const CLOCK =
-  'echo kept >/tmp/of-task; echo started >>/srv/starts; while test -s /tmp/of-task; do read -r now _ </proc/uptime; echo $now >>/srv/ticks; sleep 0.1; done';
 
-export function addDebCases(tier: Tier, scratch: string, newest: () => Release): () => Promise<void> {
+export function addDebCases(tier: Tier, scratch: string, releases: Releases): () => Promise<void> {
   const directory = join(scratch, 'guest');
   let booted: SystemGuest | undefined;
   let first: Release | undefined;
@@ -63,11 +61,11 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
 
   add('is installed on a bare Debian, and starts nothing', async () => {
     mkdirSync(directory);
-    first = await releaseFirst(join(directory, 'first'));
+    first = await releases.first();
     await execa('sh', ['-c', 'apt-get download libatomic1 && mv libatomic1_*.deb libatomic1.deb'], { cwd: directory });
     booted = await SystemGuest.boot(directory, {
       '/srv/first.deb': first.file('_amd64.deb'),
-      '/srv/newest.deb': newest().file('_amd64.deb'),
+      '/srv/newest.deb': releases.newest().file('_amd64.deb'),
       '/srv/libatomic1.deb': join(directory, 'libatomic1.deb'),
     });
     assert.equal(await run('command -v node gcc python3 ip || stat -fc %T /sys/fs/cgroup'), 'cgroup2fs');
@@ -126,7 +124,7 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
       const now = (await run(`systemctl show -P MainPID ${UNITS}`)).split(/\s+/);
       assert.ok(!daemons.split(/\s+/).some((pid) => now.includes(pid)), 'both were started again');
       await untilRunning('clock');
-      const { version } = file === 'first' ? (first as Release) : newest();
+      const { version } = file === 'first' ? (first as Release) : releases.newest();
       for (const list of ['agent', 'master'])
         await until(
           `${list} list tells ${version}`,
@@ -136,9 +134,7 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
       assert.equal((await pidsOfTasks()).split('\n')[0], pids.split('\n')[0]);
       assert.equal(await run('cat /srv/starts'), 'started');
       assert.ok((await run('cat /etc/default/mesoctl-master')).endsWith(SETTINGS));
-      const ticks = (await run('cat /srv/ticks')).split('\n').map(Number);
-      const gap = Math.max(...ticks.slice(1).map((tick, at) => tick - (ticks[at] as number)));
-      return `${version}; ${ticks.length} ticks of 0.1 s, the longest took ${gap.toFixed(2)} s`;
+      return `${version}; ${describeTicks(await run('cat /srv/ticks'))}`;
     });
 
   add('the units start at boot, and a task of another machine does not notice', async () => {
@@ -179,10 +175,10 @@ export function addDebCases(tier: Tier, scratch: string, newest: () => Release):
 
   add('a snapshot is restored as the manual has it', async () => {
     const workDir = '/var/lib/mesoctl/master';
-    await run('mesoctl master snapshot save /srv/snapshot; chmod 644 /srv/snapshot');
+    await run('mesoctl master snapshot save /srv/snapshot');
     await run(`systemctl stop mesoctl-master; mv ${workDir} ${workDir}-old
       install -d -o mesoctl -g mesoctl -m 700 ${workDir}
-      runuser -u mesoctl -- mesoctl master snapshot restore /srv/snapshot --work-dir ${workDir} --name guest --raft-address ${GUEST_IP}:5060 --confirm guest
+      mesoctl master snapshot restore /srv/snapshot --work-dir ${workDir} --name guest --raft-address ${GUEST_IP}:5060 --confirm guest
       systemctl start mesoctl-master`);
     await untilRunning('sleeper');
   });

@@ -20,6 +20,12 @@ export class Release {
   }
 }
 
+/** Those between which is upgraded. */
+export interface Releases {
+  first(): Promise<Release>;
+  newest(): Release;
+}
+
 export async function releaseCheckout(out: string, flags: readonly string[]): Promise<Release> {
   await execa(process.execPath, ['tools/release.mjs', '--out', out, ...flags], { cwd: projectRoot });
   return new Release(out);

@@ -1,7 +1,7 @@
 /**
  * The release tier: makes a release, and uses each of its files as the manual tells. Run: node --import tsx test/release/run.ts [--full] [WORDS].
  * CI makes a quick one for this machine. --full makes the real one of the last commit twice, in two clones, and takes the Debian package through
- * its life in a guest; MESOCTL_RELEASE names the directory of one that is there already.
+ * its life in a guest and in a cluster of five machines; MESOCTL_RELEASE names the directory of one that is there already.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -11,8 +11,9 @@ import { execa } from 'execa';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
 import { Tier } from '../harness/tier.mjs';
+import { addClusterCases } from './cluster-cases.js';
 import { addDebCases } from './deb-cases.js';
-import { git, Release, releaseCheckout, releaseClone } from './make.js';
+import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
 import { addNpmCases } from './npm-cases.js';
 import { addOneFileCases } from './one-file-cases.js';
 
@@ -120,7 +121,7 @@ tier.add('deb: has the program, units, settings, manual and completion in their 
   assert.ok(stdout.startsWith(`mesoctl/${release().version}`), stdout);
 });
 
-let endGuest = () => Promise.resolve();
+const endings: (() => Promise<void>)[] = [];
 if (isFull) {
   tier.add(
     'lintian finds neither error nor warning',
@@ -152,10 +153,12 @@ if (isFull) {
     },
     LONG,
   );
-  endGuest = addDebCases(tier, scratch, release);
+  let first: Promise<Release> | undefined;
+  const releases = { first: () => (first ??= releaseFirst(join(scratch, 'first'))), newest: release };
+  endings.push(addClusterCases(tier, scratch, releases), addDebCases(tier, scratch, releases));
 }
 
 await tier.run(async () => {
-  await endGuest();
+  for (const end of endings) await end();
   rmSync(scratch, { recursive: true, force: true });
 });

@@ -1,0 +1,110 @@
+/**
+ * A machine without emulation: a Debian with systemd as the first process of namespaces of its own. Several fit where one guest does. It has cgroup v2 with
+ * the controllers that this machine leaves to it, perhaps none, and can change neither kernel nor clock. Needs root.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa, type ResultPromise } from 'execa';
+import { cgroupMount, removeCgroup, until } from '../harness/process.mjs';
+
+const DEADLINE_MS = 300_000;
+const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' };
+
+const JOIN_CGROUP = 'echo $$ >"$0/cgroup.procs" && exec "$@"';
+/** $0 is its name, $1 the Debian that it does not change. */
+const INIT = `mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay root
+cd root
+echo "$0" >etc/hostname
+mount -t proc proc proc
+mount --bind -o ro proc/sys proc/sys
+mount -t sysfs -o ro sysfs sys
+mount -t cgroup2 cgroup2 sys/fs/cgroup
+mount -t tmpfs -o mode=755 tmpfs dev
+cp -a "$1"/dev/. dev
+mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
+mount --bind ../console dev/console
+pivot_root . .
+umount -l .
+exec setpriv --bounding-set=-sys_module,-sys_time,-sys_boot,-sys_rawio,-syslog,-audit_control env -i container=other /sbin/init systemd.mask=console-getty.service`;
+
+export class SystemContainer {
+  readonly #cgroup: string;
+  #machine: ResultPromise<{ reject: false }> | undefined;
+
+  /** `launcher` runs a command in its network; `directory` gets its disk. */
+  constructor(
+    readonly name: string,
+    readonly debian: string,
+    readonly directory: string,
+    readonly launcher: readonly string[],
+  ) {
+    const mount = cgroupMount();
+    if (mount === undefined) throw new Error('cgroup v2 is not mounted');
+    this.#cgroup = join(mount, `mesoctl-machine-${process.pid}-${name}`);
+    for (const part of ['root', 'changes', 'work']) mkdirSync(join(directory, part), { recursive: true });
+  }
+
+  /** Resolves when all units that are enabled have started or failed. */
+  async boot(): Promise<void> {
+    mkdirSync(this.#cgroup);
+    writeFileSync(join(this.directory, 'console'), '');
+    const apart = ['unshare', '--mount', '--pid', '--uts', '--ipc', '--cgroup', '--fork', '--kill-child'];
+    const machine = execa(
+      'sh',
+      ['-c', JOIN_CGROUP, this.#cgroup, ...this.launcher, ...apart, 'sh', '-ec', INIT, this.name, this.debian],
+      { cwd: this.directory, reject: false },
+    );
+    this.#machine = machine;
+    const probe = async () => {
+      if (machine.exitCode !== null) throw new Error(`${this.name} has ended: ${(await machine).stderr}`);
+      if (!existsSync(join(this.#cgroup, 'init.scope'))) return false;
+      return /^(running|degraded)$/.test(await this.run('systemctl is-system-running || true'));
+    };
+    await until(`${this.name} boots`, probe, { deadlineMs: DEADLINE_MS, pollMs: 200, explain: () => this.#console() });
+  }
+
+  /** As root, by `sh -e`. Resolves with stdout. */
+  async run(script: string): Promise<string> {
+    const options = { env: ENVIRONMENT, extendEnv: false, all: true, reject: false, stdin: 'ignore' } as const;
+    const { all, stdout, exitCode } = await execa(
+      'nsenter',
+      ['--all', '--target', this.#init, 'sh', '-ec', script],
+      options,
+    );
+    if (exitCode !== 0) throw new Error(`${this.name}: exit status ${exitCode} of: ${script}\n${all}`);
+    return stdout.trim();
+  }
+
+  /** Where this process finds its file `path`, while it runs. */
+  pathOf(path: string): string {
+    return join('/proc', this.#init, 'root', path);
+  }
+
+  /** In order, as `systemctl reboot` begins. */
+  async shutDown(): Promise<void> {
+    // It may be ended before it can say that it has asked.
+    await this.run('systemctl reboot').catch(() => '');
+    const explain = () => this.#console();
+    await until(`${this.name} is off`, () => this.#machine?.exitCode !== null, { deadlineMs: DEADLINE_MS, explain });
+    await this.powerOff();
+  }
+
+  /** All its processes end at once. What they have written stays, synchronized or not. */
+  async powerOff(): Promise<void> {
+    this.#machine?.kill('SIGKILL');
+    await this.#machine;
+    if (!existsSync(this.#cgroup)) return;
+    const events = join(this.#cgroup, 'cgroup.events');
+    await until(`no process of ${this.name} is left`, () => readFileSync(events, 'utf8').includes('populated 0'));
+    removeCgroup(this.#cgroup);
+  }
+
+  get #init(): string {
+    const pid = this.#machine?.pid;
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
+  }
+
+  #console(): string {
+    return readFileSync(join(this.directory, 'console'), 'utf8').slice(-3000);
+  }
+}
