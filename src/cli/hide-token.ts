@@ -2,6 +2,7 @@
  * Keeps a join token of the command line, and a password for ZooKeeper, out of the lists of processes, which every user of a machine and many
  * programs can read: a daemon runs on for longer than its token counts.
  */
+import { isSea } from 'node:sea';
 
 /** What stands for the token. */
 const HIDDEN = '...';
@@ -20,6 +21,7 @@ export function withoutToken(args: readonly string[]): string[] | undefined {
 
 /** Node writes the title over the arguments of the process, and cuts off what is longer than these. */
 export function hideToken(): void {
-  const shown = withoutToken([process.argv0, ...process.execArgv, ...process.argv.slice(1)]);
+  // The one file of a release has its own name in the place of a script.
+  const shown = withoutToken([process.argv0, ...process.execArgv, ...process.argv.slice(isSea() ? 2 : 1)]);
   if (shown !== undefined) process.title = shown.join(' ');
 }

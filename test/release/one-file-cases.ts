@@ -113,6 +113,12 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     assert.equal(stdout, 'fetched\npassed', stderr);
   });
 
+  add('is in lists of processes as it was typed, without a token', async () => {
+    const args = ['dev', '--local', '--', 'sh', '-c', 'tr -d \\\\0 </proc/$PPID/cmdline', '--token'];
+    const { stdout, stderr } = await run([...args, 'mcj_secret']);
+    assert.equal(stdout, [file(), ...args, '...'].join(' '), stderr);
+  });
+
   add('starts masters of itself, with flags for Node', async () => {
     const { exitCode, stdout, stderr } = await run(['emulate', '--ladder', '10', '--duration', '1secs']);
     assert.equal(exitCode, 0, stderr);
