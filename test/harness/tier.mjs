@@ -24,8 +24,12 @@ export class Tier {
 
   /** Runs all cases, `atATime` together, and sets the exit status. `teardown` runs at the end, whatever happened: Ctrl-C, too. */
   async run(teardown = () => undefined, atATime = 1) {
-    onInterruption(teardown);
     const due = this.#cases.filter(({ name }) => this.#only === undefined || name.includes(this.#only));
+    onInterruption(() => {
+      // What a case would start from now on, nobody would end.
+      due.length = 0;
+      return teardown();
+    });
     const runDue = async () => {
       for (let one = due.shift(); one !== undefined; one = due.shift()) await this.#runCase(one);
     };

@@ -26,8 +26,16 @@ export interface Releases {
   newest(): Release;
 }
 
+/** In a process group of its own, which ends with this process: npm and the compilers would go on. */
+async function runMaker(program: string, args: readonly string[]): Promise<void> {
+  const maker = execa(program, args, { cwd: projectRoot, detached: true });
+  const end = () => maker.pid !== undefined && process.kill(-maker.pid, 'SIGTERM');
+  process.once('exit', end);
+  await maker.finally(() => process.off('exit', end));
+}
+
 export async function releaseCheckout(out: string, flags: readonly string[]): Promise<Release> {
-  await execa(process.execPath, ['tools/release.mjs', '--out', out, ...flags], { cwd: projectRoot });
+  await runMaker(process.execPath, ['tools/release.mjs', '--out', out, ...flags]);
   return new Release(out);
 }
 
@@ -40,7 +48,7 @@ export async function releaseClone(
 ): Promise<Release> {
   const script = `${setting} && git clone -q --no-checkout "$1" "$2" && cd "$2" && git checkout -q "$3" && shift 3 &&
     npm ci --ignore-scripts --no-audit --no-fund && npm run release -- "$@"`;
-  await execa('sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
+  await runMaker('sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
   return new Release(join(directory, 'release'));
 }
 
