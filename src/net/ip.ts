@@ -37,10 +37,10 @@ export function loopbackOf(wildcard: string): string {
 /** Bridges that agents make for containers: their addresses are the same on many machines. */
 const OF_CONTAINERS = /^mesoctl\d+$/;
 
-/** The first one that is not of this machine alone; `before`, if the machine still has it. */
+/** The first one that is not of this machine alone; `before`, if the machine still has it and it was more than a makeshift. */
 export function externalIp(before?: string, interfaces = networkInterfaces()): string {
   const outside = Object.entries(interfaces).filter(([name]) => !OF_CONTAINERS.test(name));
   const addresses = outside.flatMap(([, list]) => list ?? []);
-  if (before !== undefined && addresses.some(({ address }) => address === before)) return before;
+  if (before !== undefined && !isLoopback(before) && addresses.some(({ address }) => address === before)) return before;
   return addresses.find((address) => address.family === 'IPv4' && !address.internal)?.address ?? '127.0.0.1';
 }

@@ -15,3 +15,8 @@ test('an agent keeps its address for as long as its machine has it, whatever int
   expect(externalIp(before, { lo })).toBe('127.0.0.1');
   expect(externalIp(undefined, { lo, mesoctl0: [ipv4('10.200.0.1')], eth0: [ipv4('10.0.0.1')] })).toBe('10.0.0.1');
 });
+
+test('an agent that began without an address takes the first that comes', () => {
+  const lo = [ipv4('127.0.0.1', true)];
+  expect(externalIp(externalIp(undefined, { lo }), { lo, eth0: [ipv4('10.0.0.1')] })).toBe('10.0.0.1');
+});
