@@ -16,6 +16,7 @@ import { type CapabilityName, findCapability } from '../../runtime/capability-se
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue, parseWrittenJsonText } from '../../wire/json.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
+import { doubtAboutPath } from './doubts.js';
 import type { FlagKind } from './flag.js';
 
 export type { NamedAddress };
@@ -140,9 +141,7 @@ export const path: FlagKind<string> = {
     const plain = value.replace(/^file:\/\/(?:localhost(?=\/))?/, '');
     return plain === '' || plain.includes('\0') ? reject('invalid', 'must be a path') : plain;
   },
-  // A shell replaces it at the beginning of a word only: `--work-dir=~/mesos` makes a directory called "~".
-  doubt: (value) =>
-    /^~(?:\/|$)/.test(value) ? 'no shell has replaced the "~": that is a directory of this name here' : undefined,
+  doubt: doubtAboutPath,
 };
 
 /** As in PATH. */

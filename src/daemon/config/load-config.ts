@@ -12,6 +12,7 @@ import { AUTO_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime
 import { parseWrittenJsonText } from '../../wire/json.js';
 import type { AgentConfig } from './agent-config.js';
 import { AGENT_FLAGS } from './agent-flags.js';
+import { doubtsAboutEnvironment } from './environment-doubts.js';
 import type { FlagTable } from './flag.js';
 import type { MasterConfig } from './master-config.js';
 import { MASTER_FLAGS } from './master-flags.js';
@@ -63,7 +64,7 @@ const FLAGS_OF_ISOLATORS = [
 export const RAFT_PORT_OFFSET = 10;
 
 export function loadMasterConfig(sources: ConfigSources): LoadedConfig<MasterConfig> {
-  const { values, texts, doubts, origins } = resolveSources(MASTER_FLAGS, sources);
+  const { values, texts, doubts, origins } = resolveSources(MASTER_FLAGS, AGENT_FLAGS, sources);
   const raftIp = values.raftIp ?? values.ip;
   checkPeers(values);
   const warnings = [...doubts];
@@ -90,7 +91,7 @@ function checkPeers({ name, peers, join }: Pick<MasterConfig, 'name' | 'peers' |
 }
 
 export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfig> {
-  const { values, texts, doubts, origins } = resolveSources(AGENT_FLAGS, sources);
+  const { values, texts, doubts, origins } = resolveSources(AGENT_FLAGS, MASTER_FLAGS, sources);
   const { masters } = values;
   if (masters === undefined)
     throw new MesoError('BAD_INPUT', 'which masters is this agent to join?', {
@@ -148,7 +149,11 @@ function checkLending(config: Omit<AgentConfig, 'masters' | 'flags'>): void {
     });
 }
 
-function resolveSources<Table extends FlagTable>(table: Table, { flags, env, configFile }: ConfigSources) {
+function resolveSources<Table extends FlagTable>(
+  table: Table,
+  other: FlagTable,
+  { flags, env, configFile }: ConfigSources,
+) {
   const oddities: string[] = [];
   const file = configFile === undefined ? undefined : readConfigFile(configFile, oddities);
   const isRoot = process.geteuid?.() === 0;
@@ -159,7 +164,7 @@ function resolveSources<Table extends FlagTable>(table: Table, { flags, env, con
     isRoot,
     readText: readTextFileSync,
   });
-  return { ...resolved, doubts: [...oddities, ...resolved.doubts] };
+  return { ...resolved, doubts: [...oddities, ...doubtsAboutEnvironment(env, table, other), ...resolved.doubts] };
 }
 
 /** `oddities`: takes what is legal and probably not meant. */

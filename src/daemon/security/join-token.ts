@@ -18,7 +18,11 @@ export function heldToken({ token, tokenFile }: Pick<DaemonConfig, 'token' | 'to
   const pasted = pastedToken(text);
   const pin = readJoinToken(pasted)?.pin;
   if (pin !== undefined) return { text: pasted, pin };
-  throw new MesoError('BAD_INPUT', `--token${token === undefined ? '-file' : ''} has no whole join token`, {
-    suggestions: ['on a master: mesoctl token create --join agent'],
-  });
+  throw new MesoError(
+    'BAD_INPUT',
+    `${token === undefined ? `--token-file ${tokenFile}` : '--token'} has no whole join token`,
+    {
+      suggestions: ['on a master: mesoctl token create --join agent'],
+    },
+  );
 }

@@ -1,0 +1,30 @@
+// Variables that are meant as flags, and do nothing or something else.
+import { expect, test } from 'vitest';
+import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
+
+const ofMaster = (env: Record<string, string>) => loadMasterConfig({ flags: {}, env }).warnings;
+const ofAgent = (env: Record<string, string>) => loadAgentConfig({ flags: { master: '127.0.0.1:5050' }, env }).warnings;
+
+test.each([
+  ['MESOS_PROT', 'MESOS_PORT'],
+  ['MESOS_WORKDIR', 'MESOS_WORK_DIR'],
+  ['MESOS_hostname', 'MESOS_HOSTNAME'],
+  ['mesos_ip', 'MESOS_IP'],
+])('%s is told to be no %s', (typed, meant) => {
+  for (const warningsOf of [ofMaster, ofAgent])
+    expect(warningsOf({ [typed]: '1' })).toEqual([`${typed} does nothing: is ${meant} meant?`]);
+});
+
+test('variables of the other daemon, of tasks and of Mesos alone are nobody’s mistake', () => {
+  const names = ['SANDBOX', 'DIRECTORY', 'SLAVE_ID', 'SLAVE_PID', 'TASK_ID', 'CONTAINER_IP', 'CHECKPOINT', 'LOG_DIR'];
+  const env = Object.fromEntries(names.map((name) => [`MESOS_${name}`, '1']));
+  expect(ofMaster({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual([]);
+  expect(ofAgent({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual([]);
+});
+
+test('a comment behind a path is told to be a part of it', () => {
+  expect(ofMaster({ MESOS_AUDIT_LOG: '/var/log/audit.log # who did what' })).toEqual([
+    expect.stringMatching(/^MESOS_AUDIT_LOG is .*a comment needs a line of its own$/),
+  ]);
+  expect(ofMaster({ MESOS_AUDIT_LOG: '/var/log/#1/audit.log' })).toEqual([]);
+});
