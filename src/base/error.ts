@@ -22,6 +22,7 @@ export type MesoErrorCode =
   | 'TLS_REQUIRED'
   | 'PORT_IN_USE'
   | 'ADDRESS_NOT_ALLOWED'
+  | 'ADDRESS_MISSING' // this machine has not got it yet
   | 'WORK_DIR_LOCKED'
   | 'WORK_DIR_CORRUPT'
   | 'WORK_DIR_NEWER'
@@ -64,6 +65,7 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   TLS_REQUIRED: 5,
   PORT_IN_USE: 1,
   ADDRESS_NOT_ALLOWED: 2,
+  ADDRESS_MISSING: 1,
   WORK_DIR_LOCKED: 1,
   WORK_DIR_CORRUPT: 1,
   WORK_DIR_NEWER: 1,

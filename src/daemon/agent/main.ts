@@ -34,6 +34,7 @@ import { cpusOfTasks } from '../config/load-config.js';
 import { showLog } from '../http/files.js';
 import { Verbosity } from '../http/verbosity.js';
 import { MESOS_API_VERSION, readProductVersion } from '../http/version.js';
+import { awaitAddresses } from '../lifecycle/await-address.js';
 import { Lifecycle } from '../lifecycle/lifecycle.js';
 import { type AdvertisedAddress, advertisedAddress } from '../lifecycle/own-address.js';
 import { removeReadyFile, writeReadyFile } from '../lifecycle/ready-file.js';
@@ -95,7 +96,7 @@ const CHECKPOINT_DEADLINE_MS = 30_000;
 
 /**
  * Resolves when the agent has recovered and looks for its master; `registered` of the handle tells when it found one.
- * Aborting `signal` stops the agent and leaves its containers running. Rejects with a MesoError: ADDRESS_NOT_ALLOWED,
+ * Aborting `signal` stops the agent and leaves its containers running. Rejects with a MesoError: ADDRESS_NOT_ALLOWED, ADDRESS_MISSING,
  * PORT_IN_USE, BAD_INPUT, NOT_ALLOWED, ISOLATION_MISSING, SUPERVISOR_MISSING, REFUSED (the machine differs from what the
  * cluster was told), WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK; nothing stays open then.
  */
@@ -108,6 +109,7 @@ export async function startAgent(
   const settled = { ...config, workDir: absolute(config.workDir) };
   securityOfAgent(settled);
   const tls = readOwnTls(settled, logger);
+  await awaitAddresses(settled, { clock: systemClock, logger, signal });
   createWorkDir(settled.workDir);
   const starting = new RunningAgent(settled, tls, logger, parts);
   try {

@@ -6,6 +6,8 @@ import type { TlsConfig } from './tls-flags.js';
 /** Validated settings that masters and agents have in common; one field per flag (docs/protocol.md#flags). */
 export interface DaemonConfig extends TlsConfig {
   readonly ip: string;
+  /** undefined: the machine has the address, or it is a mistake. */
+  readonly ipWaitMs?: number | undefined;
   /** 0: any free port. */
   readonly port: number;
   readonly insecure: boolean;

@@ -35,6 +35,12 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
       },
       '127.0.0.1',
     ),
+    ipWaitMs: optionalFlag<number>({
+      name: 'ip-wait',
+      summary: 'how long to wait for the machine to get that address, as at boot; then it ends with 1, not 2',
+      kind: kinds.duration(),
+      group: 'network',
+    }),
     port: flag<number>(
       {
         name: 'port',

@@ -35,6 +35,7 @@ import { showLog } from '../http/files.js';
 import { Verbosity } from '../http/verbosity.js';
 import { readProductVersion } from '../http/version.js';
 import { PostOffice } from '../libprocess/post-office.js';
+import { awaitAddresses } from '../lifecycle/await-address.js';
 import { Lifecycle } from '../lifecycle/lifecycle.js';
 import { ownNames } from '../lifecycle/own-address.js';
 import { removeReadyFile, writeReadyFile } from '../lifecycle/ready-file.js';
@@ -87,7 +88,7 @@ const CLOSE_GRACE_MS = 1_000;
 const ALONE_TIMEOUT_MS = 8_000;
 
 /**
- * Resolves when the master answers; a cluster of one leads by then. Rejects with a MesoError: ADDRESS_NOT_ALLOWED,
+ * Resolves when the master answers; a cluster of one leads by then. Rejects with a MesoError: ADDRESS_NOT_ALLOWED, ADDRESS_MISSING,
  * PORT_IN_USE, BAD_INPUT, NOT_ALLOWED, WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK; nothing stays open then.
  */
 export async function startMaster(
@@ -102,6 +103,7 @@ export async function startMaster(
   const allocatorOptions = readAllocatorOptions(config);
   const doorman = new Doorman({ config, security, clock: systemClock, logger });
   const relays = relaysAgents(config, security);
+  await awaitAddresses(config, { clock: systemClock, logger, signal: options.signal });
   createWorkDir(config.workDir);
   const hasServices = await chooseServices(config, security !== 'off');
   warnAboutOpenFiles(WANTED_OPEN_FILES, logger);

@@ -1,0 +1,61 @@
+/** Whether this machine has the addresses of a daemon, before that writes anything. At boot they may come later than it does. */
+import type { Clock } from '../../base/clock.js';
+import { MesoError } from '../../base/error.js';
+import type { Logger } from '../../base/system/logger.js';
+import { formatDuration } from '../../base/text/duration.js';
+import { pause } from '../../client/back-off.js';
+import { isForeign } from '../../net/foreign-address.js';
+import { externalIp, isLoopback, isWildcard } from '../../net/ip.js';
+
+const LOOK_INTERVAL_MS = 250;
+
+interface AddressConfig {
+  readonly ip: string;
+  readonly raftIp?: string | undefined;
+  readonly advertiseIp?: string | undefined;
+  readonly ipWaitMs?: number | undefined;
+}
+
+interface Surroundings {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Rejects with ADDRESS_MISSING after `ipWaitMs`, which may pass by itself; without that at once, with BAD_INPUT or ADDRESS_NOT_ALLOWED; or with
+ * the reason of `signal`.
+ */
+export async function awaitAddresses(config: AddressConfig, { clock, logger, signal }: Surroundings): Promise<void> {
+  const { ipWaitMs } = config;
+  let lack = await findLack(config);
+  if (lack === undefined) return;
+  if (ipWaitMs === undefined) throw lack;
+  logger.warn({ waitMs: ipWaitMs }, `${lack.message}: waiting for it`);
+  const endMs = clock.now().monotonicMs + ipWaitMs;
+  for (; lack !== undefined; lack = await findLack(config)) {
+    if (clock.now().monotonicMs >= endMs)
+      throw new MesoError('ADDRESS_MISSING', `${lack.message}, not after ${formatDuration(ipWaitMs)} either`, {
+        suggestions: lack.suggestions,
+      });
+    await pause(LOOK_INTERVAL_MS, signal);
+    signal?.throwIfAborted();
+  }
+}
+
+async function findLack({ advertiseIp, ip, ipWaitMs, raftIp = ip }: AddressConfig): Promise<MesoError | undefined> {
+  if (await isForeign(ip)) return foreign('BAD_INPUT', '--ip', ip);
+  if (raftIp !== ip && (await isForeign(raftIp))) return foreign('ADDRESS_NOT_ALLOWED', '--raft-ip', raftIp);
+  // Who does not wait may have no network at all, and is announced as 127.0.0.1.
+  if (ipWaitMs === undefined || !isWildcard(ip) || advertiseIp !== undefined || !isLoopback(externalIp()))
+    return undefined;
+  return new MesoError('BAD_INPUT', 'this machine has no IPv4 address that others could be told', {
+    suggestions: ['--advertise-ip ADDRESS'],
+  });
+}
+
+function foreign(code: 'BAD_INPUT' | 'ADDRESS_NOT_ALLOWED', flag: string, ip: string): MesoError {
+  return new MesoError(code, `${ip} is not an address of this machine`, {
+    suggestions: [`${flag} takes an address that \`ip address\` shows`],
+  });
+}

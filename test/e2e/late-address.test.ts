@@ -1,0 +1,67 @@
+// Daemons on a machine that has no address yet: a network of their own, where the test gives them one.
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { cleanEnvironment } from '../harness/cluster.mjs';
+import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from '../harness/process.mjs';
+
+const IP = '10.99.8.1';
+const GIVE_ADDRESS = `ip link add eth0 type veth peer name eth1 && ip address add ${IP}/24 dev eth0 && ip link set eth0 up && ip link set eth1 up`;
+const MASTER = ['master', 'start', '--no-services'];
+const hasNetworks = spawnSync('unshare', ['--net', 'sh', '-c', GIVE_ADDRESS]).status === 0;
+
+let scratch = '';
+
+function start(...args: readonly string[]): StartedProcess {
+  const own = ['--work-dir', join(scratch, 'work'), '--ready-file', join(scratch, 'ready')];
+  return new StartedProcess({
+    name: 'daemon',
+    logPath: join(scratch, 'log'),
+    command: 'unshare',
+    args: ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh', mesoctlPath, ...args, ...own],
+    env: cleanEnvironment(),
+  });
+}
+
+const untilWaiting = (daemon: StartedProcess) =>
+  until('it waits', () => daemon.log().includes('waiting for it'), { explain: () => daemon.log() });
+
+describe('an address that the machine has not', () => {
+  beforeEach((context) => {
+    scratch = mkdtempSync(join(tmpdir(), 'mesoctl-late-'));
+    if (!hasNetworks) context.skip('needs root and iproute2');
+  });
+  afterEach(() => sweep(scratch));
+
+  test.each([
+    [[...MASTER, '--ip', IP], 2, /--ip takes[\s\S]*BAD_INPUT/],
+    [[...MASTER, '--raft-ip', IP], 2, /--raft-ip takes[\s\S]*ADDRESS_NOT_ALLOWED/],
+    [[...MASTER, '--ip', IP, '--ip-wait', '300ms'], 1, /not after 300ms either[\s\S]*ADDRESS_MISSING/],
+    [['agent', 'join', '127.0.0.1:1', '--insecure', '--ip', IP, '--ip-wait', '0secs'], 1, /ADDRESS_MISSING/],
+  ])('%j ends with %i before anything is written', async (args, code, words) => {
+    const daemon = start(...args);
+    expect(await daemon.exited).toMatchObject({ code });
+    expect(daemon.log()).toMatch(words);
+    expect(existsSync(join(scratch, 'work'))).toBe(false);
+  });
+
+  test.each([IP, '0.0.0.0'])('is awaited for --ip %s', async (ip) => {
+    const daemon = start(...MASTER, '--insecure', '--ip', ip, '--ip-wait', '10mins');
+    await untilWaiting(daemon);
+    const beside = (...args: string[]) =>
+      spawnSync('nsenter', ['--net', '--target', String(daemon.pid), ...args], { env: cleanEnvironment() });
+    expect(beside('sh', '-c', GIVE_ADDRESS).status).toBe(0);
+    await readReadyFile(daemon, join(scratch, 'ready'), 60_000);
+    const ask = `fetch('http://${IP}:5050/state').then((answer) => answer.json()).then(({ hostname }) => console.log(hostname))`;
+    expect(String(beside(process.execPath, '-e', ask).stdout)).toBe(`${IP}\n`);
+    expect(await daemon.end()).toMatchObject({ code: 0 });
+  });
+
+  test('is not awaited after SIGTERM', async () => {
+    const daemon = start('agent', 'join', '127.0.0.1:1', '--insecure', '--ip', IP, '--ip-wait', '10mins');
+    await untilWaiting(daemon);
+    expect(await daemon.end()).toMatchObject({ code: 0 });
+  });
+});
