@@ -40,11 +40,10 @@ export class Network {
     this.#nodes.push(name);
     const namespace = this.#namespaceOf(name);
     const port = `p${this.#nodes.length}`;
-    const ip = this.ipOf(name);
     run('ip', 'netns', 'add', namespace);
     this.#in(this.#switch, 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
     this.#in(this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
-    this.#in(namespace, 'addr', 'add', `${ip}/24`, 'dev', 'eth0');
+    this.setAddress('add', name);
     this.#in(namespace, 'link', 'set', 'lo', 'up');
     this.#in(namespace, 'link', 'set', 'eth0', 'up');
   }
@@ -61,6 +60,11 @@ export class Network {
 
   ipOf(name: string): string {
     return `${SUBNET}.${this.#nodes.indexOf(name) + 1}`;
+  }
+
+  /** Gives a node its address, or takes it, and its routes with it. */
+  setAddress(action: 'add' | 'del', name: string): void {
+    this.#in(this.#namespaceOf(name), 'addr', action, `${this.ipOf(name)}/24`, 'dev', 'eth0');
   }
 
   /** Nothing passes any more, in both directions or in one: packets vanish, nobody is told. */

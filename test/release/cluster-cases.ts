@@ -3,15 +3,12 @@
  * after the other, all under tasks that must not notice.
  */
 import assert from 'node:assert/strict';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { Network } from '../failover/network.js';
-import { projectRoot, until } from '../harness/process.mjs';
+import { copyFileSync } from 'node:fs';
+import { until } from '../harness/process.mjs';
 import type { Tier } from '../harness/tier.mjs';
-import { bareDebian } from './bare-debian.js';
 import { CLOCK, describeTicks } from './clock-task.js';
+import { Machines, PATIENT, scriptOfManual } from './machines.js';
 import type { Releases } from './make.js';
-import { SystemContainer } from './system-container.js';
 
 const MASTERS = ['m1', 'm2', 'm3'] as const;
 /** One machine is both. */
@@ -20,32 +17,15 @@ const NODES = ['m1', 'm2', 'm3', 'a1'] as const;
 /** Where the operator sits. */
 const DESK = 'desk';
 const MASTER_LIST = MASTERS.map((name) => `${name}:5050`).join(',');
-const PATIENT = { deadlineMs: 300_000, pollMs: 500 };
 
 type Name = (typeof NODES)[number] | typeof DESK;
 
-/** The one block of docs/high-availability.md that installs packages, for `version`. */
-function upgradeScript(version: string): string {
-  const manual = readFileSync(join(projectRoot, 'docs/high-availability.md'), 'utf8');
-  const blocks = [...manual.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = '']) => block);
-  const [script, ...others] = blocks.filter((block) => block.includes('apt-get install'));
-  assert.ok(script !== undefined && others.length === 0);
-  return script.replace(/^version=\S+/m, `version=${version}`);
-}
-
 export function addClusterCases(tier: Tier, scratch: string, releases: Releases): () => Promise<void> {
-  const machines = new Map<Name, SystemContainer>();
-  let network: Network | undefined;
+  const machines = new Machines<Name>(tier, 'cluster', scratch);
   /** The tasks that have to stay. */
   let tasks = '';
-  /** Each case begins where the one before has ended. */
-  let isSound = true;
 
-  function at(name: Name): SystemContainer {
-    const machine = machines.get(name);
-    if (machine === undefined) throw new Error(`there is no machine ${name}`);
-    return machine;
-  }
+  const at = (name: Name) => machines.at(name);
   const ask = (command: string) => at(DESK).run(`mesoctl ${command}`);
   const listed = (kind: string, columns: string) =>
     ask(`${kind} list --no-header --columns ${columns} | tr -s ' ' | sort`);
@@ -56,38 +36,11 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
   const launch = (agent: Name, rest: string) =>
     ask(`task launch --resources 'cpus:0.1;mem:32;${agent}:1' --timeout 2mins ${rest}`);
 
-  function add(name: string, act: () => Promise<string | undefined> | Promise<void>): void {
-    const logOf = async (machine: SystemContainer) =>
-      machine.run('journalctl -q -n 8 --no-pager -u "mesoctl-*" | cut -c1-300').catch(() => '');
-    const actOrTell = async () => {
-      if (!isSound) throw new Error('an earlier case failed');
-      isSound = false;
-      const note = await act().catch(async (error: Error) => {
-        throw new Error([error.message, ...(await Promise.all([...machines.values()].map(logOf)))].join('\n'));
-      });
-      isSound = true;
-      return note;
-    };
-    tier.add(`cluster: ${name}`, actOrTell, { deadlineMs: 30 * 60_000 });
-  }
-
-  async function bootAll(): Promise<void> {
-    const debian = await bareDebian(['jq', 'libatomic1', 'openssh-server']);
-    const net = Network.create(`mesoctl-${process.pid}`);
-    network = net;
-    for (const name of [...NODES, DESK] as const) {
-      net.add(name);
-      machines.set(name, new SystemContainer(name, debian, join(scratch, name), net.launcherOf(name)));
-      await at(name).boot();
-    }
-    const hosts = [...machines.keys()].map((name) => `${net.ipOf(name)} ${name}\n`).join('');
+  async function letDeskIn(): Promise<void> {
     await at(DESK).run(`ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
       echo StrictHostKeyChecking accept-new >~/.ssh/config`);
     const key = await at(DESK).run('cat ~/.ssh/id_ed25519.pub');
-    for (const machine of machines.values()) {
-      writeFileSync(machine.pathOf('/etc/hosts'), `127.0.0.1 localhost\n${hosts}`);
-      await machine.run(`mkdir -p ~/.ssh; echo '${key}' >~/.ssh/authorized_keys`);
-    }
+    for (const name of NODES) await at(name).run(`mkdir -p ~/.ssh; echo '${key}' >~/.ssh/authorized_keys`);
   }
 
   async function joinAgent(name: Name): Promise<void> {
@@ -105,15 +58,14 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     return describeTicks(await at('a1').run('cat /srv/ticks'));
   }
 
-  add('is founded as the manual has it', async () => {
+  machines.addCase('is founded as the manual has it', async () => {
     const first = await releases.first();
-    await bootAll();
-    for (const [name, machine] of machines) {
-      copyFileSync((name === DESK ? releases.newest() : first).file('_amd64.deb'), machine.pathOf('/srv/mesoctl.deb'));
-      // The first package does not bring that directory.
-      await machine.run('apt-get install -y /srv/mesoctl.deb; mkdir -p /etc/mesoctl');
-    }
-    const ipOf = (name: Name) => network?.ipOf(name);
+    await machines.boot([...NODES, DESK], (name) => (name === DESK ? releases.newest() : first));
+    await letDeskIn();
+    // The first package does not bring that directory.
+    for (const name of [...NODES, DESK] as const)
+      await at(name).run('apt-get install -y /srv/mesoctl.deb; mkdir -p /etc/mesoctl');
+    const ipOf = (name: Name) => machines.network.ipOf(name);
     const peers = MASTERS.map((name) => `${name}=${ipOf(name)}:5060`).join(',');
     await ask('security init --out /root/cluster.pem');
     for (const name of MASTERS) {
@@ -127,7 +79,7 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     return first.version;
   });
 
-  add('agents join, and run tasks and an app', async () => {
+  machines.addCase('agents join, and run tasks and an app', async () => {
     await joinAgent('a1');
     await launch('a1', `-d --name clock -- '${CLOCK}'`);
     await ask('app run sleeper -n 2 --timeout 4mins --cpus 0.1 --mem 32 -- sleep 86400');
@@ -137,13 +89,14 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     assert.equal(tasks.split('\n').length, 4);
   });
 
-  add('the script of the manual upgrades it, and no task notices', () =>
+  machines.addCase('the script of the manual upgrades it, and no task notices', () =>
     unnoticed(async () => {
       const { version } = releases.newest();
       for (const name of NODES)
-        copyFileSync(releases.newest().file('_amd64.deb'), at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
+        copyFileSync(releases.newest().ownDeb, at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
       assert.doesNotMatch(await listed('master', 'version'), new RegExp(version));
-      await at(DESK).run(upgradeScript(version));
+      const script = scriptOfManual('high-availability.md', 'apt-get install');
+      await at(DESK).run(script.replace(/^version=\S+/m, `version=${version}`));
       const versions = `${await listed('master', 'version')}\n${await listed('agent', 'version')}`.split('\n');
       assert.deepEqual(
         versions.map((one) => one.split('+')[0]),
@@ -156,7 +109,7 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     ['are rebooted', 'shutDown'],
     ['lose their power', 'powerOff'],
   ] as const)
-    add(
+    machines.addCase(
       `the masters ${what} one after the other, each while it leads, and no task of another machine notices`,
       async () => {
         if (tasks.includes('beside')) await ask('task kill beside --yes');
@@ -165,11 +118,11 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
           for (const name of MASTERS) {
             if (!(await leads(name))) await ask(`master transfer ${name}`);
             await until(`${name} has all tasks`, async () => (await runningTasks()) === tasks, PATIENT);
-            if (how === 'powerOff') network?.cut(name, 'both');
+            if (how === 'powerOff') machines.network.cut(name, 'both');
             await at(name)[how]();
-            if (how === 'shutDown') network?.cut(name, 'both');
+            if (how === 'shutDown') machines.network.cut(name, 'both');
             assert.equal(await launch('a1', '-- echo hi'), 'hi');
-            network?.heal(name, 'both');
+            machines.network.heal(name, 'both');
             await at(name).boot();
             await ask('upgrade check --wait --timeout 4mins');
           }
@@ -178,8 +131,5 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
       },
     );
 
-  return async () => {
-    for (const machine of machines.values()) await machine.powerOff();
-    network?.remove();
-  };
+  return () => machines.end();
 }

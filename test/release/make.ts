@@ -14,6 +14,11 @@ export class Release {
     return join(this.directory, names[0] as string);
   }
 
+  /** The Debian package for this machine. */
+  get ownDeb(): string {
+    return this.file(`_${process.arch === 'x64' ? 'amd64' : 'arm64'}.deb`);
+  }
+
   /** As `mesoctl --version` has it, without the commit. */
   get version(): string {
     return /mesoctl-([^/]+)\.cdx\.json$/.exec(this.file('.cdx.json'))?.[1] ?? '';

@@ -16,6 +16,7 @@ import { addDebCases } from './deb-cases.js';
 import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
 import { addNpmCases } from './npm-cases.js';
 import { addOneFileCases } from './one-file-cases.js';
+import { addUnitCases } from './unit-cases.js';
 
 const isFull = process.argv.includes('--full');
 const architectures = isFull ? ['x64', 'arm64'] : [process.arch];
@@ -108,7 +109,7 @@ addNpmCases(tier, scratch, { release, architectures, node: async () => join(awai
 addOneFileCases(tier, scratch, release);
 
 tier.add('deb: has the program, units, settings, manual and completion in their places', async () => {
-  const [file, tree] = [release().file(`_${process.arch === 'x64' ? 'amd64' : 'arm64'}.deb`), join(scratch, 'deb')];
+  const [file, tree] = [release().ownDeb, join(scratch, 'deb')];
   await execa('dpkg-deb', ['--raw-extract', file, tree]);
   await execa('md5sum', ['--check', '--quiet', 'DEBIAN/md5sums'], { cwd: tree });
   for (const script of ['postinst', 'prerm', 'postrm']) await execa('sh', ['-n', join(tree, 'DEBIAN', script)]);
@@ -121,7 +122,7 @@ tier.add('deb: has the program, units, settings, manual and completion in their 
   assert.ok(stdout.startsWith(`mesoctl/${release().version}`), stdout);
 });
 
-const endings: (() => Promise<void>)[] = [];
+const endings = [addUnitCases(tier, scratch, release)];
 if (isFull) {
   tier.add(
     'lintian finds neither error nor warning',

@@ -46,6 +46,13 @@ export class SystemContainer {
 
   /** Resolves when all units that are enabled have started or failed. */
   async boot(): Promise<void> {
+    await this.powerOn();
+    const probe = async () => /^(running|degraded)$/.test(await this.run('systemctl is-system-running || true'));
+    await this.#until(`${this.name} has booted`, probe);
+  }
+
+  /** Resolves when commands can be run. */
+  async powerOn(): Promise<void> {
     mkdirSync(this.#cgroup);
     writeFileSync(join(this.directory, 'console'), '');
     const apart = ['unshare', '--mount', '--pid', '--uts', '--ipc', '--cgroup', '--fork', '--kill-child'];
@@ -57,10 +64,9 @@ export class SystemContainer {
     this.#machine = machine;
     const probe = async () => {
       if (machine.exitCode !== null) throw new Error(`${this.name} has ended: ${(await machine).stderr}`);
-      if (!existsSync(join(this.#cgroup, 'init.scope'))) return false;
-      return /^(running|degraded)$/.test(await this.run('systemctl is-system-running || true'));
+      return existsSync(join(this.#cgroup, 'init.scope'));
     };
-    await until(`${this.name} boots`, probe, { deadlineMs: DEADLINE_MS, pollMs: 200, explain: () => this.#console() });
+    await this.#until(`${this.name} has its systemd`, probe);
   }
 
   /** As root, by `sh -e`. Resolves with stdout. */
@@ -84,8 +90,7 @@ export class SystemContainer {
   async shutDown(): Promise<void> {
     // It may be ended before it can say that it has asked.
     await this.run('systemctl reboot').catch(() => '');
-    const explain = () => this.#console();
-    await until(`${this.name} is off`, () => this.#machine?.exitCode !== null, { deadlineMs: DEADLINE_MS, explain });
+    await this.#until(`${this.name} is off`, () => this.#machine?.exitCode !== null);
     await this.powerOff();
   }
 
@@ -104,7 +109,8 @@ export class SystemContainer {
     return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
   }
 
-  #console(): string {
-    return readFileSync(join(this.directory, 'console'), 'utf8').slice(-3000);
+  async #until(what: string, probe: () => boolean | Promise<boolean>): Promise<void> {
+    const explain = () => readFileSync(join(this.directory, 'console'), 'utf8').slice(-3000);
+    await until(what, probe, { deadlineMs: DEADLINE_MS, pollMs: 200, explain });
   }
 }

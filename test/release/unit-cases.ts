@@ -1,0 +1,115 @@
+/** The units on two machines, by the commands of docs/install.md and with the mistakes that are made on the way: from one machine to a secured cluster. */
+import assert from 'node:assert/strict';
+import { until } from '../harness/process.mjs';
+import type { Tier } from '../harness/tier.mjs';
+import { Machines, PATIENT, scriptOfManual } from './machines.js';
+import type { Release } from './make.js';
+
+type Name = 'm1' | 'a1';
+
+export function addUnitCases(tier: Tier, scratch: string, release: () => Release): () => Promise<void> {
+  const machines = new Machines<Name>(tier, 'units', scratch);
+  const onMaster = (script: string) => machines.at('m1').run(script);
+  const onAgent = (script: string) => machines.at('a1').run(script);
+  const manual = (words: string) =>
+    scriptOfManual('install.md', words).replaceAll('10.0.0.1', machines.network.ipOf('m1'));
+  const stateOf = (name: Name, unit: string) => machines.at(name).run(`systemctl show -P ActiveState mesoctl-${unit}`);
+
+  async function untilSaid(name: Name, script: string, expected: string): Promise<void> {
+    let said = '';
+    const probe = async () => {
+      said = await machines.at(name).run(`${script} || true`);
+      return said === expected;
+    };
+    await until(`"${script}" says "${expected}"`, probe, { ...PATIENT, explain: () => said });
+  }
+  const untilLogged = (name: Name, words: string) =>
+    untilSaid(name, `journalctl -q -u 'mesoctl-*' | grep -q '${words}' && echo yes`, 'yes');
+  const untilKept = () => untilSaid('m1', 'mesoctl task list --no-header --columns name,state | xargs', 'kept RUNNING');
+  const untilAgents = (...names: Name[]) =>
+    untilSaid(
+      'm1',
+      'mesoctl agent list --filter state=active --no-header --columns host | sort',
+      names.map((name) => machines.network.ipOf(name)).join('\n'),
+    );
+
+  /** What `act` waits for shows that the machine has tried without its address. */
+  async function bootBeforeAddress(name: Name, act: () => Promise<void>): Promise<void> {
+    await machines.at(name).shutDown();
+    machines.network.setAddress('del', name);
+    await machines.at(name).powerOn();
+    await act();
+    machines.network.setAddress('add', name);
+  }
+
+  machines.addCase('the line of the README makes a cluster of one machine', async () => {
+    await machines.boot(['m1', 'a1'], release);
+    await onMaster('cd /srv; apt install -y ./mesoctl.deb && systemctl enable --now mesoctl-master mesoctl-agent');
+    await onMaster('mesoctl task launch -d --timeout 4mins --name kept -- "echo started >>/srv/starts; sleep 86400"');
+  });
+
+  machines.addCase('a mistyped address fails the start, and can be taken back', async () => {
+    await onMaster(`cp /etc/default/mesoctl-master /srv/settings
+      printf '%s\\n' MESOS_IP=192.0.2.1 MESOS_IP_WAIT=1secs >>/etc/default/mesoctl-master
+      if systemctl restart mesoctl-master; then exit 1; fi`);
+    await untilLogged('m1', '192.0.2.1 is not an address of this machine, not after');
+    await onMaster('cp /srv/settings /etc/default/mesoctl-master; systemctl restart mesoctl-master');
+    await onMaster('test ! -e /var/lib/mesoctl/master/security');
+    await untilKept();
+  });
+
+  machines.addCase('settings that systemd cannot read fail the start', async () => {
+    await onMaster(`printf 'MESOS_CLUSTER=f\\374r\\n' >>/etc/default/mesoctl-master
+      if systemctl restart mesoctl-master; then exit 1; fi
+      cp /srv/settings /etc/default/mesoctl-master; systemctl restart mesoctl-master`);
+  });
+
+  machines.addCase('it grows by the commands of the manual, and keeps its task', async () => {
+    const [ofMaster = '', ofAgent = ''] = manual('# on each agent').split('\n\n');
+    const token = await onMaster(ofMaster);
+    await onAgent('apt-get install -y /srv/mesoctl.deb');
+    for (const on of [onMaster, onAgent]) await on(`echo ${token} >/etc/mesoctl/join-token\n${ofAgent}`);
+    await untilAgents('m1', 'a1');
+    await untilKept();
+  });
+
+  machines.addCase('a backup is restored by the commands of the manual, and the agents follow', async () => {
+    await onMaster(`cd /srv\n${manual('snapshot save')}`);
+    await onMaster(`cd /srv\n${manual('snapshot restore').replace('--name m1', '--name m1 --confirm m1')}`);
+    await untilAgents('m1', 'a1');
+    await untilKept();
+    assert.equal(await onMaster('cat /srv/starts'), 'started');
+  });
+
+  machines.addCase('an agent whose address comes after the boot is known by it', async () => {
+    await bootBeforeAddress('a1', () => untilLogged('a1', 'there is no way to the masters'));
+    await untilSaid('a1', 'systemctl is-active mesoctl-agent', 'active');
+    await untilAgents('m1', 'a1');
+  });
+
+  machines.addCase('a master whose address comes long after the boot starts', async () => {
+    await onMaster('echo MESOS_IP_WAIT=1secs >>/etc/default/mesoctl-master');
+    await bootBeforeAddress('m1', () =>
+      untilLogged('m1', `${machines.network.ipOf('m1')} is not an address of this machine, not after`),
+    );
+    await untilAgents('m1', 'a1');
+  });
+
+  machines.addCase('an agent that is stopped while it waits to join is not started by an installation', async () => {
+    await onMaster('systemctl stop mesoctl-master');
+    await onAgent(
+      `systemctl stop mesoctl-agent; rm -r /var/lib/mesoctl/agent; systemctl start --no-block mesoctl-agent`,
+    );
+    // By then the shell of its unit has begun to wait.
+    await untilSaid(
+      'a1',
+      'test -d /var/lib/mesoctl/agent/checkpoint && systemctl show -P SubState mesoctl-agent',
+      'start-post',
+    );
+    await onAgent('systemctl stop mesoctl-agent; dpkg-reconfigure mesoctl');
+    assert.equal(await stateOf('a1', 'agent'), 'inactive');
+    await machines.end();
+  });
+
+  return () => machines.end();
+}
