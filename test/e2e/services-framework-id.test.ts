@@ -82,3 +82,15 @@ test('masters that refuse any framework end the term: it does not try one id aft
   await run.shows('stderr', 'this process schedules no services');
   expect(run.stderr).toContain('Not authorized');
 });
+
+test('masters that refuse and hide their framework for a while do not take its id', async () => {
+  const master = await startMaster();
+  const first = startServices(master.address);
+  await first.shows('stderr', CONNECTED);
+  await master.restart(['--acls', '{"permissive":false}']);
+  await first.shows('stderr', 'Not authorized');
+  first.child.kill('SIGKILL');
+  await master.restart();
+  await startServices(master.address).shows('stderr', CONNECTED);
+  expect(await countFrameworks(master)).toBe(1);
+});

@@ -1,7 +1,7 @@
 /**
  * The scheduler of services as the masters see it: their events become events of the core, what the core wants becomes calls.
  *
- * Invariants: the id of the framework is stored before the masters hear of it, and kept for as long as they know it; a call whose answer was lost
+ * Invariants: the id of the framework is stored before the masters hear of it, and kept until they say that it was removed; a call whose answer was lost
  * is never repeated here, the core hears of it where it matters.
  */
 import { MesoError, messageOf } from '../../base/error.js';
@@ -101,10 +101,11 @@ export class Framework {
       } catch (error) {
         if (signal.aborted) return;
         const known = this.#id;
-        if (known === undefined || !isRefused(error) || (await this.#isKnown(known))) throw error;
+        // Any other refusal may pass, and the tasks of this id run on meanwhile.
+        if (known === undefined || !isRemoved(error)) throw error;
         logger.warn(
           { frameworkId: known, reason: messageOf(error) },
-          'the framework of services was torn down, or never admitted: it begins anew',
+          'the framework of services was torn down: it begins anew',
         );
         this.#id = undefined;
       }
@@ -237,16 +238,6 @@ export class Framework {
     });
   }
 
-  async #isKnown(id: string): Promise<boolean> {
-    const { operator, signal } = this.#options;
-    const { frameworks = [], recovered_frameworks: recovered = [] } = await this.#insist(() =>
-      operator.getFrameworks({ signal }),
-    );
-    return [...frameworks.map(({ framework_info }) => framework_info), ...recovered].some(
-      (one) => one.id?.value === id,
-    );
-  }
-
   async #whoAmI(): Promise<string | undefined> {
     const { operator, signal } = this.#options;
     const { whoami } = await this.#insist(() => operator.callExtension({ type: 'WHOAMI' }, { signal }));
@@ -338,6 +329,7 @@ function idsOf(ids: readonly string[]): mesos.OfferID[] {
   return ids.map((value) => ({ value }));
 }
 
-function isRefused(error: unknown): boolean {
-  return error instanceof MesoError && error.code === 'REFUSED';
+/** The ERROR event has nothing but these words of Mesos to tell it by. */
+function isRemoved(error: unknown): boolean {
+  return error instanceof MesoError && error.code === 'REFUSED' && error.message.includes('Framework has been removed');
 }
