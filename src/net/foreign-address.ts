@@ -7,7 +7,8 @@ export function isForeign(ip: string): Promise<boolean> {
   if (isLoopback(ip) || isWildcard(ip)) return Promise.resolve(false);
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());
-    server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'EADDRNOTAVAIL'));
+    // EINVAL: a link-local one without an interface that is there.
+    server.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRNOTAVAIL' || code === 'EINVAL'));
     server.listen({ host: ip, port: 0 }, () => server.close(() => resolve(false)));
   });
 }

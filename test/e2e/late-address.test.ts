@@ -37,6 +37,7 @@ describe('an address that the machine has not', () => {
 
   test.each([
     [[...MASTER, '--ip', IP], 2, /--ip takes[\s\S]*BAD_INPUT/],
+    [[...MASTER, '--ip', 'fe80::1%eth9'], 2, /not an address of this machine/],
     [[...MASTER, '--raft-ip', IP], 2, /--raft-ip takes[\s\S]*ADDRESS_NOT_ALLOWED/],
     [[...MASTER, '--ip', IP, '--ip-wait', '300ms'], 1, /not after 300ms either[\s\S]*ADDRESS_MISSING/],
     [['agent', 'join', '127.0.0.1:1', '--insecure', '--ip', IP, '--ip-wait', '0secs'], 1, /ADDRESS_MISSING/],
@@ -56,6 +57,12 @@ describe('an address that the machine has not', () => {
     await readReadyFile(daemon, join(scratch, 'ready'), 60_000);
     const ask = `fetch('http://${IP}:5050/state').then((answer) => answer.json()).then(({ hostname }) => console.log(hostname))`;
     expect(String(beside(process.execPath, '-e', ask).stdout)).toBe(`${IP}\n`);
+    expect(await daemon.end()).toMatchObject({ code: 0 });
+  });
+
+  test('is not awaited by who has a name and may have IPv6 alone', async () => {
+    const daemon = start(...MASTER, '--insecure', '--ip', '::', '--hostname', 'm1.example', '--ip-wait', '0secs');
+    await readReadyFile(daemon, join(scratch, 'ready'), 60_000);
     expect(await daemon.end()).toMatchObject({ code: 0 });
   });
 

@@ -1,5 +1,5 @@
 /** The least Debian that boots: apt and systemd. Made once, from the mirror of this machine. */
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -24,13 +24,17 @@ export async function bareDebian(packages: readonly string[] = []): Promise<stri
   mkdirSync(GUEST_CACHE, { recursive: true });
   const fresh = mkdtempSync(`${directory}.`);
   chmodSync(fresh, 0o755);
-  await execa('mmdebstrap', [
-    '--variant=apt',
-    `--include=${['systemd-sysv', ...packages].join(',')}`,
-    SUITE,
-    fresh,
-    mirror,
-  ]);
-  renameSync(fresh, directory);
+  try {
+    await execa('mmdebstrap', [
+      '--variant=apt',
+      `--include=${['systemd-sysv', ...packages].join(',')}`,
+      SUITE,
+      fresh,
+      mirror,
+    ]);
+    renameSync(fresh, directory);
+  } finally {
+    rmSync(fresh, { recursive: true, force: true });
+  }
   return directory;
 }

@@ -10,6 +10,7 @@ import { cgroupMount, removeCgroup, until } from '../harness/process.mjs';
 const DEADLINE_MS = 300_000;
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' };
 
+const CONFINED = 'setpriv --bounding-set=-sys_module,-sys_time,-sys_boot,-sys_rawio,-syslog,-audit_control';
 const JOIN_CGROUP = 'echo $$ >"$0/cgroup.procs" && exec "$@"';
 /** $0 is its name, $1 the Debian that it does not change. */
 const INIT = `mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay root
@@ -17,6 +18,8 @@ cd root
 echo "$0" >etc/hostname
 mount -t proc proc proc
 mount --bind -o ro proc/sys proc/sys
+cat /proc/sys/kernel/random/uuid >../boot_id
+mount --bind -o ro ../boot_id proc/sys/kernel/random/boot_id
 mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs dev
@@ -25,7 +28,7 @@ mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
 mount --bind ../console dev/console
 pivot_root . .
 umount -l .
-exec setpriv --bounding-set=-sys_module,-sys_time,-sys_boot,-sys_rawio,-syslog,-audit_control env -i container=other /sbin/init systemd.mask=console-getty.service`;
+exec ${CONFINED} env -i container=other /sbin/init systemd.mask=console-getty.service`;
 
 export class SystemContainer {
   readonly #cgroup: string;
@@ -72,11 +75,8 @@ export class SystemContainer {
   /** As root, by `sh -e`. Resolves with stdout. */
   async run(script: string): Promise<string> {
     const options = { env: ENVIRONMENT, extendEnv: false, all: true, reject: false, stdin: 'ignore' } as const;
-    const { all, stdout, exitCode } = await execa(
-      'nsenter',
-      ['--all', '--target', this.#init, 'sh', '-ec', script],
-      options,
-    );
+    const inside = ['--all', '--target', this.#init, ...CONFINED.split(' ')];
+    const { all, stdout, exitCode } = await execa('nsenter', [...inside, 'sh', '-ec', script], options);
     if (exitCode !== 0) throw new Error(`${this.name}: exit status ${exitCode} of: ${script}\n${all}`);
     return stdout.trim();
   }

@@ -67,7 +67,7 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
   machines.addCase('it grows by the commands of the manual, and keeps its task', async () => {
     const [ofMaster = '', ofAgent = ''] = manual('# on each agent').split('\n\n');
     const token = await onMaster(ofMaster);
-    await onAgent('apt-get install -y /srv/mesoctl.deb');
+    await onAgent('apt-get install -y /srv/mesoctl.deb; echo MESOS_RESOURCES=far:1 >>/etc/default/mesoctl-agent');
     for (const on of [onMaster, onAgent]) await on(`echo ${token} >/etc/mesoctl/join-token\n${ofAgent}`);
     await untilAgents('m1', 'a1');
     await untilKept();
@@ -81,8 +81,19 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     assert.equal(await onMaster('cat /srv/starts'), 'started');
   });
 
+  machines.addCase('an agent with tasks does not wait for a route to its masters', async () => {
+    const launch =
+      'mesoctl task launch -d --timeout 4mins --name far --resources "cpus:0.1;mem:32;far:1" -- sleep 86400';
+    await onMaster(launch);
+    machines.network.setAddress('del', 'a1');
+    await onAgent('systemctl restart mesoctl-agent');
+    machines.network.setAddress('add', 'a1');
+    await untilAgents('m1', 'a1');
+    await untilSaid('m1', 'mesoctl task list --no-header --columns state --filter name=far', 'RUNNING');
+  });
+
   machines.addCase('an agent whose address comes after the boot is known by it', async () => {
-    await bootBeforeAddress('a1', () => untilLogged('a1', 'there is no way to the masters'));
+    await bootBeforeAddress('a1', () => untilLogged('a1', 'there is no way to the masters"'));
     await untilSaid('a1', 'systemctl is-active mesoctl-agent', 'active');
     await untilAgents('m1', 'a1');
   });

@@ -1,5 +1,6 @@
 /** How an agent begins in a secured cluster: with the keys of its directory, or with a join token that gets it some. */
 import type { Clock } from '../../base/clock.js';
+import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
 import { addressTowards } from '../../net/route.js';
@@ -10,6 +11,8 @@ import { hasKeys } from '../security/key-files.js';
 import type { OwnTls } from '../security/own-tls.js';
 import { persist } from '../security/persist.js';
 import { chooseSecurity, type SecurityMode } from '../security/security-mode.js';
+
+const NO_WAY = 'there is no way to the masters';
 
 export interface AgentSecurity {
   readonly mode: Exclude<SecurityMode, 'off'>;
@@ -34,17 +37,22 @@ export function securityOfAgent(config: AgentConfig): SecurityMode {
   });
 }
 
-/** undefined: the cluster is open. Waits for masters as long as it takes; rejects as `AgentKeys.open` does. */
+/** undefined: the cluster is open. Waits for masters as long as it takes; rejects as `AgentKeys.open` does. `hasTasks`: it does not wait for a route to them. */
 export async function openAgentSecurity(
   config: AgentConfig,
+  hasTasks: boolean,
   surroundings: { readonly clock: Clock; readonly logger: Logger; readonly signal: AbortSignal },
 ): Promise<AgentSecurity | undefined> {
   const mode = securityOfAgent(config);
   if (mode === 'off') return undefined;
   const keys = await AgentKeys.open({ ...surroundings, config });
-  const findIp = () => addressTowardsAny(config.masters);
-  const ip =
-    config.hasOwnIp === false ? await persist(surroundings, 'there is no way to the masters', findIp) : config.ip;
+  const findIp = () =>
+    addressTowardsAny(config.masters).catch((error: unknown) => {
+      if (!hasTasks) throw error;
+      surroundings.logger.warn({ error: messageOf(error) }, `${NO_WAY}: listening at all addresses, for its tasks`);
+      return '0.0.0.0';
+    });
+  const ip = config.hasOwnIp === false ? await persist(surroundings, NO_WAY, findIp) : config.ip;
   const { ring } = keys;
   return { mode, keys, ip, masters: { role: 'master', keys: ring } };
 }

@@ -231,7 +231,9 @@ class RunningAgent implements AgentHandle {
     const hasRunBefore = state.agent !== undefined;
     await showLog('/slave/log', { config: this.#config, files: this.#files, logger: this.#logger });
     const waiting = signal === undefined ? this.#lifecycle.signal : AbortSignal.any([signal, this.#lifecycle.signal]);
-    this.#security = await openAgentSecurity(this.#config, {
+    const bootId = this.#parts.bootId ?? (await readBootId());
+    const hasTasks = state.agent?.boot_id === bootId && state.tasks.length > 0;
+    this.#security = await openAgentSecurity(this.#config, hasTasks, {
       clock: systemClock,
       logger: this.#logger,
       signal: waiting,
@@ -248,7 +250,6 @@ class RunningAgent implements AgentHandle {
     });
     await this.#listen(state.agent);
     const address = this.#locate();
-    const bootId = this.#parts.bootId ?? (await readBootId());
     const { agentInfo, isNewAgent } = await this.#admit(state, address, bootId);
     if (isNewAgent) state = await this.#forgetAgent(state);
     requireCheckpointed(agentInfo.resources ?? [], state.resources, checkpointDirectory(this.#config.workDir));

@@ -5,6 +5,8 @@ import { environmentNamesOf, type FlagTable } from './flag.js';
 const PREFIX = 'MESOS_';
 /** With more, variables of Mesos that mean nothing here would be taken for ours. */
 const MOST_MISTAKES = 2;
+/** Of Mesos and of the scripts around it, and near to ours. */
+const OF_OTHERS = ['ARGS', 'AUTHENTICATEE', 'CREDENTIAL', 'HOME', 'HOST', 'IP6'].map((name) => `${PREFIX}${name}`);
 
 /** `other`: the flags of the other daemon, which may share the environment. */
 export function doubtsAboutEnvironment(
@@ -12,7 +14,7 @@ export function doubtsAboutEnvironment(
   own: FlagTable,
   other: FlagTable,
 ): readonly string[] {
-  const [ownNames, otherNames] = [namesOf(own), namesOf(other)];
+  const [ownNames, otherNames] = [namesOf(own), [...namesOf(other), ...OF_OTHERS]];
   return Object.entries(env).flatMap(([name, value = '']) => {
     if (!name.toUpperCase().startsWith(PREFIX) || value === '') return [];
     if (ownNames.includes(name) || otherNames.includes(name)) return [];

@@ -13,6 +13,7 @@ interface AddressConfig {
   readonly ip: string;
   readonly raftIp?: string | undefined;
   readonly advertiseIp?: string | undefined;
+  readonly hostname?: string | undefined;
   readonly ipWaitMs?: number | undefined;
 }
 
@@ -43,12 +44,13 @@ export async function awaitAddresses(config: AddressConfig, { clock, logger, sig
   }
 }
 
-async function findLack({ advertiseIp, ip, ipWaitMs, raftIp = ip }: AddressConfig): Promise<MesoError | undefined> {
+async function findLack(config: AddressConfig): Promise<MesoError | undefined> {
+  const { advertiseIp, hostname, ip, ipWaitMs, raftIp = ip } = config;
   if (await isForeign(ip)) return foreign('BAD_INPUT', '--ip', ip);
   if (raftIp !== ip && (await isForeign(raftIp))) return foreign('ADDRESS_NOT_ALLOWED', '--raft-ip', raftIp);
-  // Who does not wait may have no network at all, and is announced as 127.0.0.1.
-  if (ipWaitMs === undefined || !isWildcard(ip) || advertiseIp !== undefined || !isLoopback(externalIp()))
-    return undefined;
+  // Who does not wait may have no network at all, and is announced as 127.0.0.1. Who has a name may have IPv6 alone.
+  const isNamed = advertiseIp !== undefined || (ip === '::' && hostname !== undefined);
+  if (ipWaitMs === undefined || !isWildcard(ip) || isNamed || !isLoopback(externalIp())) return undefined;
   return new MesoError('BAD_INPUT', 'this machine has no IPv4 address that others could be told', {
     suggestions: ['--advertise-ip ADDRESS'],
   });

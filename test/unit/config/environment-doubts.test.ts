@@ -17,7 +17,8 @@ test.each([
 
 test('variables of the other daemon, of tasks and of Mesos alone are nobody’s mistake', () => {
   const names = ['SANDBOX', 'DIRECTORY', 'SLAVE_ID', 'SLAVE_PID', 'TASK_ID', 'CONTAINER_IP', 'CHECKPOINT', 'LOG_DIR'];
-  const env = Object.fromEntries(names.map((name) => [`MESOS_${name}`, '1']));
+  const near = ['HOME', 'HOST', 'IP6', 'CREDENTIAL', 'AUTHENTICATEE'];
+  const env = Object.fromEntries([...names, ...near].map((name) => [`MESOS_${name}`, '1']));
   expect(ofMaster({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual([]);
   expect(ofAgent({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual([]);
 });
