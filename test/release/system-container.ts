@@ -2,6 +2,7 @@
  * A machine without emulation: a Debian with systemd as the first process of namespaces of its own. Several fit where one guest does. It has cgroup v2 with
  * the controllers that this machine leaves to it, perhaps none, and can change neither kernel nor clock. Needs root.
  */
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa, type ResultPromise } from 'execa';
@@ -43,7 +44,7 @@ export class SystemContainer {
   ) {
     const mount = cgroupMount();
     if (mount === undefined) throw new Error('cgroup v2 is not mounted');
-    this.#cgroup = join(mount, `mesoctl-machine-${process.pid}-${name}`);
+    this.#cgroup = join(mount, `mesoctl-machine-${randomUUID()}`);
     for (const part of ['root', 'changes', 'work']) mkdirSync(join(directory, part), { recursive: true });
   }
 
