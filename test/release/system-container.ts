@@ -63,7 +63,8 @@ export class SystemContainer {
     const machine = execa(
       'sh',
       ['-c', JOIN_CGROUP, this.#cgroup, ...this.launcher, ...apart, 'sh', '-ec', INIT, this.name, this.debian],
-      { cwd: this.directory, reject: false },
+      // Also when this process ends before its time: unshare ignores SIGTERM.
+      { cwd: this.directory, reject: false, killSignal: 'SIGKILL' },
     );
     this.#machine = machine;
     const probe = async () => {
