@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../base/clock.js';
 import { MesoError, messageOf } from '../base/error.js';
+import { findGroupsOf, findPasswdEntry } from './account-files.js';
 import { runCommand } from './process/run-command.js';
 
 export interface UserIds {
@@ -18,24 +19,6 @@ const KEPT_MS = 5000;
 const MAX_KEPT = 1024;
 const LOOKUP_TIMEOUT_MS = 5000;
 const MAX_ID = 0xffff_fffe;
-
-/** The first line of a passwd file whose name, or number if `user` is one, is `user`. */
-export function findPasswdEntry(passwd: string, user: string): { name: string; uid: number; gid: number } | undefined {
-  for (const line of passwd.split('\n')) {
-    const [name, , uid, gid] = line.split(':');
-    if (name !== undefined && uid !== undefined && gid !== undefined && (name === user || uid === user))
-      return { name, uid: Number(uid), gid: Number(gid) };
-  }
-  return undefined;
-}
-
-/** Numbers of the groups that list `name` as a member. */
-export function findGroupsOf(group: string, name: string): readonly number[] {
-  return group.split('\n').flatMap((line) => {
-    const [, , gid, members] = line.split(':');
-    return gid !== undefined && members?.split(',').includes(name) === true ? [Number(gid)] : [];
-  });
-}
 
 export class Users {
   readonly #kept = new Map<string, { readonly ids: UserIds; readonly untilMs: number }>();

@@ -6,7 +6,7 @@ import { accessSync, constants, existsSync, lchownSync, readFileSync, statSync }
 import { MesoError, messageOf } from '../../base/error.js';
 import { shellWord } from '../../base/text/shell-word.js';
 import { LOCK_FILES } from '../../raft/sqlite/lock-files.js';
-import { findPasswdEntry } from '../../runtime/users.js';
+import { findPasswdEntry } from '../../runtime/account-files.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { usualAuditLog } from '../http/audit/open-audit.js';
 import { hasKeys, keyFiles, securityDirectory } from '../security/key-files.js';

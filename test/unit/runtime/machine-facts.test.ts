@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
+import { findGroupsOf, findPasswdEntry } from '../../../src/runtime/account-files.js';
 import { runCommand } from '../../../src/runtime/process/run-command.js';
 import {
   descendantsOf,
@@ -16,7 +17,7 @@ import {
   type ProcessStat,
   parseProcessStat,
 } from '../../../src/runtime/process-tree.js';
-import { findGroupsOf, findPasswdEntry, Users } from '../../../src/runtime/users.js';
+import { Users } from '../../../src/runtime/users.js';
 
 const SOURCES = join(import.meta.dirname, '../../../src');
 
