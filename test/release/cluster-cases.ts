@@ -107,7 +107,7 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
 
   for (const [what, how] of [
     ['are rebooted', 'shutDown'],
-    ['lose their power', 'powerOff'],
+    ['are killed with their machines', 'powerOff'],
   ] as const)
     machines.addCase(
       `the masters ${what} one after the other, each while it leads, and no task of another machine notices`,

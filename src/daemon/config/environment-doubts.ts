@@ -1,12 +1,12 @@
 /** Variables that are probably meant as flags and are none. Nobody checks a file of them before a service manager passes them on. */
-import { mistakesIn } from '../../base/text/nearest.js';
+import { findNearest, mistakesIn } from '../../base/text/nearest.js';
 import { environmentNamesOf, type FlagTable } from './flag.js';
 
 const PREFIX = 'MESOS_';
 /** With more, variables of Mesos that mean nothing here would be taken for ours. */
 const MOST_MISTAKES = 2;
 /** Of Mesos and of the scripts around it, and near to ours. */
-const OF_OTHERS = ['ARGS', 'AUTHENTICATEE', 'CREDENTIAL', 'HOME', 'HOST', 'IP6'].map((name) => `${PREFIX}${name}`);
+const OF_OTHERS = ['ARGS', 'AUTHENTICATEE', 'CREDENTIAL', 'HOME', 'HOST', 'IP6'];
 
 /** `other`: the flags of the other daemon, which may share the environment. */
 export function doubtsAboutEnvironment(
@@ -14,19 +14,20 @@ export function doubtsAboutEnvironment(
   own: FlagTable,
   other: FlagTable,
 ): readonly string[] {
-  const [ownNames, otherNames] = [namesOf(own), [...namesOf(other), ...OF_OTHERS]];
+  const ownNames = namesOf(own);
+  const known = new Set([...ownNames, ...namesOf(other), ...OF_OTHERS].map((name) => `${PREFIX}${name}`));
   return Object.entries(env).flatMap(([name, value = '']) => {
-    if (!name.toUpperCase().startsWith(PREFIX) || value === '') return [];
-    if (ownNames.includes(name) || otherNames.includes(name)) return [];
+    if (!name.toUpperCase().startsWith(PREFIX) || value === '' || known.has(name)) return [];
     const typed = name.slice(PREFIX.length).toUpperCase();
-    const mistakes = ownNames.map((known) => mistakesIn(typed, known.slice(PREFIX.length)));
-    const fewest = Math.min(...mistakes);
-    return fewest > MOST_MISTAKES ? [] : [`${name} does nothing: is ${ownNames[mistakes.indexOf(fewest)]} meant?`];
+    const meant = findNearest(typed, ownNames);
+    if (meant === undefined || mistakesIn(typed, meant) > MOST_MISTAKES) return [];
+    return [`${name} does nothing: is ${PREFIX}${meant} meant?`];
   });
 }
 
+/** Without the prefix. */
 function namesOf(table: FlagTable): readonly string[] {
   return Object.values(table)
     .flatMap(({ spec }) => environmentNamesOf(spec))
-    .filter((name) => name.startsWith(PREFIX));
+    .flatMap((name) => (name.startsWith(PREFIX) ? [name.slice(PREFIX.length)] : []));
 }
