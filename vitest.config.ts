@@ -1,25 +1,41 @@
-import { defineConfig } from 'vitest/config';
+import { availableParallelism } from 'node:os';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { commitSeed } from './test/harness/commit-seed.js';
+import { foldersOf, TIERS } from './test/tiers.mjs';
+import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
+import { NO_RERUN_TAG } from './tools/test/results.mjs';
+import { TierSequencer } from './tools/test/sequencer.mjs';
 
-/** The files of one worker load the sources once. Where a module is replaced (`vi.mock`) a file needs its own: it ends in .mocked.test.ts. */
-const PURE = ['test/{unit,golden,sim}/**/!(*.mocked).test.{ts,tsx}'];
+/** A file that replaces a module (`vi.mock`) needs a worker of its own. Its name ends in .mocked.test.ts. */
+const MOCKED = '**/*.mocked.test.ts';
+
+function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration {
+  const isMocked = tier.name === 'mocked';
+  return {
+    extends: true,
+    test: {
+      name: tier.name,
+      include: foldersOf(tier).map((folder) => `${folder}${isMocked ? MOCKED : '**/*.test.{ts,tsx}'}`),
+      exclude: isMocked ? [] : [MOCKED],
+      // Files of one tier share a worker, which then loads each source module only once.
+      isolate: isMocked || tier.hasPrivateNetwork === true,
+      pool: tier.hasPrivateNetwork === true ? privateNetworkPool : 'forks',
+    },
+  };
+}
 
 export default defineConfig({
   test: {
-    // Far beyond what they need: other tiers run beside them, and nothing timed decides a test.
+    // These timeouts only detect hangs. Test files run concurrently, so any of them can be slowed down severalfold.
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000 } },
-    pool: 'forks',
-    maxWorkers: 3,
+    // Tests of daemons mostly wait, so one worker per core would leave the cores idle.
+    maxWorkers: Math.min(2 * availableParallelism() + 1, 16),
+    sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(commitSeed()) },
-    setupFiles: ['test/harness/random-tests.ts'],
-    projects: [
-      { extends: true, test: { name: 'pure', include: PURE, isolate: false } },
-      {
-        extends: true,
-        test: { name: 'daemons', include: ['test/**/*.test.{ts,tsx}'], exclude: [...PURE, 'node_modules'] },
-      },
-    ],
+    setupFiles: ['test/harness/setup.ts'],
+    tags: [{ name: NO_RERUN_TAG, description: 'A failure is final, even in a tier whose failed tests are rerun.' }],
+    projects: TIERS.map(projectOf),
   },
 });

@@ -1,87 +1,133 @@
-// `npm test [-- ARGUMENTS OF VITEST]`: every tier that needs no special machine, and one closing line `N passed, N failed, N skipped` that
-// programs can read. Fails when a test failed, when a file could not be loaded, and when nothing ran.
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
+// The three test commands: `npm test`, `npm run test:system` and `npm run test:long`. See USAGE, and CONTRIBUTING.md.
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs';
+import { findRemedies } from './test/prerequisites.mjs';
+import { countResults } from './test/results.mjs';
+import { runTiers } from './test/run-tiers.mjs';
+import { formatSummary } from './test/summary.mjs';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
+const root = join(import.meta.dirname, '..');
 
-/** Daemons mostly wait, for each other and for time to pass: what only computes runs beside them. See vitest.config.ts. */
-const SIDE_BY_SIDE = [
-  ['--project=daemons', '--maxWorkers=3'],
-  ['--project=pure', '--maxWorkers=2'],
-];
+const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   tests that need only the README's prerequisites
+       npm run test:system [-- TIER|PATH... OPTIONS]   tests that need root, other programs or much time
+       npm run test:long   [-- TIER|PATH... OPTIONS]   long forms of the tiers; hours in total
 
-const LINES_OF_A_FAILURE = 12;
+  PATH               runs the files whose path contains this text
+  -t PATTERN         runs the tests whose name matches this regular expression
+  --verbose          prints every test with its duration, and complete error messages
+  --json FILE        writes all results to FILE
+  --duration TIME    sets how long each soak test of test:long runs, such as 20m
+  --no-build         uses dist/ as it is
+  --list             lists the tiers and what they lack on this machine`;
 
-function build() {
-  const result = spawnSync(process.execPath, [join(root, 'tools/build.mjs')], { cwd: root, stdio: 'inherit' });
-  if (result.status !== 0) process.exit(result.status ?? 1);
+const OPTIONS = {
+  system: { type: 'boolean' },
+  long: { type: 'boolean' },
+  pattern: { type: 'string', short: 't' },
+  verbose: { type: 'boolean' },
+  json: { type: 'string' },
+  duration: { type: 'string' },
+  'no-build': { type: 'boolean' },
+  list: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+};
+
+function exitWithUsage(message) {
+  console.error(`${message}\n\n${USAGE}`);
+  process.exit(2);
 }
 
-function summary(report) {
-  const skipped = report.numPendingTests + (report.numTodoTests ?? 0);
-  // A file that cannot be loaded has no tests to count, yet it is a failure.
-  const brokenFiles = report.testResults.filter(
-    (file) => file.status === 'failed' && file.assertionResults.every((test) => test.status !== 'failed'),
-  );
-  for (const file of report.testResults)
-    for (const test of file.assertionResults)
-      if (test.status === 'pending' || test.status === 'skipped') console.log(`skipped: ${test.fullName}`);
-  return {
-    passed: report.numPassedTests,
-    failed: report.numFailedTests + brokenFiles.length,
-    skipped,
-    failures: report.testResults.flatMap(failuresIn),
-  };
-}
-
-/** `FILE > TEST` and the first lines of what it said, for the end of the output: that is what CI keeps. */
-function failuresIn(file) {
-  const failed = file.assertionResults.filter((test) => test.status === 'failed');
-  const all = failed.map((test) => ({ name: ` > ${test.fullName}`, message: test.failureMessages.join('\n') }));
-  if (all.length === 0 && file.status === 'failed') all.push({ name: '', message: file.message });
-  const firstLines = (message) => message.split('\n', LINES_OF_A_FAILURE).map((line) => `    ${line}`);
-  return all.map(({ name, message }) =>
-    [`failed: ${relative(root, file.name)}${name}`, ...firstLines(message)].join('\n'),
-  );
-}
-
-/** The first one prints at once, the others when they have ended. */
-async function run(args, at) {
-  const reportPath = join(scratch, `${at}.json`);
-  const vitest = [join(root, 'node_modules/vitest/vitest.mjs'), 'run', '--reporter=default', '--reporter=json'];
-  const child = spawn(process.execPath, [...vitest, `--outputFile.json=${reportPath}`, ...args], {
-    cwd: root,
-    stdio: at === 0 ? 'inherit' : ['ignore', 'pipe', 'pipe'],
-  });
-  const said = [child.stdout, child.stderr].map((stream) => (stream === null ? '' : text(stream)));
-  const [status] = await once(child, 'exit');
-  for (const part of said) process.stdout.write(await part);
+function parseCommandLine() {
   try {
-    const counts = summary(JSON.parse(readFileSync(reportPath, 'utf8')));
-    return status !== 0 && counts.failed === 0 ? { ...counts, failed: 1 } : counts;
+    return parseArgs({ options: OPTIONS, allowPositionals: true });
   } catch (error) {
-    console.error(`the test runner wrote no report: ${error.message}`);
-    return { passed: 0, failed: 1, skipped: 0, failures: [] };
+    return exitWithUsage(error.message);
   }
 }
 
-// Node would read them at each of some thousand starts, which takes longer than most commands run.
+/** A name selects a tier of this command. A path that starts with a tier's folder selects that tier of any command. */
+function selectTiers(available, words) {
+  const filters = words.filter((word) => !TIERS.some(({ name }) => name === word));
+  const named = TIERS.filter(({ name }) => words.includes(name));
+  const foreign = named.find((tier) => !available.includes(tier));
+  if (foreign !== undefined)
+    exitWithUsage(
+      `This command has no tier "${foreign.name}". Its tiers: ${available.map(({ name }) => name).join(', ')}.`,
+    );
+  if (named.length > 0) return { tiers: named, filters };
+  const ownersOf = (filter) =>
+    TIERS.filter((tier) => foldersOf(tier).some((folder) => `${filter}/`.startsWith(folder)));
+  const owners = filters.map(ownersOf);
+  const isByFolder = filters.length > 0 && owners.every(({ length }) => length > 0);
+  return { tiers: isByFolder ? [...new Set(owners.flat())] : available, filters };
+}
+
+function remediesFor({ needs = [], longNeeds = [] }) {
+  return findRemedies(values.long ? [...needs, ...longNeeds] : needs);
+}
+
+/** A tier that cannot run is one skipped test. In CI it is a failed one, because CI must not pass by omission. */
+function unavailableResult(tier) {
+  const state = process.env.CI === 'true' ? 'failed' : 'skipped';
+  const test = { name: `the ${tier.name} tier cannot run`, state, detail: remediesFor(tier).join('; '), isFinal: true };
+  return { tier: tier.name, path: foldersOf(tier)[0], seconds: 0, cpuSeconds: 0, tests: [test] };
+}
+
+const { values, positionals } = parseCommandLine();
+const available = values.long
+  ? TIERS.filter(({ hasLongForm }) => hasLongForm)
+  : values.system
+    ? SYSTEM_TIERS
+    : DEFAULT_TIERS;
+if (values.help) {
+  console.log(USAGE);
+  process.exit(0);
+}
+if (values.list) {
+  for (const tier of available)
+    console.log([`${tier.name.padEnd(12)}${tier.summary}`, ...remediesFor(tier)].join(`\n${' '.repeat(14)}first: `));
+  process.exit(0);
+}
+if (values.duration !== undefined && !values.long) exitWithUsage('--duration applies only to npm run test:long.');
+const { tiers, filters } = selectTiers(available, positionals);
+
+const startedMs = performance.now();
+// Node would parse these certificates at each of some thousand process starts, which takes longer than most commands.
 delete process.env.NODE_EXTRA_CA_CERTS;
-build();
-const given = process.argv.slice(2);
-const runs = await Promise.all((given.length > 0 ? [given] : SIDE_BY_SIDE).map(run));
-rmSync(scratch, { recursive: true, force: true });
-const [passed, failed, skipped] = ['passed', 'failed', 'skipped'].map((name) =>
-  runs.reduce((sum, counts) => sum + counts[name], 0),
-);
-for (const { failures } of runs) for (const failure of failures) console.log(failure);
-if (passed + failed === 0) console.error('no test ran');
-console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-process.exitCode = failed > 0 || passed === 0 ? 1 : 0;
+process.env.MESOCTL_TEST_RUNNER = '1';
+if (values.long) process.env.MESOCTL_TEST_LONG = '1';
+if (values.duration !== undefined) process.env.MESOCTL_TEST_DURATION = values.duration;
+if (!values['no-build']) {
+  const build = spawnSync(process.execPath, ['tools/build.mjs'], { cwd: root, stdio: 'inherit' });
+  if (build.status !== 0) process.exit(build.status ?? 1);
+}
+
+const runnable = tiers.filter((tier) => remediesFor(tier).length === 0);
+const files = tiers.filter((tier) => !runnable.includes(tier)).map(unavailableResult);
+for (const { tests } of files) console.log(`${tests[0].name}: ${tests[0].detail}`);
+const options = {
+  filters,
+  pattern: values.pattern,
+  isVerbose: values.verbose,
+  showsNotes: available !== DEFAULT_TIERS,
+};
+// Long forms load the machine and report figures, so they run one tier at a time.
+for (const batch of values.long ? runnable.map((tier) => [tier]) : [runnable].filter(({ length }) => length > 0)) {
+  console.log(`Running ${batch.map(({ name }) => name).join(', ')}.`);
+  const run = await runTiers(root, batch, options);
+  if (run.interruption !== undefined) process.exit(128 + constants.signals[run.interruption]);
+  files.push(...run.files);
+}
+
+if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(files));
+const { passed, failed, skipped } = countResults(files);
+if (passed + failed + skipped === 0)
+  exitWithUsage(`No test matches. The tiers of this command: ${available.map(({ name }) => name).join(', ')}.`);
+const elapsedSeconds = (performance.now() - startedMs) / 1000;
+const summary = formatSummary(files, { elapsedSeconds, isVerbose: values.verbose });
+// Vitest can leave handles open, and sets an exit code for failures that the rerun has since cleared.
+process.stdout.write(`${summary.join('\n')}\n`, () => process.exit(failed > 0 || passed === 0 ? 1 : 0));

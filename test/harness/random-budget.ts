@@ -1,0 +1,51 @@
+/**
+ * A CPU time budget for fast-check properties. A property stops after its `numRuns` cases or when its budget is spent,
+ * whichever comes first. CPU time is used instead of elapsed time, so a busy machine checks as many cases as an idle one.
+ */
+import fc from 'fast-check';
+
+/** The budget of each property in ms. MESOCTL_RANDOM_BUDGET_MS sets another; `npm run test:long` has none. */
+const DEFAULT_BUDGET_MS = 300;
+/** A property always gets this many cases, even if they exceed the budget. That also covers its explicit `examples`. */
+const MIN_RUNS = 5;
+
+export function randomBudgetMs(): number {
+  const given = process.env.MESOCTL_RANDOM_BUDGET_MS;
+  if (given !== undefined && given !== '') return Number(given);
+  return process.env.MESOCTL_TEST_LONG === '1' ? Number.POSITIVE_INFINITY : DEFAULT_BUDGET_MS;
+}
+
+export function cpuTimeMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+const EXEMPT = Symbol('exempt from the CPU time budget');
+
+/** A plugin for a property that must run all its cases, for example because the test then asserts what they covered. */
+export const withoutBudget: fc.Plugin<never> = (_index, store) => {
+  store.set(EXEMPT, true);
+  return {};
+};
+
+/** Shrinking is not limited: the budget stops applying at the first failure. */
+export function cpuBudget(budgetMs: () => number, clockMs = cpuTimeMs): fc.Plugin<unknown> {
+  return (_index, store) => {
+    const endMs = clockMs() + budgetMs();
+    let passedRuns = 0;
+    let hasFailed = false;
+    const record = (outcome: fc.PreconditionFailure | fc.PropertyFailure | null) => {
+      if (outcome === null) passedRuns += 1;
+      else if (!fc.PreconditionFailure.isFailure(outcome)) hasFailed = true;
+      return outcome;
+    };
+    return {
+      decorateRun: (run) => (value) => {
+        const isSpent = !hasFailed && passedRuns >= MIN_RUNS && clockMs() > endMs;
+        if (isSpent && store.get(EXEMPT) !== true) return new fc.PreconditionFailure(true);
+        const outcome = run(value);
+        return outcome instanceof Promise ? outcome.then(record) : record(outcome);
+      },
+    };
+  };
+}

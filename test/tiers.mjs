@@ -1,0 +1,192 @@
+// The table of test tiers. Each tier is a vitest project (vitest.config.ts); the test commands (tools/test.mjs) and the
+// CI selection (tools/test/select-tiers.mjs) read the same rows.
+
+/**
+ * @typedef {object} Tier
+ * @property {string} name
+ * @property {string} summary
+ * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
+ * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
+ * @property {string[]} [longNeeds] Additional prerequisites of the long form.
+ * @property {string[]} [sources] Path prefixes of the code that the tier exists to test. A change there selects it in CI.
+ * @property {number} [seconds] Approximate share of a CI run on two cores. It orders tiers and sizes the rotation.
+ * @property {boolean} [hasLongForm] `npm run test:long` runs the tier, with `isLong` (test/harness/long.ts) set.
+ * @property {boolean} [isNeverRerun] A failure is final: the tier is deterministic, or a rerun could hide a real fault.
+ * @property {boolean} [hasPrivateNetwork] Each test file runs in a new network namespace.
+ */
+
+/** The tiers of `npm test`. They need only what the README lists. @type {Tier[]} */
+export const DEFAULT_TIERS = [
+  { name: 'e2e', summary: 'real daemons and commands on loopback', folders: ['e2e', 'contract', 'harness'] },
+  {
+    name: 'unit',
+    summary: 'unit, property and golden tests, and the simulation of services',
+    folders: ['unit', 'golden', 'sim'],
+    hasLongForm: true,
+    isNeverRerun: true,
+  },
+  { name: 'mocked', summary: 'unit tests that replace a module with vi.mock', folders: ['unit'], isNeverRerun: true },
+];
+
+const GO = ['golang-go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protobuf-dev'];
+const DOCKER = ['root', 'docker.io', 'iproute2', 'iptables', 'busybox-static'];
+const GUEST = ['qemu-system-x86', 'busybox-static', 'cpio', 'kmod', 'xz-utils'];
+
+/** The tiers of `npm run test:system`. @type {Tier[]} */
+export const SYSTEM_TIERS = [
+  {
+    name: 'containers',
+    summary: 'namespaces, images, networks, volumes and LXC',
+    needs: [
+      ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins'],
+      ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs'],
+    ],
+    sources: ['src/runtime/', 'src/daemon/agent/'],
+    seconds: 200,
+  },
+  {
+    name: 'docker',
+    summary: 'tasks in a real Docker Engine',
+    needs: [...DOCKER, 'nftables'],
+    sources: ['src/runtime/docker/'],
+    seconds: 90,
+  },
+  {
+    name: 'kills',
+    summary: "agent, supervisors and executors are killed at each point of a container's life",
+    needs: ['root'],
+    sources: ['src/runtime/supervisor/', 'src/runtime/launcher/', 'src/daemon/agent/checkpoint/'],
+    seconds: 20,
+    hasLongForm: true,
+  },
+  {
+    name: 'guest',
+    summary: 'cgroup v2 limits in a QEMU guest',
+    folders: ['vm'],
+    needs: [...GUEST, ...DOCKER, 'lxc', 'xfsprogs', 'e2fsprogs'],
+    sources: ['src/runtime/cgroups/', 'src/runtime/isolators/', 'src/runtime/disk/', 'src/runtime/devices/'],
+    seconds: 200,
+  },
+  {
+    name: 'simulation',
+    summary: 'Raft under simulated faults, and the allocator against its reference',
+    sources: ['src/raft/core/', 'src/offers/', 'test/sim/', 'test/reference/'],
+    seconds: 90,
+    hasLongForm: true,
+    isNeverRerun: true,
+  },
+  {
+    name: 'founding',
+    summary: 'masters lose their disks and restart; a second cluster never forms',
+    sources: ['src/raft/core/bootstrap/', 'src/raft/node/', 'src/raft/sqlite/'],
+    seconds: 60,
+    hasLongForm: true,
+  },
+  {
+    name: 'failover',
+    summary: 'leaders are killed, stopped and partitioned; the history is linearizable',
+    needs: ['root', 'iproute2', ...GO],
+    sources: ['src/raft/', 'src/daemon/master/registry/', 'src/daemon/link/'],
+    seconds: 90,
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
+    name: 'secured',
+    summary: 'certificate renewal, CA rotation and a packet capture across network namespaces',
+    needs: ['root', 'iproute2', 'wireshark-common'],
+    sources: ['src/security/', 'src/net/', 'src/daemon/security/', 'src/daemon/master/authority/'],
+    seconds: 40,
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
+    name: 'services',
+    summary: 'rolling updates and scheduled jobs while their scheduler is killed',
+    sources: ['src/services/'],
+    seconds: 60,
+    hasLongForm: true,
+  },
+  {
+    name: 'upgrade',
+    summary: 'rolling upgrades from each release, and clusters of two releases',
+    needs: ['git-history'],
+    sources: [
+      ...['src/wire/proto/mesoctl/', 'src/daemon/link/', 'src/daemon/master/registry/', 'src/daemon/agent/checkpoint/'],
+      ...['src/raft/sqlite/', 'src/raft/transport/', 'src/services/store/', 'src/cli/upgrade/'],
+    ],
+    seconds: 150,
+    hasLongForm: true,
+  },
+  {
+    name: 'interop',
+    summary: 'third-party clients: mesos-go, Marathon clients, Prometheus, dig, OpenSSL',
+    needs: [...GO, ...DOCKER, 'prometheus', 'python3-marathon', 'bind9-dnsutils', 'openssl', 'curl'],
+    sources: [
+      'src/wire/',
+      'src/http/',
+      'src/services/http/',
+      'src/services/dns/',
+      'src/daemon/metrics/',
+      'monitoring/',
+    ],
+    seconds: 70,
+  },
+  {
+    name: 'drivers',
+    summary: 'frameworks on the libmesos drivers, with a real ZooKeeper',
+    needs: [...GO, 'zookeeper'],
+    sources: ['src/daemon/libprocess/', 'src/daemon/master/drivers/', 'src/daemon/agent/drivers/'],
+    seconds: 70,
+    hasLongForm: true,
+  },
+  {
+    name: 'languages',
+    summary: 'the example frameworks in five languages',
+    needs: [
+      ...GO,
+      ...['default-jdk-headless', 'libjackson2-databind-java', 'pkgconf', 'libcpp-httplib-dev', 'nlohmann-json3-dev'],
+    ],
+    sources: ['examples/'],
+    seconds: 60,
+  },
+  {
+    name: 'terminal',
+    summary: 'shell completion, manual pages, and `top` in tmux',
+    needs: ['zsh', 'fish', 'tmux', 'mandoc', 'groff'],
+    sources: ['src/cli/completion/', 'src/cli/top/', 'src/views/tui/', 'man/'],
+    seconds: 40,
+  },
+  {
+    name: 'web',
+    summary: 'every page of the web UI in a real browser',
+    needs: ['chromium'],
+    sources: ['src/views/web/', 'src/views/tabs/', 'src/views/control/', 'tools/web.mjs'],
+    seconds: 150,
+  },
+  {
+    name: 'release',
+    summary: 'the files of a release are built, installed and used',
+    needs: ['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history'],
+    longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
+    sources: ['packaging/', 'tools/release', 'tools/bundle.mjs', 'src/cli/one-file/', 'bin/', 'docs/install.md'],
+    seconds: 150,
+    hasLongForm: true,
+  },
+  {
+    name: 'node',
+    summary: 'the unit tier on the Node and the SQLite that releases carry',
+    folders: ['other-node'],
+    needs: ['micromamba'],
+    sources: ['package-lock.json'],
+    seconds: 100,
+    isNeverRerun: true,
+  },
+];
+
+export const TIERS = [...DEFAULT_TIERS, ...SYSTEM_TIERS];
+
+/** Returns the folders of a tier's test files, relative to the project root. */
+export function foldersOf({ name, folders = [name] }) {
+  return folders.map((folder) => `test/${folder}/`);
+}

@@ -1,0 +1,95 @@
+// What system tiers need beyond the README's prerequisites: how each item is detected, and how to get it.
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, isAbsolute, join } from 'node:path';
+
+const GO_SOURCES = '/usr/share/gocode/src/github.com';
+
+/** Debian packages, each with a program or a path that shows it is installed, from Debian or from elsewhere. */
+const PACKAGES = {
+  'bind9-dnsutils': 'dig',
+  'busybox-static': '/bin/busybox',
+  chromium: 'chromium',
+  'containernetworking-plugins': '/usr/lib/cni/bridge',
+  cpio: 'cpio',
+  curl: 'curl',
+  'default-jdk-headless': 'javac',
+  'docker-registry': 'docker-registry',
+  'docker.io': 'dockerd',
+  e2fsprogs: 'mkfs.ext4',
+  fish: 'fish',
+  'g++-aarch64-linux-gnu': 'aarch64-linux-gnu-g++',
+  'golang-github-gogo-protobuf-dev': `${GO_SOURCES}/gogo/protobuf`,
+  'golang-github-mesos-mesos-go-dev': `${GO_SOURCES}/mesos/mesos-go`,
+  'golang-go': 'go',
+  groff: 'groff',
+  iproute2: 'ip',
+  iptables: 'iptables',
+  kmod: 'modprobe',
+  'libcpp-httplib-dev': '/usr/include/httplib.h',
+  'libjackson2-databind-java': '/usr/share/java/jackson-databind.jar',
+  lintian: 'lintian',
+  lxc: 'lxc-start',
+  mandoc: 'mandoc',
+  mmdebstrap: 'mmdebstrap',
+  nftables: 'nft',
+  'nlohmann-json3-dev': '/usr/include/nlohmann/json.hpp',
+  openssl: 'openssl',
+  pkgconf: 'pkg-config',
+  prometheus: 'promtool',
+  'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
+  'qemu-system-x86': 'qemu-system-x86_64',
+  'qemu-user-static': 'qemu-aarch64-static',
+  tmux: 'tmux',
+  'wireshark-common': 'dumpcap',
+  xfsprogs: 'mkfs.xfs',
+  'xz-utils': 'xz',
+  zookeeper: '/usr/share/java/zookeeper.jar',
+  zsh: 'zsh',
+};
+
+/** Prerequisites that apt cannot install. */
+const OTHERS = {
+  root: { isMet: () => process.geteuid?.() === 0, remedy: 'run it as root' },
+  micromamba: {
+    isMet: () => isInstalled('micromamba'),
+    remedy: 'put micromamba on the PATH (it installs other versions of Node)',
+  },
+  'git-history': {
+    isMet: () => gitOutput('rev-parse', '--is-shallow-repository') === 'false',
+    remedy: 'run it in a git clone with the whole history (git fetch --unshallow)',
+  },
+};
+
+/** Returns the trimmed output of a git command in this checkout, or undefined if the command fails. */
+export function gitOutput(...args) {
+  const { status, stdout } = spawnSync('git', args, { cwd: import.meta.dirname, encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : undefined;
+}
+
+function isInstalled(programOrPath) {
+  if (isAbsolute(programOrPath)) return existsSync(programOrPath);
+  // The PATH of an ordinary user lacks the sbin folders, and an installed package must not be reported as missing.
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin'];
+  return folders.some((folder) => existsSync(join(folder, programOrPath)));
+}
+
+/** Returns the Debian packages among `needs` that are not installed. */
+export function findMissingPackages(needs) {
+  const packages = [...new Set(needs)].filter((name) => !Object.hasOwn(OTHERS, name));
+  return packages.filter((name) => {
+    if (!Object.hasOwn(PACKAGES, name))
+      throw new Error(`Unknown prerequisite "${name}". Add it to ${import.meta.filename}`);
+    return !isInstalled(PACKAGES[name]);
+  });
+}
+
+/** Returns what the user has to do before a tier with these `needs` can run. Empty if the tier can run. */
+export function findRemedies(needs) {
+  const packages = findMissingPackages(needs);
+  const unmet = Object.entries(OTHERS).filter(([name, { isMet }]) => needs.includes(name) && !isMet());
+  return [
+    ...(packages.length > 0 ? [`apt-get install --no-install-recommends ${packages.join(' ')}`] : []),
+    ...unmet.map(([, { remedy }]) => remedy),
+  ];
+}
