@@ -14,8 +14,8 @@ import type { TaskNetwork } from '../../src/daemon/agent/shell/checks/task-netwo
 import { dial } from '../../src/net/dial.js';
 import { NetworkNamespaces } from '../../src/runtime/network/namespaces.js';
 import { PortConnection } from '../../src/runtime/network/port-connection.js';
-import { startBare } from '../contract/containerizer/bare-container.js';
-import { until } from '../contract/containerizer/fixture.js';
+import { startBare } from '../containers/containerizer/bare-container.js';
+import { until } from '../containers/containerizer/fixture.js';
 import { printHeader, printRuns, quantile } from './report.js';
 
 const checks = Number(process.argv[2] ?? 2_000);

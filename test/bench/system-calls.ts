@@ -7,7 +7,7 @@ import { compileFilter } from '../../src/runtime/seccomp/filter.js';
 import { parseProfile } from '../../src/runtime/seccomp/profile.js';
 import { readSystemCalls } from '../../src/runtime/seccomp/system-calls.js';
 import { getSupervisorPath } from '../../src/runtime/supervisor-path.js';
-import { runBare } from '../contract/containerizer/bare-container.js';
+import { runBare } from '../containers/containerizer/bare-container.js';
 
 const ROUNDS = 5;
 const BLOCKS = 500_000;

@@ -13,7 +13,7 @@ import { signalInside } from '../../../src/runtime/docker/exec/signal-inside.js'
 import { ContainerOutput } from '../../../src/runtime/docker/output/container-output.js';
 import { TaskStreams } from '../../../src/runtime/docker/streams/task-streams.js';
 import type { ContainerStreams } from '../../../src/runtime/streams/container-streams.js';
-import { until } from '../containerizer/fixture.js';
+import { until } from '../../containers/containerizer/fixture.js';
 import type { EngineUnderTest } from './engine.js';
 
 const logger: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };

@@ -5,7 +5,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
 import type * as agent from '../../../src/wire/gen/agent.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { buildSupervisor, findProcesses, isRoot } from '../../contract/containerizer/fixture.js';
+import { buildSupervisor, findProcesses, isRoot } from '../../containers/containerizer/fixture.js';
 import { postAhead } from '../../harness/post-ahead.js';
 import { until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';

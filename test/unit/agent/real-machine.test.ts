@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
-import { buildSupervisor, findProcesses, isRoot } from '../../contract/containerizer/fixture.js';
+import { buildSupervisor, findProcesses, isRoot } from '../../containers/containerizer/fixture.js';
 import { until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';
 import { FRAMEWORK_ID } from './core-harness.js';

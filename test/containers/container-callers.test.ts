@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../src/net/address.js';
 import { type CallingContainer, ContainerCallers } from '../../src/runtime/callers/container-callers.js';
+import { agentOf, callAgent, Framework, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeHost } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
-import { agentOf, callAgent, Framework, isRoot, startAgentCluster, type Task } from './agent-fixture.js';
 
 if (!isRoot) console.log('callers: skipped, containers need root');
 

@@ -16,7 +16,7 @@ const scheduler = await TestScheduler.subscribe(masterUrl, { user: 'root', name:
 const [offer] = (await scheduler.waitFor('OFFERS')).offers.offers;
 const command = {
   value: `exec ${process.execPath} $MESOS_SANDBOX/${PROGRAM}`,
-  uris: [{ value: join(import.meta.dirname, PROGRAM) }],
+  uris: [{ value: join(import.meta.dirname, '../e2e', PROGRAM) }],
 };
 const tasks = Object.entries(containers).map(([name, container]) => ({
   name,

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startDocker } from '../contract/docker/engines.js';
+import { Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { Framework, isRoot, startAgentCluster } from './agent-fixture.js';
 
 const HOST_PORT = 31_007;
 const PORT = 8080;

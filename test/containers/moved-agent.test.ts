@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { agentOf, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
-import { agentOf, isRoot, startAgentCluster } from './agent-fixture.js';
-import { CliRun } from './cli-process.js';
 
 if (!isRoot) console.log('moved agents: skipped, containers need root');
 

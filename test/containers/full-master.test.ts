@@ -2,10 +2,10 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { RealDisks } from '../e2e/volume-fixture.js';
 import { get, postJson } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
-import { RealDisks } from './volume-fixture.js';
 
 const missing = RealDisks.missing();
 if (missing !== undefined) console.log(`full disk of a master: skipped, ${missing}`);

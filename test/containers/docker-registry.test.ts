@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { ImageSource } from '../../../src/runtime/provision/image-source.js';
-import { parseImageReference } from '../../../src/runtime/provision/reference.js';
-import { openRegistryImage } from '../../../src/runtime/provision/registry/open-registry-image.js';
-import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from '../../unit/images/fake-registry.js';
-import { DockerRegistry, hasDockerRegistry } from './docker-registry.js';
+import type { ImageSource } from '../../src/runtime/provision/image-source.js';
+import { parseImageReference } from '../../src/runtime/provision/reference.js';
+import { openRegistryImage } from '../../src/runtime/provision/registry/open-registry-image.js';
+import { DockerRegistry, hasDockerRegistry } from '../contract/images/docker-registry.js';
+import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
 
 if (!hasDockerRegistry) console.log('docker-registry: skipped, it is not installed');
 

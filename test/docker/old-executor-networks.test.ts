@@ -1,7 +1,7 @@
 /** An executor on the old driver and its agent dial each other, whichever network it has. All of it lives in a network of its own. */
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { isRoot } from './agent-fixture.js';
+import { isRoot } from '../e2e/agent-fixture.js';
 import { DockerCluster } from './docker-cluster.js';
 
 if (!isRoot) console.log('networks of old executors: skipped, they need root');

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { FakeHost } from './fake-host.js';
+import { FakeHost } from '../harness/fake-host.js';
 
 const SERVER = `require('node:net').createServer((socket) => socket.end('hello')).listen(7000, () => console.log('up'))`;
 const CLIENT = `require('node:net').connect(7000, '192.0.2.2').pipe(process.stdout)`;

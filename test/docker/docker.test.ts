@@ -2,10 +2,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { DOCKER_PROGRAMS, DockerEngine } from '../../harness/docker-engine.js';
-import { FakeHost } from '../../harness/fake-host.js';
-import { isAlive, until } from '../../harness/process.mjs';
-import { canRunDocker } from './engines.js';
+import { canRunDocker } from '../contract/docker/engines.js';
+import { DOCKER_PROGRAMS, DockerEngine } from '../harness/docker-engine.js';
+import { FakeHost } from '../harness/fake-host.js';
+import { isAlive, until } from '../harness/process.mjs';
 
 const never = new AbortController().signal;
 /** In the fake host. */

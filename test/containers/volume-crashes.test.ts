@@ -5,10 +5,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type Json, scalars } from '../harness/api.mjs';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
-import { agentOf, callAgent } from './agent-fixture.js';
+import { agentOf, callAgent } from '../e2e/agent-fixture.js';
 import {
   create,
   destroy,
@@ -22,7 +19,10 @@ import {
   unreserve,
   VolumeFramework,
   volume,
-} from './volume-fixture.js';
+} from '../e2e/volume-fixture.js';
+import { type Json, scalars } from '../harness/api.mjs';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
 if (missing !== undefined) console.log(`volumes of a killed agent: skipped, ${missing}`);

@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DockerRegistry, hasDockerRegistry } from '../contract/images/docker-registry.js';
+import { agentOf, callAgent, Framework, isRoot, startAgentCluster, Task } from '../e2e/agent-fixture.js';
+import { mesoctl } from '../e2e/cli-process.js';
 import { scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
-import { agentOf, callAgent, Framework, isRoot, startAgentCluster, Task } from './agent-fixture.js';
-import { mesoctl } from './cli-process.js';
 
 const canRun = isRoot && hasDockerRegistry;
 if (!canRun) console.log('images: skipped, they need root and docker-registry');

@@ -7,12 +7,12 @@ import { createServer } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { AGENT_RESOURCES, agentOf, Framework } from '../e2e/agent-fixture.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { RealDisks } from '../e2e/volume-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import { type AgentOptions, type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { AGENT_RESOURCES, agentOf, Framework } from './agent-fixture.js';
-import { mesoctl } from './cli-process.js';
-import { RealDisks } from './volume-fixture.js';
 
 const missing = RealDisks.missing();
 if (missing !== undefined) console.log(`full machines: skipped, ${missing}`);

@@ -7,11 +7,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { SHELLS, type Shell } from '../../src/cli/completion/answer.js';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import * as extension from '../../src/wire/gen/mesoctl-api.js';
+import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { FakeMaster } from '../unit/client/fake-master.js';
-import { mesoctl } from './cli-process.js';
 
 const isMissing = (shell: Shell) => spawnSync(shell, ['--version'], { stdio: 'ignore' }).error !== undefined;
 const FRESH: Readonly<Record<Shell, readonly string[]>> = {

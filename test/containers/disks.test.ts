@@ -5,10 +5,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { get, type Json, scalars } from '../harness/api.mjs';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
-import { agentOf, type Task } from './agent-fixture.js';
+import { agentOf, type Task } from '../e2e/agent-fixture.js';
 import {
   create,
   destroy,
@@ -25,7 +22,10 @@ import {
   unreserve,
   VolumeFramework,
   volume,
-} from './volume-fixture.js';
+} from '../e2e/volume-fixture.js';
+import { get, type Json, scalars } from '../harness/api.mjs';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
 if (missing !== undefined) console.log(`disks: skipped, ${missing}`);

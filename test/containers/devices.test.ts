@@ -4,8 +4,8 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { judgeIsolators, readMachineFacts } from '../../src/runtime/isolators/requirements.js';
+import { Framework, isRoot } from '../e2e/agent-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
-import { Framework, isRoot } from './agent-fixture.js';
 
 const findings = judgeIsolators(await readMachineFacts());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;

@@ -4,11 +4,11 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { containerConfig, containerName } from '../../../src/runtime/docker/container-config.js';
-import { changedResources } from '../../../src/runtime/docker/container-resources.js';
-import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { canRunDocker, startDocker } from './engines.js';
+import type { ContainerSpec } from '../../src/runtime/containerizer.js';
+import { containerConfig, containerName } from '../../src/runtime/docker/container-config.js';
+import { changedResources } from '../../src/runtime/docker/container-resources.js';
+import type * as mesos from '../../src/wire/gen/mesos.js';
+import { canRunDocker, startDocker } from '../contract/docker/engines.js';
 
 const OPTIONS = { runtimeDir: '/run/agent', enableCfs: true, pidsLimit: 100 };
 const SIZE = { requests: { cpus: 0.5, memMb: 64, diskMb: 0 }, limits: {} };

@@ -2,10 +2,10 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { agentOf, callAgent, Framework, isRoot } from '../e2e/agent-fixture.js';
+import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { agentOf, callAgent, Framework, isRoot } from './agent-fixture.js';
-import { mesoctl } from './cli-process.js';
 
 if (!isRoot) console.log('user namespaces: skipped, containers need root');
 
