@@ -1,6 +1,6 @@
 /**
  * What the files of this folder are made of. Each of them says, in our words, which messages one framework sends with its default settings, field by
- * field as its source sets them: what it leaves unset is unset here. test/e2e/known-frameworks.test.ts replays them.
+ * field as its source sets them: what it leaves unset is unset here. test/containers/known-frameworks.test.ts replays them.
  */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

@@ -1,4 +1,4 @@
-/** What `task exec` says when it cannot get into a task; that it can is for test/e2e/exec.test.ts. */
+/** What `task exec` says when it cannot get into a task; that it can is for test/containers/exec.test.ts. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';

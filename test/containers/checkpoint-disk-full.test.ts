@@ -1,0 +1,87 @@
+/** A full disk: the checkpoint writes on in room of its own, also after a restart, and then waits; nothing is lost. */
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, rmSync, statfsSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-store.js';
+import { task } from '../contract/checkpoint.js';
+import { until } from '../harness/process.mjs';
+
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) console.log('full disk test of the checkpoint: skipped, it mounts a small file system and needs root');
+
+describe.skipIf(!isRoot)('a checkpoint on a full disk', { timeout: 240_000 }, () => {
+  let dir: string;
+  let store: SqliteCheckpointStore;
+  let waits: (string | undefined)[];
+
+  const open = async () => {
+    store = new SqliteCheckpointStore(join(dir, 'checkpoint'), (error) => waits.push(error?.code));
+    return store.load();
+  };
+  const put = (name: string) =>
+    store.commit([{ kind: 'put-task', task: task('f', `${name}-${'x'.repeat(100)}`) }], 'machine');
+  /** Twenty transactions, one after the other. */
+  const putMany = async (name: string) => {
+    for (let i = 0; i < 20; i++) await Promise.all(Array.from({ length: 5 }, (_, j) => put(`${name}-${i}-${j}`)));
+  };
+  const filler = () => join(dir, 'filler');
+  const fill = () =>
+    expect(() => {
+      for (;;) appendFileSync(filler(), Buffer.alloc(4096));
+    }).toThrow(/ENOSPC/);
+
+  beforeEach(async () => {
+    dir = mkdtempSync(join(tmpdir(), 'mesoctl-checkpoint-full-'));
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m,mode=700', 'none', dir]);
+    waits = [];
+    await open();
+    const freeBytes = () => statfsSync(dir).bavail * statfsSync(dir).bsize;
+    // A thirty-second part in the log, as much in the database.
+    await until('it has made its room', () => freeBytes() < 30 * 1024 * 1024 && put('first').then(() => true), {
+      deadlineMs: 60_000,
+    });
+  }, 120_000);
+
+  afterEach(async () => {
+    try {
+      await store.close();
+    } finally {
+      execFileSync('umount', ['--lazy', dir]);
+      rmSync(dir, { recursive: true });
+    }
+  });
+
+  it('has room for what it must write down, also after it was closed', async () => {
+    fill();
+    await putMany('a');
+    await store.close();
+    fill();
+    expect((await open()).tasks).toHaveLength(101);
+    await putMany('b');
+    expect(waits).toEqual([]);
+  });
+
+  it('waits when that is used up, and goes on when there is room', async () => {
+    fill();
+    let written = 0;
+    const all = Promise.all(Array.from({ length: 5_000 }, (_, i) => put(`${i}`).then(() => written++)));
+    await until('it waits', () => waits.length > 0, { deadlineMs: 120_000 });
+    expect(waits).toEqual(['DISK']);
+    expect(written).toBeLessThan(5_000);
+    truncateSync(filler(), 0);
+    await all;
+    expect(waits).toEqual(['DISK', undefined]);
+    await store.close();
+    expect((await open()).tasks).toHaveLength(5_001);
+  });
+
+  it('does not keep an agent from ending', async () => {
+    fill();
+    const refused = Promise.allSettled(Array.from({ length: 5_000 }, (_, i) => put(`${i}`)));
+    await until('it waits', () => waits.length > 0, { deadlineMs: 120_000 });
+    await store.close();
+    expect((await refused).at(-1)).toMatchObject({ status: 'rejected', reason: { code: 'DISK' } });
+  });
+});

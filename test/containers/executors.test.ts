@@ -1,0 +1,227 @@
+/**
+ * An executor of its own (many-tasks-executor.mjs) and a scheduler on the SDK: one program runs many tasks in one container, outlives its
+ * agent, and gives everything back when it ends. See docs/protocol.md#executor-calls.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type Access, type mesos, type SchedulerEvent, takeScalars } from '../../src/client/index.js';
+import { AGENT_RESOURCES, agentOf, callAgent, isRoot, present, startAgentCluster } from '../e2e/agent-fixture.js';
+import { SdkScheduler } from '../e2e/sdk-scheduler.js';
+import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
+import { type Json, scalars } from '../harness/api.mjs';
+import type { Cluster } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
+import { SecuredCluster } from '../harness/secured-cluster.js';
+
+if (!isRoot) console.log('executors: skipped, containers need root');
+
+const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
+const OWN = { cpus: 0.1, mem: 64 };
+const ASKED = { cpus: 0.2, mem: 32 };
+
+class Scheduler extends SdkScheduler {
+  /** On one offer; returns its agent. */
+  async launch(executor: string, commands: Readonly<Record<string, string>>, more: Partial<mesos.ExecutorInfo> = {}) {
+    const offer = await this.takeOffer();
+    const take = (wanted: Record<string, number>) => present(takeScalars(offer.resources ?? [], wanted));
+    const info: mesos.ExecutorInfo = {
+      executor_id: { value: executor },
+      type: 'CUSTOM',
+      name: executor,
+      // Brought into the sandbox, as frameworks do it.
+      command: { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] },
+      resources: take(OWN),
+      ...more,
+    };
+    const tasks = Object.entries(commands).map(
+      ([id, command]): mesos.TaskInfo => ({
+        name: id,
+        task_id: { value: id },
+        agent_id: offer.agent_id,
+        executor: info,
+        data: Buffer.from(command),
+        resources: take(ASKED),
+      }),
+    );
+    await this.client.launch([offer.id], tasks, { refuse_seconds: 0 });
+    return offer.agent_id;
+  }
+}
+
+/** A cluster, and how the test asks it. */
+interface Site {
+  readonly cluster: Cluster;
+  /** Of the framework. */
+  readonly access?: Access | undefined;
+  getContainers(agentId: string): Promise<Json>;
+  getState(): Promise<Json>;
+  stop(): Promise<void>;
+}
+
+async function openSite(): Promise<Site> {
+  const cluster = await startAgentCluster();
+  return {
+    cluster,
+    getContainers: async () => (await callAgent(agentOf(cluster), { type: 'GET_CONTAINERS' })).body,
+    getState: async () => (await fetch(`${cluster.master.url}/state`)).json(),
+    stop: () => cluster.stop(),
+  };
+}
+
+/** The program of the executor is the same there, and knows nothing of it. */
+async function securedSite(): Promise<Site> {
+  const secured = await SecuredCluster.start({ resources: AGENT_RESOURCES });
+  const { daemons: cluster } = secured;
+  const ann = { principal: 'ann', level: 'operate' as const };
+  return {
+    cluster,
+    access: await secured.accessOf({ name: 'fw', level: 'FRAMEWORK' }),
+    getContainers: async (agentId) => {
+      const authorization = `Bearer ${await secured.ticket(ann, agentId)}`;
+      const body = { type: 'GET_CONTAINERS' };
+      return JSON.parse((await secured.ask(agentOf(cluster), '/api/v1', { authorization, body })).text);
+    },
+    getState: async () => {
+      const authorization = `Bearer ${await secured.ticket(ann)}`;
+      return JSON.parse((await secured.ask(cluster.master, '/state', { authorization })).text);
+    },
+    stop: () => secured.stop(),
+  };
+}
+
+describe.skipIf(!isRoot).each([
+  ['', openSite],
+  [' of a secured cluster', securedSite],
+])('an executor%s', (_where, open) => {
+  let site: Site;
+  let cluster: Cluster;
+  let scheduler: Scheduler;
+
+  beforeAll(async () => {
+    site = await open();
+    cluster = site.cluster;
+    scheduler = new Scheduler(cluster.master.address, 'executors', site.access);
+  }, 90_000);
+  afterAll(async () => {
+    scheduler?.client.close();
+    await site?.stop();
+  });
+
+  /** What its container may use, as the agent tells it. */
+  async function sizeOf(executor: string): Promise<unknown> {
+    const agentId = present(scheduler.statuses('first')[0]?.agent_id).value;
+    const body = await site.getContainers(agentId);
+    const found = body.get_containers.containers.filter(({ executor_id }: Json) => executor_id.value === executor);
+    expect(found).toHaveLength(1);
+    const { cpus_soft_limit: cpus, mem_soft_limit_bytes: bytes } = found[0].resource_statistics;
+    return { cpus: Math.round(cpus * 10) / 10, mem: bytes / 1024 ** 2 };
+  }
+
+  /** What the master counts as used on its one agent. */
+  async function used(): Promise<number> {
+    return (await site.getState()).slaves[0].used_resources.cpus;
+  }
+
+  it('runs many tasks in one container, which grows and shrinks with them', async () => {
+    const agentId = await scheduler.launch('many', { first: 'sleep 1000', second: 'sleep 1000' });
+    const [first, second] = [
+      await scheduler.reaches('first', 'TASK_RUNNING'),
+      await scheduler.reaches('second', 'TASK_RUNNING'),
+    ];
+    expect(first.container_status?.container_id).toEqual(second.container_status?.container_id);
+    expect(first).toMatchObject({ executor_id: { value: 'many' }, source: 'SOURCE_EXECUTOR', agent_id: agentId });
+    expect(await sizeOf('many')).toEqual({ cpus: 0.5, mem: 128 });
+    await scheduler.launch('many', { third: 'exit 3' });
+    expect(await scheduler.reaches('third', 'TASK_FAILED')).toMatchObject({ message: 'code 3' });
+    await scheduler.client.kill({ value: 'second' });
+    expect(await scheduler.reaches('second', 'TASK_KILLED')).toMatchObject({ message: 'as asked' });
+    await until('it has shrunk', async () => JSON.stringify(await sizeOf('many')) === '{"cpus":0.3,"mem":96}');
+    await scheduler.client.message(agentId, { value: 'many' }, Buffer.from('hello'));
+    const isAnswer = (event: SchedulerEvent) =>
+      event.type === 'MESSAGE' && Buffer.from(event.message.data).toString() === 'HELLO';
+    await until('its answer', () => scheduler.events.some(isAnswer));
+  });
+
+  it('outlives its agent, with tasks that run and tasks that end meanwhile', async () => {
+    const agent = agentOf(cluster);
+    await scheduler.launch('many', { ending: 'while [ ! -e stop ]; do sleep 0.05; done' });
+    const { container_status } = await scheduler.reaches('ending', 'TASK_RUNNING');
+    const containerId = present(container_status?.container_id?.value);
+    await agent.kill();
+    const framework = `slaves/latest/frameworks/${scheduler.client.frameworkId?.value}`;
+    writeFileSync(join(agent.workDir, framework, `executors/many/runs/${containerId}/stop`), '');
+    await agent.restart();
+    await scheduler.reaches('ending', 'TASK_FINISHED');
+    await scheduler.launch('many', { later: 'exit 0' });
+    await scheduler.reaches('later', 'TASK_FINISHED');
+    expect(scheduler.statuses('first').map(({ state }) => state)).toEqual(['TASK_RUNNING']);
+  });
+
+  it('ends its tasks when it is shut down, and gives everything back', async () => {
+    const agentId = present(scheduler.statuses('first')[0]?.agent_id);
+    await scheduler.client.shutdownExecutor({ value: 'many' }, agentId);
+    await scheduler.reaches('first', 'TASK_KILLED');
+    expect(await scheduler.failure('many')).toMatchObject({ agent_id: agentId, status: 0 });
+    await until('nothing is used', async () => (await used()) === 0);
+  });
+
+  it('that ends by itself ends its tasks', async () => {
+    await scheduler.launch('short', { orphan: 'true' }, { command: { value: 'exit 3' } });
+    expect(await scheduler.reaches('orphan', 'TASK_FAILED')).toMatchObject({
+      reason: 'REASON_EXECUTOR_TERMINATED',
+      message: 'Executor terminated: the executor exited with status 3',
+    });
+    expect(await scheduler.failure('short')).toMatchObject({ status: 768 });
+  });
+
+  const image: mesos.Image = { type: 'APPC', appc: { name: 'web' } };
+  it.each<[word: string, why: string, container: mesos.ContainerInfo]>([
+    [
+      'unsupported',
+      'executor.container.volumes.image',
+      { type: 'MESOS', volumes: [{ mode: 'RO', container_path: 'web', image }] },
+    ],
+    [
+      'dockerless',
+      'container.docker needs an agent with --containerizers=mesos,docker',
+      { type: 'DOCKER', docker: { image: 'alpine' } },
+    ],
+  ])('that is refused (%s) gives everything back, too', async (word, why, container) => {
+    await scheduler.launch(word, { [`of-${word}`]: 'true' }, { container });
+    expect((await scheduler.reaches(`of-${word}`, 'TASK_FAILED')).message).toContain(why);
+    expect(await scheduler.failure(word)).toMatchObject({ status: -1 });
+    await until('nothing is used', async () => (await used()) === 0);
+  });
+});
+
+describe.skipIf(!isRoot)('the program of an executor', () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startAgentCluster();
+  });
+  afterAll(() => cluster?.stop());
+
+  it('has its persistent volume', async () => {
+    const kept = volume('of-executor', 64);
+    const user = await VolumeFramework.subscribe(cluster);
+    const offer = await user.takeOffer([], { cpus: 1, mem: 256 });
+    const task = {
+      name: 'with',
+      task_id: { value: 'with' },
+      agent_id: offer.agent_id,
+      resources: scalars(ASKED),
+      executor: {
+        executor_id: { value: 'keeper' },
+        command: { value: 'echo kept > data/file' },
+        resources: [...scalars(OWN), kept],
+      },
+    };
+    const launch = { type: 'LAUNCH', launch: { task_infos: [task] } };
+    await user.accept(offer, reserve('r', disk(64)), create('c', kept), launch);
+    await user.framework.scheduler.waitFor('FAILURE', ({ failure }: Json) => failure.executor_id?.value === 'keeper');
+    const directory = join(agentOf(cluster).workDir, 'volumes/roles/eng db/of-executor');
+    expect(readFileSync(join(directory, 'file'), 'utf8')).toBe('kept\n');
+    await user.framework.tearDown();
+  });
+});

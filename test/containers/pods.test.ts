@@ -1,0 +1,104 @@
+/** A pod on a real agent, from its file to its end: by the commands of apps, and as clients of Marathon see it. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { present } from '../../src/base/assert.js';
+import { isRoot } from '../e2e/agent-fixture.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import { until } from '../harness/process.mjs';
+import { schemaErrors } from '../harness/schemas.js';
+
+/** `fill` writes the page and is done; `side` fails when a file with the name of its task appears. */
+const podOf = (orders: string) => `id: site
+volumes: [{name: pages}, {name: orders, host: ${orders}}]
+environment: {GREETING: hello}
+containers:
+  - name: fill
+    exec: {command: {shell: 'echo "$GREETING from $MARATHON_CONTAINER_ID" > out/new && mv out/new out/page'}}
+    resources: {cpus: 0.01, mem: 32M}
+    volumeMounts: [{name: pages, mountPath: out}]
+  - name: web
+    exec: {command: {shell: 'python3 -m http.server --directory pages $ENDPOINT_HTTP'}}
+    resources: {cpus: 0.5, mem: 128M}
+    endpoints: [{name: http}]
+    volumeMounts: [{name: pages, mountPath: pages, readOnly: true}]
+    healthCheck:
+      http: {endpoint: http, path: /page}
+      delaySeconds: 0
+      intervalSeconds: 2
+      timeoutSeconds: 1
+      maxConsecutiveFailures: 0
+  - name: side
+    exec: {command: {shell: 'echo "web has $ENDPOINT_HTTP"; until [ -e orders/$MESOS_TASK_ID ]; do sleep 0.2; done; exit 3'}}
+    resources: {cpus: 0.1, mem: 32M}
+    volumeMounts: [{name: orders, mountPath: orders}]
+`;
+
+interface SeenContainer {
+  readonly containerId: string;
+  readonly status: string;
+  readonly endpoints?: readonly { readonly allocatedHostPort: number }[];
+}
+
+interface SeenPod {
+  readonly instances: readonly { readonly id: string; readonly status: string; readonly containers: SeenContainer[] }[];
+  readonly terminationHistory: readonly { readonly message: string }[];
+}
+
+let cluster: ServicesCluster | undefined;
+const directory = mkdtempSync(join(tmpdir(), 'mesoctl-pods-'));
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+if (!isRoot) console.log('pods: skipped, their volumes need root');
+
+test.skipIf(!isRoot)('a pod shares files, starts again as a whole, and goes', async () => {
+  cluster = await startServicesCluster();
+  const { apis, logs, master } = cluster;
+  const api = present(apis[0], 'there is a master');
+  const app = (...args: string[]) => mesoctl(['app', ...args], { MESOCTL_MASTER: master.address });
+  /** With tasks of that incarnation, of which the first has finished. */
+  const stable = (incarnation: number) =>
+    until(
+      `task ${incarnation} of the pod is stable`,
+      async () => {
+        const pod = (await (await ask(api, '/v2/pods/site::status')).json()) as SeenPod;
+        const [instance] = pod.instances;
+        const [fill, web, side] = instance?.containers ?? [];
+        const isIt = fill?.status === 'TASK_FINISHED' && fill.containerId.endsWith(`.fill.${incarnation}`);
+        if (!isIt || instance?.status !== 'STABLE') return undefined;
+        return { pod, id: instance.id, port: web?.endpoints?.[0]?.allocatedHostPort, side: side?.containerId ?? '' };
+      },
+      { explain: logs },
+    );
+
+  const [file, orders] = [join(directory, 'site.yaml'), join(directory, 'orders')];
+  mkdirSync(orders);
+  writeFileSync(file, podOf(orders));
+  await ask(api, '/v2/pods');
+  expect(await app('deploy', file, '--detach')).toMatchObject({ status: 0 });
+  const first = await stable(1);
+  expect(await (await fetch(`http://127.0.0.1:${first.port}/page`)).text()).toBe('hello from fill\n');
+  await until('the log of one container', async () => {
+    const { stdout } = await app('logs', 'site', '--container', 'side');
+    return stdout === `web has ${first.port}\n`;
+  });
+  const shown = JSON.parse((await app('show', 'site', '--json')).stdout);
+  expect(schemaErrors('app-show', shown)).toEqual([]);
+  expect(shown.instances[0].containers[1]).toMatchObject({ name: 'web', state: 'TASK_RUNNING', healthy: true });
+  expect((await app('deploy', file)).stderr).toBe('site: nothing changes.\n');
+
+  writeFileSync(join(orders, first.side), '');
+  const second = await stable(2);
+  expect(second.id).toBe(first.id);
+  expect(second.pod.terminationHistory).toMatchObject([{ message: 'container side: Command exited with status 3' }]);
+
+  expect(await app('scale', 'site', '0')).toMatchObject({ status: 0 });
+  expect(await app('delete', 'site')).toMatchObject({ status: 0 });
+  expect(await (await ask(api, '/v2/pods/::status')).json()).toEqual([]);
+});

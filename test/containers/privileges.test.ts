@@ -1,0 +1,67 @@
+/** What tasks may do, as flags of the agent and the framework say it: also for a shell in them, and after the agent was killed. */
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { agentOf, Framework, isRoot } from '../e2e/agent-fixture.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
+
+if (!isRoot) console.log('privileges of tasks: skipped, containers need root');
+
+const ISOLATION =
+  'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,linux/capabilities,linux/nnp,linux/seccomp';
+const PROFILE = {
+  defaultAction: 'SCMP_ACT_ALLOW',
+  syscalls: [{ names: ['mkdir', 'mkdirat'], action: 'SCMP_ACT_ERRNO' }],
+};
+const SHOW = 'mkdir d 2>&1 | grep -o "not permitted"; grep -E "^(CapPrm|NoNewPrivs)" /proc/self/status';
+const HELD = 'not permitted\nCapPrm:\t0000000000002000\nNoNewPrivs:\t1\n';
+
+describe.skipIf(!isRoot)('what tasks may do', () => {
+  let profiles: string;
+  let cluster: Cluster;
+  let framework: Framework;
+
+  beforeAll(async () => {
+    profiles = mkdtempSync(join(tmpdir(), 'mesoctl-profiles-'));
+    writeFileSync(join(profiles, 'default.json'), JSON.stringify(PROFILE));
+    const args = [
+      `--seccomp-config-dir=${profiles}`,
+      '--seccomp-profile-name=default.json',
+      '--bounding-capabilities={"capabilities": ["NET_RAW", "KILL"]}',
+    ];
+    cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:8;mem:4096', isolation: ISOLATION, args } });
+    chmodSync(cluster.scratchDir, 0o755);
+    framework = await Framework.subscribe(cluster);
+  });
+  afterAll(async () => {
+    await cluster?.stop();
+    rmSync(profiles, { recursive: true });
+  });
+
+  const asking = (...capabilities: readonly string[]) => ({
+    info: { container: { type: 'MESOS', linux_info: { effective_capabilities: { capabilities } } } },
+  });
+
+  it('is what they ask for and the agent allows', async () => {
+    const task = await framework.start({ value: `${SHOW}; sleep 1000`, user: 'nobody' }, asking('NET_RAW'));
+    await task.prints('NoNewPrivs:\t1\n');
+    expect(task.stdout).toBe(HELD);
+    const look = () => mesoctl(['task', 'exec', '--master', cluster.master.address, task.id, '--', 'sh', '-c', SHOW]);
+    expect((await look()).stdout).toBe(HELD);
+    await agentOf(cluster).kill();
+    await agentOf(cluster).restart();
+    await until('a shell is held as before', async () => (await look()).stdout === HELD);
+    await task.kill();
+  });
+
+  it('is nothing else', async () => {
+    const task = await framework.start({ value: 'true' }, asking('SYS_ADMIN'));
+    expect(await task.ended()).toMatchObject({
+      state: 'TASK_FAILED',
+      message: expect.stringContaining("Requested capabilities 'SYS_ADMIN', but only 'KILL, NET_RAW' are allowed"),
+    });
+  });
+});
