@@ -76,6 +76,12 @@ export const SYSTEM_TIERS = [
     isNeverRerun: true,
   },
   {
+    name: 'cluster',
+    summary: 'clusters of several masters on loopback, under restarts and kills',
+    sources: ['src/daemon/master/', 'src/raft/node/', 'src/daemon/link/', 'src/cli/master/', 'src/client/'],
+    seconds: 120,
+  },
+  {
     name: 'founding',
     summary: 'masters lose their disks and restart; a second cluster never forms',
     sources: ['src/raft/core/bootstrap/', 'src/raft/node/', 'src/raft/sqlite/'],
