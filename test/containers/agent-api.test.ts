@@ -10,7 +10,6 @@ import {
   callAgent,
   Framework,
   findMarked,
-  isRoot,
   launcherOf,
   processesOf,
   startAgentCluster,
@@ -23,9 +22,7 @@ import { until } from '../harness/process.mjs';
 const SHORT_TASKS = 200;
 const MAX_READ_BYTES = 65_536;
 
-if (!isRoot) console.log('agent API: skipped, containers need root');
-
-describe.skipIf(!isRoot)('the API of an agent', () => {
+describe('the API of an agent', () => {
   let cluster: Cluster;
   let framework: Framework;
   let agent: Daemon;
@@ -189,7 +186,7 @@ describe.skipIf(!isRoot)('the API of an agent', () => {
 });
 
 /** Collected sandboxes: an agent with next to no patience. */
-describe.skipIf(!isRoot)('an agent that collects at once', () => {
+describe('an agent that collects at once', () => {
   it('deletes the sandboxes of ended tasks, and only those', { timeout: 60_000 }, async () => {
     const cluster = await startAgentCluster(['--gc-delay', '1secs', '--disk-watch-interval', '1secs']);
     try {

@@ -7,16 +7,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, findMarked, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, findMarked, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import type { Json } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('agent checks: skipped, containers need root');
-
 const QUICK = { delay_seconds: 0, interval_seconds: 0.1, grace_period_seconds: 0 };
 
-describe.skipIf(!isRoot)('checks of tasks', () => {
+describe('checks of tasks', () => {
   let cluster: Cluster;
   let framework: Framework;
   let answer = 200;

@@ -12,11 +12,9 @@ import { encodeRecord, RecordDecoder } from '../../src/wire/recordio.js';
 import { CallsOf, type GoodCall, type Json } from '../contract/api/calls.js';
 import { AGENT_DOCUMENTS } from '../contract/api/documents.js';
 import { schemaFaults } from '../contract/api/schema-faults.js';
-import { agentOf, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('the API of an agent: skipped, containers need root');
 
 const logFile = join(tmpdir(), `mesoctl-agent-log-${process.pid}`);
 
@@ -65,7 +63,7 @@ const GOOD: Readonly<Record<Exclude<agent.Call_Type, 'UNKNOWN' | Streaming>, Goo
 const STREAMING = ['ATTACH_CONTAINER_INPUT', 'ATTACH_CONTAINER_OUTPUT', 'LAUNCH_NESTED_CONTAINER_SESSION'] as const;
 type Streaming = (typeof STREAMING)[number];
 
-describe.skipIf(!isRoot)('the API of an agent', () => {
+describe('the API of an agent', () => {
   let cluster: Cluster;
   const url = () => agentOf(cluster).url;
   const calls = new CallsOf(() => `${url()}/api/v1`, agent.Call, agent.Response);

@@ -5,10 +5,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Framework, findMarked, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { Framework, findMarked, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { slowness } from '../harness/slowness.js';
 
 /** Longer than any test waits. */
 const FOR_EVER_SECS = 3600;
@@ -18,9 +17,7 @@ const trap = (onTerm: string) => `trap '${onTerm}' TERM; echo ready; while :; do
 const secs = (statusAfter: { timestamp: number }, statusBefore: { timestamp: number }) =>
   statusAfter.timestamp - statusBefore.timestamp;
 
-if (!isRoot) console.log('agent kills: skipped, containers need root');
-
-describe.skipIf(!isRoot)('ending tasks', () => {
+describe('ending tasks', () => {
   let cluster: Cluster;
   let framework: Framework;
 
@@ -137,10 +134,13 @@ describe.skipIf(!isRoot)('ending tasks', () => {
     expect(inTime).toBeGreaterThan(0);
   });
 
-  it('ends what takes longer than its max_completion_time, without TASK_KILLING', async () => {
-    // It counts from the launch, and the task is to run by then.
-    const info = { max_completion_time: { nanoseconds: Math.round(2 * slowness()) * 1e9 } };
-    const { task, end } = await framework.run(trap('echo no'), { info });
+  it('fails a task that exceeds its max_completion_time, without TASK_KILLING', async () => {
+    const runWithLimit = (seconds: number) =>
+      framework.run(trap('echo no'), { info: { max_completion_time: { nanoseconds: seconds * 1e9 } } });
+    // The limit counts from the launch. If it expires before the task runs on a busy machine, try a longer one.
+    let { task, end } = await runWithLimit(1);
+    for (let seconds = 2; !task.states().includes('TASK_RUNNING') && seconds <= 32; seconds *= 2)
+      ({ task, end } = await runWithLimit(seconds));
     expect(end).toMatchObject({
       state: 'TASK_FAILED',
       reason: 'REASON_MAX_COMPLETION_TIME_REACHED',

@@ -10,7 +10,6 @@ import {
   callAgent,
   Framework,
   findMarked,
-  isRoot,
   launcherOf,
   processesOf,
   startAgentCluster,
@@ -19,12 +18,10 @@ import {
 import type { Cluster } from '../harness/cluster.mjs';
 import { isAlive, until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('agent restarts: skipped, containers need root');
-
 /** Runs until the file "stop" is in its sandbox. */
 const untilStop = (end: string) => `while [ ! -e stop ]; do sleep 0.05; done; ${end}`;
 
-describe.skipIf(!isRoot)('restarts', () => {
+describe('restarts', () => {
   let cluster: Cluster;
   let framework: Framework;
 

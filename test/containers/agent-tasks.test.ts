@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { agentOf, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
@@ -16,9 +16,7 @@ const SECRET = { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name:
 const NOBODY = 65534;
 const FLAG_VARIABLES = { FROM_FLAG: 'flag', OVERRIDDEN: 'flag', MESOS_SANDBOX: 'lie', MESOS_FRAMEWORK_ID: 'lie' };
 
-if (!isRoot) console.log('agent tasks: skipped, users and namespaces need root');
-
-describe.skipIf(!isRoot)('command tasks', () => {
+describe('command tasks', () => {
   let cluster: Cluster;
   let framework: Framework;
 

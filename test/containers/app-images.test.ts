@@ -4,15 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { savedFiles } from '../contract/images/saved-image.js';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { ask, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { hasBusybox } from '../harness/system-root.js';
 import { tar } from '../unit/fetcher/archives.js';
 
-describe.skipIf(!isRoot || !hasBusybox)('apps in images (need root and /bin/busybox)', () => {
+describe('apps in images', () => {
   let api: string;
   let cluster: Cluster;
   let images: string;

@@ -1,14 +1,11 @@
 /** Tasks with a terminal of their own, and with input: `task launch -i -t`, `task attach`. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { type CliResult, CliRun } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
-if (!isRoot) console.log('task attach: skipped, containers need root');
-
-describe.skipIf(!isRoot)('tasks with streams of their own', () => {
+describe('tasks with streams of their own', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startCluster({ agents: 1 });

@@ -8,10 +8,7 @@ import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-
 import { task } from '../contract/checkpoint.js';
 import { until } from '../harness/process.mjs';
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('full disk test of the checkpoint: skipped, it mounts a small file system and needs root');
-
-describe.skipIf(!isRoot)('a checkpoint on a full disk', { timeout: 240_000 }, () => {
+describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
   let dir: string;
   let store: SqliteCheckpointStore;
   let waits: (string | undefined)[];

@@ -7,16 +7,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, findMarked, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, findMarked, startAgentCluster } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type Json, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { postAhead } from '../harness/post-ahead.js';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('containers of clients: skipped, containers need root');
-
-describe.skipIf(!isRoot)('containers of clients', () => {
+describe('containers of clients', () => {
   let cluster: Cluster;
   let framework: Framework;
   let uris: Json[];

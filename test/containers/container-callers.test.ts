@@ -7,15 +7,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../src/net/address.js';
 import { type CallingContainer, ContainerCallers } from '../../src/runtime/callers/container-callers.js';
-import { agentOf, callAgent, Framework, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, Framework, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeHost } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('callers: skipped, containers need root');
-
-describe.skipIf(!isRoot)('a connection', () => {
+describe('a connection', () => {
   let cluster: Cluster;
   let framework: Framework;
   let server: Server;
@@ -87,8 +85,8 @@ describe.skipIf(!isRoot)('a connection', () => {
   });
 });
 
-it.skipIf(!isRoot)('a connection from a network of its own is of the container that has it', async () => {
-  const host = await FakeHost.open('nft');
+it('a connection from a network of its own is of the container that has it', async () => {
+  const host = await FakeHost.open();
   const cluster = await startCluster({ agents: 0, master: { launcher: host.launcher } });
   try {
     const agent = await cluster.addAgent({ launcher: host.launcher, resources: 'cpus:2;mem:512' });

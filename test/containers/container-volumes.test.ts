@@ -2,14 +2,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, callAgent, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { get, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
-if (!isRoot) console.log('volumes of tasks: skipped, they need root');
-
-describe.skipIf(!isRoot)('volumes of tasks', () => {
+describe('volumes of tasks', () => {
   let cluster: Cluster;
   let data: string;
   beforeAll(async () => {

@@ -4,13 +4,14 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { judgeIsolators, readMachineFacts } from '../../src/runtime/isolators/requirements.js';
-import { Framework, isRoot } from '../e2e/agent-fixture.js';
+import { Framework } from '../e2e/agent-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 
 const findings = judgeIsolators(await readMachineFacts());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
-const canRun = isRoot && lack === undefined;
-if (!canRun) console.log(`devices of tasks: skipped, ${lack ?? 'containers need root'}`);
+// The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
+const canRun = lack === undefined;
+if (!canRun) console.log(`devices of tasks: skipped, ${lack}`);
 
 describe.skipIf(!canRun)('devices of tasks', () => {
   const dir = canRun ? mkdtempSync('/var/tmp/mesoctl-devices-') : '';

@@ -11,10 +11,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ImageSource } from '../../src/runtime/provision/image-source.js';
 import { parseImageReference } from '../../src/runtime/provision/reference.js';
 import { openRegistryImage } from '../../src/runtime/provision/registry/open-registry-image.js';
-import { DockerRegistry, hasDockerRegistry } from '../contract/images/docker-registry.js';
+import { DockerRegistry } from '../contract/images/docker-registry.js';
 import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
-
-if (!hasDockerRegistry) console.log('docker-registry: skipped, it is not installed');
 
 const { signal } = new AbortController();
 const AUTHORIZATION = `Basic ${Buffer.from('me:secret').toString('base64')}`;
@@ -67,7 +65,7 @@ async function pull(source: ImageSource): Promise<number> {
   return layers.length;
 }
 
-describe.skipIf(!hasDockerRegistry)('a registry of docker-registry', { timeout: 120_000 }, () => {
+describe('a registry of docker-registry', { timeout: 120_000 }, () => {
   test('gives an image, and says what it has instead', async () => {
     registry = await DockerRegistry.start(join(scratch, 'registry'));
     await putImage(registry, 'shop/web', '1.8');

@@ -3,14 +3,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, findMarked, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, findMarked, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { VolumePlugin } from '../harness/volume-plugin.js';
 
-if (!isRoot) console.log('volumes of drivers: skipped, containers need root');
-
-describe.skipIf(!isRoot)('tasks with volumes of a driver', () => {
+describe('tasks with volumes of a driver', () => {
   let cluster: Cluster;
   let framework: Framework;
   let plugin: VolumePlugin;

@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readlinkSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { Framework, findMarked, isRoot, processesOf, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { Framework, findMarked, processesOf, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import { type CliResult, CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { mesoctlPath, until } from '../harness/process.mjs';
@@ -12,9 +12,7 @@ import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 /** For `sleep`: others run tests on this machine, too. */
 const uniqueSeconds = () => `300.${Math.floor(Math.random() * 1e9)}`;
 
-if (!isRoot) console.log('task exec: skipped, containers need root');
-
-describe.skipIf(!isRoot)('task exec', () => {
+describe('task exec', () => {
   let cluster: Cluster;
   let framework: Framework;
   let task: Task;

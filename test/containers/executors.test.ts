@@ -6,15 +6,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Access, type mesos, type SchedulerEvent, takeScalars } from '../../src/client/index.js';
-import { AGENT_RESOURCES, agentOf, callAgent, isRoot, present, startAgentCluster } from '../e2e/agent-fixture.js';
+import { AGENT_RESOURCES, agentOf, callAgent, present, startAgentCluster } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-
-if (!isRoot) console.log('executors: skipped, containers need root');
 
 const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
 const OWN = { cpus: 0.1, mem: 64 };
@@ -90,7 +88,7 @@ async function securedSite(): Promise<Site> {
   };
 }
 
-describe.skipIf(!isRoot).each([
+describe.each([
   ['', openSite],
   [' of a secured cluster', securedSite],
 ])('an executor%s', (_where, open) => {
@@ -195,7 +193,7 @@ describe.skipIf(!isRoot).each([
   });
 });
 
-describe.skipIf(!isRoot)('the program of an executor', () => {
+describe('the program of an executor', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startAgentCluster();

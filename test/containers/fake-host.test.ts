@@ -6,10 +6,10 @@ import { FakeHost } from '../harness/fake-host.js';
 const SERVER = `require('node:net').createServer((socket) => socket.end('hello')).listen(7000, () => console.log('up'))`;
 const CLIENT = `require('node:net').connect(7000, '192.0.2.2').pipe(process.stdout)`;
 
-describe.skipIf(process.geteuid?.() !== 0)('a fake host (needs root)', () => {
+describe('a fake host', () => {
   const hosts: FakeHost[] = [];
-  const open = async (...programs: readonly string[]): Promise<FakeHost> => {
-    const host = await FakeHost.open(...programs);
+  const open = async (): Promise<FakeHost> => {
+    const host = await FakeHost.open();
     hosts.push(host);
     return host;
   };
@@ -31,9 +31,5 @@ describe.skipIf(process.geteuid?.() !== 0)('a fake host (needs root)', () => {
     expect(host.run(process.execPath, ['-e', CLIENT])).toBe('hello');
     server.kill();
     await once(server, 'exit');
-  });
-
-  it('tells which package is missing', async () => {
-    await expect(open('/usr/lib/cni/no-such-plugin')).rejects.toThrow('this test needs /usr/lib/cni/no-such-plugin');
   });
 });

@@ -8,14 +8,12 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, findMarked, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, findMarked, startAgentCluster } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { get, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
-
-if (!isRoot) console.log('fetched files: skipped, containers need root');
 
 function opens(pid: number, directory: string): boolean {
   try {
@@ -26,7 +24,7 @@ function opens(pid: number, directory: string): boolean {
   }
 }
 
-describe.skipIf(!isRoot)('files of tasks', () => {
+describe('files of tasks', () => {
   let cluster: Cluster;
   let framework: Framework;
   let server: Server;

@@ -2,14 +2,12 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, callAgent, isRoot, startAgentCluster, Task } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, startAgentCluster, Task } from '../e2e/agent-fixture.js';
 import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
-if (!isRoot) console.log('volumes of task groups: skipped, they need root');
-
-describe.skipIf(!isRoot)('a persistent volume of an executor', () => {
+describe('a persistent volume of an executor', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startAgentCluster();

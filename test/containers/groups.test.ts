@@ -6,15 +6,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type mesos, takeScalars } from '../../src/client/index.js';
-import { agentOf, callAgent, isRoot, present, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, present, startAgentCluster } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('groups: skipped, containers need root');
 
 class Scheduler extends SdkScheduler {
   /** Commands by the ids of their tasks. */
@@ -42,7 +40,7 @@ class Scheduler extends SdkScheduler {
   }
 }
 
-describe.skipIf(!isRoot)('a task group', () => {
+describe('a task group', () => {
   let cluster: Cluster;
   let scheduler: Scheduler;
 

@@ -7,8 +7,8 @@ import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { DockerRegistry, hasDockerRegistry } from '../contract/images/docker-registry.js';
-import { agentOf, callAgent, Framework, isRoot, startAgentCluster, Task } from '../e2e/agent-fixture.js';
+import { DockerRegistry } from '../contract/images/docker-registry.js';
+import { agentOf, callAgent, Framework, startAgentCluster, Task } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
@@ -16,9 +16,6 @@ import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
-
-const canRun = isRoot && hasDockerRegistry;
-if (!canRun) console.log('images: skipped, they need root and docker-registry');
 
 /** A root file system with a shell, and above it a layer that changes and removes a file. */
 const LAYERS = () => [
@@ -67,7 +64,7 @@ async function putImage(
   } as { mediaType: string });
 }
 
-describe.skipIf(!canRun)('images', () => {
+describe('images', () => {
   let cluster: Cluster;
   let registry: DockerRegistry;
   let image: string;

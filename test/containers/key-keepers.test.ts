@@ -2,14 +2,12 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import type { Cluster } from '../harness/cluster.mjs';
-
-if (!isRoot) console.log('keepers of keys: skipped, tasks of other users need root');
 
 const NOBODY = 65_534;
 
-describe.skipIf(!isRoot)('the keys of an agent', () => {
+describe('the keys of an agent', () => {
   it('are hidden from its tasks', async () => {
     const cluster = await startAgentCluster();
     try {
@@ -27,7 +25,7 @@ describe.skipIf(!isRoot)('the keys of an agent', () => {
   });
 });
 
-describe.skipIf(!isRoot)('a user who keeps the keys of a master', () => {
+describe('a user who keeps the keys of a master', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {

@@ -7,7 +7,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFile
 import { dirname, join, relative } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { mesos } from '../../src/client/index.js';
-import { agentOf, isRoot, present } from '../e2e/agent-fixture.js';
+import { agentOf, present } from '../e2e/agent-fixture.js';
 import * as aurora from '../e2e/frameworks/aurora.js';
 import * as chronos from '../e2e/frameworks/chronos.js';
 import * as marathon from '../e2e/frameworks/marathon.js';
@@ -20,8 +20,6 @@ import { apiBeside } from '../e2e/services-fixture.js';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('known frameworks: skipped, they run their tasks as root');
 
 /** Any file: nobody loads it. */
 const LIBRARY = process.execPath;
@@ -86,7 +84,7 @@ function writeScript(name: string, ...lines: readonly string[]): string {
   return path;
 }
 
-describe.skipIf(!isRoot)('frameworks that were written for Mesos (needs root)', () => {
+describe('frameworks that were written for Mesos', () => {
   beforeAll(async () => {
     const ports = (await freePorts(3)).map((port) => `${port}-${port}`);
     cluster = await startCluster({

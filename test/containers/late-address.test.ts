@@ -10,7 +10,6 @@ import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from '../har
 const IP = '10.99.8.1';
 const GIVE_ADDRESS = `ip link add eth0 type veth peer name eth1 && ip address add ${IP}/24 dev eth0 && ip link set eth0 up && ip link set eth1 up`;
 const MASTER = ['master', 'start', '--no-services'];
-const hasNetworks = spawnSync('unshare', ['--net', 'sh', '-c', GIVE_ADDRESS]).status === 0;
 
 let scratch = '';
 
@@ -29,9 +28,8 @@ const untilWaiting = (daemon: StartedProcess) =>
   until('it waits', () => daemon.log().includes('waiting for it'), { explain: () => daemon.log() });
 
 describe('an address that the machine has not', () => {
-  beforeEach((context) => {
+  beforeEach(() => {
     scratch = mkdtempSync(join(tmpdir(), 'mesoctl-late-'));
-    if (!hasNetworks) context.skip('needs root and iproute2');
   });
   afterEach(() => sweep(scratch));
 

@@ -1,6 +1,6 @@
 /** An agent that lends more than it has, seen by a framework that takes it, by operators, and by the task that has to give it back. */
 import { afterEach, expect, it } from 'vitest';
-import { Framework, isRoot, processesOf } from '../e2e/agent-fixture.js';
+import { Framework, processesOf } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { get, type Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -22,7 +22,7 @@ afterEach(() => cluster?.stop());
 
 const read = async (url: string): Promise<Json> => JSON.parse((await get(url)).text);
 
-it.skipIf(!isRoot)('lends, counts and takes back (needs root)', async () => {
+it('lends, counts and takes back', async () => {
   const resources = 'cpus:1;mem:512';
   cluster = await startCluster({ agents: 1, agent: { resources, args: LENDING } });
   const [before] = cluster.agents;

@@ -11,10 +11,7 @@ import { runLogWorker } from '../../src/raft/sqlite/log-worker.js';
 import type { LogReply } from '../../src/raft/sqlite/protocol.js';
 import { applyAll, batch, data, failureOf, LogFixture, stateOf } from '../unit/raft/log-fixture.js';
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('full disk test of the log: skipped, it mounts a small file system and needs root');
-
-describe.skipIf(!isRoot)('a full disk', () => {
+describe('a full disk', () => {
   let fixture: LogFixture;
   let dir: string;
   let filler: string;

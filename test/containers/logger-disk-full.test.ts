@@ -6,10 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createLogger } from '../../src/base/system/logger.js';
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('log on a full disk: skipped, it mounts a small file system and needs root');
-
-describe.skipIf(!isRoot)('a log on a full disk', () => {
+describe('a log on a full disk', () => {
   it('waits for room, and goes on with what it could not write', () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-logger-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'none', dir]);

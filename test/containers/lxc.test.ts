@@ -2,17 +2,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findMissingProgram } from '../../src/runtime/lxc/programs.js';
-import { agentOf, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { BOOTED, HALTED, hasBusybox, makeSystemRoot } from '../harness/system-root.js';
+import { BOOTED, HALTED, makeSystemRoot } from '../harness/system-root.js';
 
-const canRun = isRoot && hasBusybox && findMissingProgram() === undefined;
-if (!canRun) console.log('tasks in containers of LXC: skipped, they need root, /bin/busybox and lxc');
-
-describe.skipIf(!canRun)('tasks in containers of LXC', () => {
+describe('tasks in containers of LXC', () => {
   let cluster: Cluster;
   let image: string;
 

@@ -10,10 +10,8 @@ import { mesoctlPath, until } from '../harness/process.mjs';
 
 const UID = 54_322;
 const READY = 'master is ready';
-const canRun =
-  process.geteuid?.() === 0 &&
-  spawnSync(process.execPath, [mesoctlPath, '--version'], { uid: UID, gid: UID }).status === 0;
-if (!canRun) console.log('a master of another user: skipped, needs root, and a checkout that others can read');
+const canRun = spawnSync(process.execPath, [mesoctlPath, '--version'], { uid: UID, gid: UID }).status === 0;
+if (!canRun) console.log('a master of another user: skipped, other users cannot read this checkout');
 
 describe.skipIf(!canRun)('the work directory of another user', () => {
   let scratch: string;

@@ -2,13 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, startAgentCluster } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
 
-if (!isRoot) console.log('moved agents: skipped, containers need root');
-
-describe.skipIf(!isRoot)('an agent that comes back from another address', () => {
+describe('an agent that comes back from another address', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {

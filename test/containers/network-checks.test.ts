@@ -4,18 +4,15 @@ import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeHost } from '../harness/fake-host.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('checks in own networks: skipped, they need root');
-
 /** For nobody outside: it listens at its own loopback address only. */
 const SERVER = `${process.execPath} -e "require('http').createServer((_, a) => a.end()).listen(80, '127.0.0.1')"`;
 
-describe.skipIf(!isRoot)('the health check of a task with a network of its own', () => {
+describe('the health check of a task with a network of its own', () => {
   let host: FakeHost;
   let cluster: Cluster;
 
   beforeAll(async () => {
-    host = await FakeHost.open('nft');
+    host = await FakeHost.open();
     const { launcher } = host;
     cluster = await startCluster({ agents: 0, master: { launcher } });
     await cluster.addAgent({ launcher });

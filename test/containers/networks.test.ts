@@ -5,29 +5,22 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findMissingProgram } from '../../src/runtime/lxc/programs.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeHost, type Ran } from '../harness/fake-host.js';
 import { mesoctlPath, projectRoot, until } from '../harness/process.mjs';
-import { hasBusybox, makeSystemRoot } from '../harness/system-root.js';
-
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('networks: skipped, they need root');
-
-const canRunLxc = hasBusybox && findMissingProgram() === undefined;
-if (!canRunLxc) console.log('networks of systems: skipped, they need /bin/busybox and lxc');
+import { makeSystemRoot } from '../harness/system-root.js';
 
 const PLUGINS_DIR = '/usr/lib/cni';
 /** The network that the documentation shows, word for word. */
 const WEB = /^\{"cniVersion"[^`]+/m.exec(readFileSync(join(projectRoot, 'docs/containers.md'), 'utf8'))?.[0] ?? '';
 
-describe.skipIf(!isRoot)('a task with a network of its own', () => {
+describe('a task with a network of its own', () => {
   let host: FakeHost;
   let cluster: Cluster;
   let configDir: string;
 
   beforeAll(async () => {
-    host = await FakeHost.open('nft', 'iptables', `${PLUGINS_DIR}/bridge`);
+    host = await FakeHost.open();
     const { launcher } = host;
     cluster = await startCluster({ agents: 0, master: { launcher } });
     configDir = join(cluster.scratchDir, 'networks');
@@ -134,20 +127,16 @@ describe.skipIf(!isRoot)('a task with a network of its own', () => {
     rmSync(join(configDir, 'broken.conf'));
   }, 60_000);
 
-  it.skipIf(!canRunLxc)(
-    'may be a whole system, whose services are published',
-    async () => {
-      const image = join(cluster.scratchDir, 'system');
-      makeSystemRoot(image, 'exec /bin/busybox httpd -f -p 80 -h /etc');
-      const { stdout } = launch('-d', '--runtime', 'lxc', '--image', image, '--publish', '80');
-      const [port] = shown(stdout.trim()).published;
-      const fetched = () =>
-        host.try('curl', ['-s', '--max-time', '2', `http://127.0.0.1:${port.host_port}/service`]).stdout;
-      await until('it answers', () => fetched().includes('httpd'));
-      expect(mesoctl('task', 'kill', stdout.trim()).status).toBe(0);
-    },
-    60_000,
-  );
+  it('may be a whole system, whose services are published', async () => {
+    const image = join(cluster.scratchDir, 'system');
+    makeSystemRoot(image, 'exec /bin/busybox httpd -f -p 80 -h /etc');
+    const { stdout } = launch('-d', '--runtime', 'lxc', '--image', image, '--publish', '80');
+    const [port] = shown(stdout.trim()).published;
+    const fetched = () =>
+      host.try('curl', ['-s', '--max-time', '2', `http://127.0.0.1:${port.host_port}/service`]).stdout;
+    await until('it answers', () => fetched().includes('httpd'));
+    expect(mesoctl('task', 'kill', stdout.trim()).status).toBe(0);
+  }, 60_000);
 
   it('may share it with its group', () => {
     const server = 'echo together > index.html; timeout 5 python3 -m http.server 80; true';

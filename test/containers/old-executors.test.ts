@@ -8,19 +8,17 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type mesos, takeScalars } from '../../src/client/index.js';
 import * as internal from '../../src/wire/gen/internal.js';
-import { AGENT_RESOURCES, agentOf, isRoot, present } from '../e2e/agent-fixture.js';
+import { AGENT_RESOURCES, agentOf, present } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { FakeDriver } from '../harness/fake-driver.js';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 
-if (!isRoot) console.log('old executors: skipped, containers need root');
-
 const PROGRAM = join(import.meta.dirname, '../e2e/old-executor.mjs');
 const COMMAND = { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] };
 
-describe.skipIf(!isRoot)('an executor on the old driver (needs root)', () => {
+describe('an executor on the old driver', () => {
   let cluster: SecuredCluster;
   let agent: Daemon;
   let scheduler: SdkScheduler;
@@ -106,7 +104,7 @@ describe.skipIf(!isRoot)('an executor on the old driver (needs root)', () => {
   });
 });
 
-describe.skipIf(!isRoot)('an executor and its scheduler, both on the old driver (needs root)', () => {
+describe('an executor and its scheduler, both on the old driver', () => {
   const OPEN_FILES = 400;
   const executor_id = { value: 'e' };
   let cluster: Cluster;

@@ -3,14 +3,12 @@
  * and of the master, and an agent that goes down for maintenance ends with its tasks.
  */
 import { afterEach, describe, expect, it } from 'vitest';
-import { agentOf, Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('operator drain: skipped, containers need root');
-
-describe.skipIf(!isRoot)('what operators want of real agents', () => {
+describe('what operators want of real agents', () => {
   let cluster: Cluster;
 
   afterEach(() => cluster?.stop());

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { present } from '../../src/base/assert.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 
@@ -42,54 +41,46 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-if (!isRoot) console.log('volumes of pods: skipped, they need root');
-
-test.skipIf(!isRoot)(
-  'containers share a volume that outlasts them, until a wipe or the end of the pod',
-  async () => {
-    cluster = await startServicesCluster();
-    const { agents, apis, logs: explain, master } = cluster;
-    operator = new OperatorClient({ masters: [{ host: master.ip, port: master.port }] });
-    const api = present(apis[0], 'there is a master');
-    const volumes = join(present(agents[0], 'there is an agent').workDir, 'volumes/roles/marathon');
-    /** Of the instance, when its reader has seen what so many writers wrote. */
-    const read = (count: number) =>
-      until(
-        `${count} lines are read`,
-        async () => {
-          const { instances } = (await (await ask(api, '/v2/pods/db::status')).json()) as SeenPod;
-          const volume = instances[0]?.localVolumes?.[0]?.persistenceId ?? 'none';
-          const file = join(volumes, volume, 'read');
-          try {
-            const lines = readFileSync(file, 'utf8').split('\n').slice(0, -1);
-            return lines.length === count && { id: instances[0]?.id, volume, lines };
-          } catch {
-            return undefined;
-          }
-        },
-        { explain },
-      );
-
-    await ask(api, '/v2/pods', DB);
-    const first = await read(1);
-    await ask(api, `/v2/pods/db::instances/${first.id}`, undefined, 'DELETE');
-    expect(await read(2)).toEqual({ ...first, lines: [...first.lines, expect.stringMatching(/\.2$/)] });
-
-    await ask(api, `/v2/pods/db::instances/${first.id}?wipe=true`, undefined, 'DELETE');
-    expect((await read(1)).volume).not.toBe(first.volume);
-    await until('the wiped volume is gone', () => !existsSync(join(volumes, first.volume)), { explain });
-
-    await ask(api, '/v2/pods/db?force=true', undefined, 'DELETE');
-    await until(
-      'neither volume nor reservation',
+test('containers share a volume that outlasts them, until a wipe or the end of the pod', async () => {
+  cluster = await startServicesCluster();
+  const { agents, apis, logs: explain, master } = cluster;
+  operator = new OperatorClient({ masters: [{ host: master.ip, port: master.port }] });
+  const api = present(apis[0], 'there is a master');
+  const volumes = join(present(agents[0], 'there is an agent').workDir, 'volumes/roles/marathon');
+  /** Of the instance, when its reader has seen what so many writers wrote. */
+  const read = (count: number) =>
+    until(
+      `${count} lines are read`,
       async () => {
-        const resources = ((await operator?.getAgents()) ?? []).flatMap(({ total_resources = [] }) => total_resources);
-        return (
-          readdirSync(volumes).length === 0 && resources.every(({ reservations = [] }) => reservations.length === 0)
-        );
+        const { instances } = (await (await ask(api, '/v2/pods/db::status')).json()) as SeenPod;
+        const volume = instances[0]?.localVolumes?.[0]?.persistenceId ?? 'none';
+        const file = join(volumes, volume, 'read');
+        try {
+          const lines = readFileSync(file, 'utf8').split('\n').slice(0, -1);
+          return lines.length === count && { id: instances[0]?.id, volume, lines };
+        } catch {
+          return undefined;
+        }
       },
       { explain },
     );
-  },
-  180_000,
-);
+
+  await ask(api, '/v2/pods', DB);
+  const first = await read(1);
+  await ask(api, `/v2/pods/db::instances/${first.id}`, undefined, 'DELETE');
+  expect(await read(2)).toEqual({ ...first, lines: [...first.lines, expect.stringMatching(/\.2$/)] });
+
+  await ask(api, `/v2/pods/db::instances/${first.id}?wipe=true`, undefined, 'DELETE');
+  expect((await read(1)).volume).not.toBe(first.volume);
+  await until('the wiped volume is gone', () => !existsSync(join(volumes, first.volume)), { explain });
+
+  await ask(api, '/v2/pods/db?force=true', undefined, 'DELETE');
+  await until(
+    'neither volume nor reservation',
+    async () => {
+      const resources = ((await operator?.getAgents()) ?? []).flatMap(({ total_resources = [] }) => total_resources);
+      return readdirSync(volumes).length === 0 && resources.every(({ reservations = [] }) => reservations.length === 0);
+    },
+    { explain },
+  );
+}, 180_000);

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { present } from '../../src/base/assert.js';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
@@ -55,9 +54,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-if (!isRoot) console.log('pods: skipped, their volumes need root');
-
-test.skipIf(!isRoot)('a pod shares files, starts again as a whole, and goes', async () => {
+test('a pod shares files, starts again as a whole, and goes', async () => {
   cluster = await startServicesCluster();
   const { apis, logs, master } = cluster;
   const api = present(apis[0], 'there is a master');

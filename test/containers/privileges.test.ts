@@ -3,12 +3,10 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, isRoot } from '../e2e/agent-fixture.js';
+import { agentOf, Framework } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('privileges of tasks: skipped, containers need root');
 
 const ISOLATION =
   'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,linux/capabilities,linux/nnp,linux/seccomp';
@@ -19,7 +17,7 @@ const PROFILE = {
 const SHOW = 'mkdir d 2>&1 | grep -o "not permitted"; grep -E "^(CapPrm|NoNewPrivs)" /proc/self/status';
 const HELD = 'not permitted\nCapPrm:\t0000000000002000\nNoNewPrivs:\t1\n';
 
-describe.skipIf(!isRoot)('what tasks may do', () => {
+describe('what tasks may do', () => {
   let profiles: string;
   let cluster: Cluster;
   let framework: Framework;

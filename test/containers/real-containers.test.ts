@@ -1,7 +1,7 @@
 // Containers that clients launch by the agent's API, as real processes that outlive the agent.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { AgentHandle } from '../../src/daemon/agent/agent-handle.js';
 import type * as agent from '../../src/wire/gen/agent.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
@@ -9,7 +9,7 @@ import { postAhead } from '../harness/post-ahead.js';
 import { AgentFixture } from '../unit/agent/agent-fixture.js';
 import { FRAMEWORK_ID } from '../unit/agent/core-harness.js';
 import { until } from '../unit/http/fixture.js';
-import { buildSupervisor, findProcesses, isRoot } from './containerizer/fixture.js';
+import { findProcesses } from './containerizer/fixture.js';
 
 const ISOLATION = [
   'posix/cpu',
@@ -17,9 +17,7 @@ const ISOLATION = [
   ...['pid', 'mnt', 'ipc', 'uts', 'cgroup'].map((name) => `namespaces/${name}`),
 ];
 
-if (!isRoot) console.log('skipped: an agent with real containers needs root');
-
-describe.skipIf(!isRoot)('containers of clients on this machine', () => {
+describe('containers of clients on this machine', () => {
   let fixture: AgentFixture;
   let running: AgentHandle;
   const start = async (): Promise<void> => {
@@ -48,7 +46,6 @@ describe.skipIf(!isRoot)('containers of clients on this machine', () => {
     return ((await response.json()) as { data: string }).data;
   };
 
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     fixture = new AgentFixture();
     await fixture.master.listen();

@@ -1,12 +1,12 @@
 // A whole agent with the real containerizer: real processes in real namespaces. The master is still a few lines.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { AgentHandle } from '../../src/daemon/agent/agent-handle.js';
 import { AgentFixture } from '../unit/agent/agent-fixture.js';
 import { FRAMEWORK_ID } from '../unit/agent/core-harness.js';
 import { until } from '../unit/http/fixture.js';
-import { buildSupervisor, findProcesses, isRoot } from './containerizer/fixture.js';
+import { findProcesses } from './containerizer/fixture.js';
 
 const ISOLATION = [
   'posix/cpu',
@@ -14,9 +14,7 @@ const ISOLATION = [
   ...['pid', 'mnt', 'ipc', 'uts', 'cgroup'].map((name) => `namespaces/${name}`),
 ];
 
-if (!isRoot) console.log('skipped: an agent with real containers needs root');
-
-describe.skipIf(!isRoot)('an agent on this machine', () => {
+describe('an agent on this machine', () => {
   let fixture: AgentFixture;
   const start = (): Promise<AgentHandle> =>
     fixture.start({}, { isolation: ISOLATION, cgroupsRoot: `mesoctl-test-agent-${process.pid}`, switchUser: true });
@@ -26,7 +24,6 @@ describe.skipIf(!isRoot)('an agent on this machine', () => {
     return ((await response.json()) as { data: string }).data;
   };
 
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     fixture = new AgentFixture();
     await fixture.master.listen();

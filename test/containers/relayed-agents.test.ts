@@ -2,13 +2,11 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bearer, type OperatorClient, takeScalars } from '../../src/client/index.js';
-import { isRoot, present } from '../e2e/agent-fixture.js';
+import { present } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Daemon, startAgent } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-
-if (!isRoot) console.log('relayed agents: skipped, containers need root');
 
 const TASKS = ['one', 'two'];
 const ESTABLISHED = '01';
@@ -32,7 +30,7 @@ function connectionsOf({ pid }: Daemon, master: Daemon): string[] {
 
 const returnsOf = (agent: Daemon) => agent.log().split('reregistered').length - 1;
 
-describe.skipIf(!isRoot)('agents that standbys carry', () => {
+describe('agents that standbys carry', () => {
   let cluster: SecuredCluster;
   let operator: OperatorClient;
   let scheduler: SdkScheduler;

@@ -1,11 +1,9 @@
 /** A real task of a real framework is resized by an operator: master, agent and framework say the same, whoever of them dies. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, isRoot, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
+import { agentOf, Framework, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('resized tasks: skipped, containers need root');
 
 interface State {
   readonly frameworks: readonly {
@@ -31,7 +29,7 @@ async function sizeOf(url: string, id: string): Promise<string | undefined> {
   return found && `${found.cpus} ${found.mem}`;
 }
 
-describe.skipIf(!isRoot)('a resized task', () => {
+describe('a resized task', () => {
   let cluster: Cluster;
   let framework: Framework;
   let task: Task;

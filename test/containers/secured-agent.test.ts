@@ -10,17 +10,15 @@ import { type Access, type mesos, takeScalars } from '../../src/client/index.js'
 import { readKeys, writeKeys } from '../../src/daemon/security/key-files.js';
 import { issue, publicKeyOf } from '../../src/security/certificates/certificate.js';
 import { nameIn } from '../../src/security/certificates/verify-node.js';
-import { isRoot, present } from '../e2e/agent-fixture.js';
+import { present } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 
-if (!isRoot) console.log('secured agents: skipped, containers need root');
-
 const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
 
-describe.skipIf(!isRoot)('on a secured agent', () => {
+describe('on a secured agent', () => {
   let cluster: SecuredCluster;
   let fw: Access;
   let scheduler: SdkScheduler;

@@ -7,12 +7,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mesoctlPath } from '../harness/process.mjs';
 
 const UID = 54_321;
-const isRoot = process.geteuid?.() === 0;
 
 let dir: string;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'mesoctl-unknown-user-'));
-  if (isRoot) chownSync(dir, UID, 0);
+  chownSync(dir, UID, 0);
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
@@ -26,8 +25,8 @@ function mesoctl(...args: readonly string[]) {
   return { status, stdout, stderr };
 }
 
-const canRun = isRoot && mesoctl('--version').status === 0;
-if (!canRun) console.log('an unknown user: skipped, needs root, and a checkout that others can read');
+const canRun = mesoctl('--version').status === 0;
+if (!canRun) console.log('an unknown user: skipped, other users cannot read this checkout');
 
 describe.skipIf(!canRun)('a user without an entry in /etc/passwd', () => {
   it('runs a task in a cluster of its own', () => {

@@ -2,17 +2,15 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, callAgent, Framework, isRoot } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, Framework } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('user namespaces: skipped, containers need root');
-
 const ISOLATION = 'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/user';
 const FIRST_ID = 500_000_000;
 
-describe.skipIf(!isRoot)('an agent with namespaces/user', () => {
+describe('an agent with namespaces/user', () => {
   let cluster: Cluster;
   let framework: Framework;
 

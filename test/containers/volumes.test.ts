@@ -6,17 +6,15 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, callAgent, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { agentOf, callAgent, startAgentCluster } from '../e2e/agent-fixture.js';
 import { create, disk, Operator, ROLE, reserve, unreserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-if (!isRoot) console.log('volumes: skipped, containers need root');
-
 const VOLUME = volume('v1', 64);
 
-describe.skipIf(!isRoot)('a persistent volume', { timeout: 120_000 }, () => {
+describe('a persistent volume', { timeout: 120_000 }, () => {
   let cluster: Cluster;
   let user: VolumeFramework;
   let operator: Operator;

@@ -1,17 +1,15 @@
 /** Tasks that take more than they asked for of what an agent looks at from time to time: the disk, and ports. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, Framework, isRoot } from '../e2e/agent-fixture.js';
+import { agentOf, Framework } from '../e2e/agent-fixture.js';
 import { get, type Json, scalars } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-
-if (!isRoot) console.log('disk and ports of tasks: skipped, containers need root');
 
 const ISOLATION = 'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,posix/disk,network/ports';
 const FILL = 'head -c 3000000 /dev/zero >x; exec sleep 1000';
 const LISTEN = `exec ${process.execPath} -e 'require("node:net").createServer().listen(0, "127.0.0.1")'`;
 
-describe.skipIf(!isRoot)('an agent that looks at its tasks', () => {
+describe('an agent that looks at its tasks', () => {
   let cluster: Cluster;
   let framework: Framework;
 

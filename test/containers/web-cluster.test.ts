@@ -2,16 +2,13 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Link, LivePart } from '../../src/views/web/live/link.js';
 import { DOWNLOAD_PATH, type PartRequest } from '../../src/views/web/protocol.js';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { connectTab } from '../harness/tab-link.js';
 
-if (!isRoot) console.log('web UI on a cluster: skipped, containers need root');
-
 const soon = { timeout: 60_000, interval: 50 };
 
-describe.skipIf(!isRoot)('a tab of a follower', () => {
+describe('a tab of a follower', () => {
   let cluster: Cluster;
   let follower: Daemon;
   let link: Link;

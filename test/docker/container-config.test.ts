@@ -8,13 +8,13 @@ import type { ContainerSpec } from '../../src/runtime/containerizer.js';
 import { containerConfig, containerName } from '../../src/runtime/docker/container-config.js';
 import { changedResources } from '../../src/runtime/docker/container-resources.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
-import { canRunDocker, startDocker } from '../contract/docker/engines.js';
+import { startDocker } from '../contract/docker/engines.js';
 
 const OPTIONS = { runtimeDir: '/run/agent', enableCfs: true, pidsLimit: 100 };
 const SIZE = { requests: { cpus: 0.5, memMb: 64, diskMb: 0 }, limits: {} };
 const never = new AbortController().signal;
 
-describe.skipIf(!canRunDocker)('Docker (needs root)', () => {
+describe('Docker', () => {
   let engine: Awaited<ReturnType<typeof startDocker>>;
   let directory: string;
   let count = 0;

@@ -1,13 +1,10 @@
 /** `mesoctl task launch --runtime docker`, as people who know `docker run` type it, on Docker itself. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isRoot } from '../e2e/agent-fixture.js';
 import type { Ran } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
-if (!isRoot) console.log('tasks in containers of Docker: skipped, they need root');
-
-describe.skipIf(!isRoot)('a task in a container of Docker', () => {
+describe('a task in a container of Docker', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {

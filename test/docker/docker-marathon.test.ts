@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startDocker } from '../contract/docker/engines.js';
-import { Framework, isRoot, startAgentCluster } from '../e2e/agent-fixture.js';
+import { Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -12,7 +12,7 @@ import { until } from '../harness/process.mjs';
 const HOST_PORT = 31_007;
 const PORT = 8080;
 
-describe.skipIf(!isRoot)('a task of Marathon (needs root)', () => {
+describe('a task of Marathon', () => {
   let data: string;
   let docker: Awaited<ReturnType<typeof startDocker>>;
   let cluster: Cluster;

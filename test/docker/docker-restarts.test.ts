@@ -1,14 +1,11 @@
 /** Tasks in containers of Docker itself, while agents and the engine come and go. All of it lives in a network of its own. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isRoot } from '../e2e/agent-fixture.js';
 import type { Ran } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
-if (!isRoot) console.log('docker: skipped, an engine needs root');
-
-describe.skipIf(!isRoot)('a task in a container of Docker', () => {
+describe('a task in a container of Docker', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {

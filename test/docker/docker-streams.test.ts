@@ -1,14 +1,11 @@
 /** Shells, terminals, input and checks of tasks in containers of Docker itself, through the command line. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { isRoot } from '../e2e/agent-fixture.js';
 import type { Ran } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { DockerCluster } from './docker-cluster.js';
 
-if (!isRoot) console.log('streams of Docker containers: skipped, an engine needs root');
-
-describe.skipIf(!isRoot)('a task in a container of Docker', () => {
+describe('a task in a container of Docker', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {

@@ -2,8 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canRunDocker } from '../contract/docker/engines.js';
-import { DOCKER_PROGRAMS, DockerEngine } from '../harness/docker-engine.js';
+import { DockerEngine } from '../harness/docker-engine.js';
 import { FakeHost } from '../harness/fake-host.js';
 import { isAlive, until } from '../harness/process.mjs';
 
@@ -13,12 +12,12 @@ const REGISTRY = '127.0.0.1:5000';
 /** `me` with `secret`, as `htpasswd -B` writes it. */
 const USERS = 'me:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n';
 
-describe.skipIf(!canRunDocker)('Docker (needs root)', () => {
+describe('Docker', () => {
   let host: FakeHost;
   let engine: DockerEngine;
 
   beforeAll(async () => {
-    host = await FakeHost.open(...DOCKER_PROGRAMS, 'docker-registry');
+    host = await FakeHost.open();
     engine = await DockerEngine.start(host, '--live-restore');
   });
   afterAll(async () => {

@@ -1,42 +1,29 @@
 /** An executor on the old driver and its agent dial each other, whichever network it has. All of it lives in a network of its own. */
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { isRoot } from '../e2e/agent-fixture.js';
 import { DockerCluster } from './docker-cluster.js';
-
-if (!isRoot) console.log('networks of old executors: skipped, they need root');
 
 const AGENT_IP = '198.51.100.1';
 let docker: DockerCluster | undefined;
 
 afterAll(() => docker?.stop());
 
-it.skipIf(!isRoot)(
-  'an executor on the old driver reaches an agent that hears only its own containers (needs root)',
-  async () => {
-    docker = await DockerCluster.start();
-    const { cluster, engine, host } = docker;
-    host.run('ip', ['address', 'add', `${AGENT_IP}/32`, 'dev', 'lo']);
-    await cluster.addAgent({
-      launcher: host.launcher,
-      resources: 'cpus:8;mem:4096',
-      args: [
-        ...['--containerizers', 'mesos,docker', '--docker-socket', engine.socketPath],
-        ...[
-          '--ip',
-          AGENT_IP,
-          '--insecure',
-          '--authenticate-http-executors',
-          '--executor-shutdown-grace-period',
-          '0secs',
-        ],
-      ],
-    });
-    const script = join(import.meta.dirname, 'old-executor-networks.mjs');
-    expect(host.run(process.execPath, [script, cluster.master.url, engine.image]).trim().split('\n')).toEqual([
-      'bridge TASK_FINISHED',
-      'docker-host TASK_FINISHED',
-      'docker-bridge TASK_FINISHED',
-    ]);
-  },
-);
+it('an executor on the old driver reaches an agent that hears only its own containers', async () => {
+  docker = await DockerCluster.start();
+  const { cluster, engine, host } = docker;
+  host.run('ip', ['address', 'add', `${AGENT_IP}/32`, 'dev', 'lo']);
+  await cluster.addAgent({
+    launcher: host.launcher,
+    resources: 'cpus:8;mem:4096',
+    args: [
+      ...['--containerizers', 'mesos,docker', '--docker-socket', engine.socketPath],
+      ...['--ip', AGENT_IP, '--insecure', '--authenticate-http-executors', '--executor-shutdown-grace-period', '0secs'],
+    ],
+  });
+  const script = join(import.meta.dirname, 'old-executor-networks.mjs');
+  expect(host.run(process.execPath, [script, cluster.master.url, engine.image]).trim().split('\n')).toEqual([
+    'bridge TASK_FINISHED',
+    'docker-host TASK_FINISHED',
+    'docker-bridge TASK_FINISHED',
+  ]);
+});

@@ -12,14 +12,14 @@ import { ContainerOutput } from '../../src/runtime/docker/output/container-outpu
 import { ContainerPorts } from '../../src/runtime/docker/ports/container-ports.js';
 import { TaskStreams } from '../../src/runtime/docker/streams/task-streams.js';
 import { findProcesses, until } from '../containers/containerizer/fixture.js';
-import { canRunDocker, startDocker } from '../contract/docker/engines.js';
+import { startDocker } from '../contract/docker/engines.js';
 
 const logger: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };
 const clock = { now: () => ({ monotonicMs: performance.now(), unixMs: Date.now() }) };
 const LIMITS = { maxBytes: 1 << 20, oldFiles: 3 };
 const LINES = 1500;
 
-describe.skipIf(!canRunDocker)('a container whose engine starts again (needs root)', () => {
+describe('a container whose engine starts again', () => {
   let directory: string;
   let engine: Awaited<ReturnType<typeof startDocker>>;
 

@@ -13,7 +13,6 @@ import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { FakeMaster } from '../unit/client/fake-master.js';
 
-const isMissing = (shell: Shell) => spawnSync(shell, ['--version'], { stdio: 'ignore' }).error !== undefined;
 const FRESH: Readonly<Record<Shell, readonly string[]>> = {
   bash: ['--norc', '--noprofile', '-i'],
   zsh: ['-f', '-i'],
@@ -102,13 +101,13 @@ function cursorLine({ emulator: { terminal } }: PtyProgram): string {
 }
 
 describe.each(SHELLS)('%s', (shell) => {
-  it.skipIf(isMissing(shell))(`leaves no failure behind in a startup file (needs ${shell})`, () => {
+  it(`leaves no failure behind in a startup file`, () => {
     const flags = FRESH[shell].filter((flag) => flag !== '-i');
     const env = { PATH: `${join(scratch, 'bin')}:${process.env.PATH}`, HOME: scratch };
     expect(spawnSync(shell, [...flags, '-c', SOURCE[shell]], { env }).status).toBe(0);
   });
 
-  it.skipIf(isMissing(shell))(`completes nouns, verbs, flags and values (needs ${shell})`, async () => {
+  it(`completes nouns, verbs, flags and values`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl ta\t');
     await lineIs(program, 'mesoctl task ');
@@ -122,14 +121,14 @@ describe.each(SHELLS)('%s', (shell) => {
     await lineIs(program, 'mesoctl task launch --color always --color=never ');
   });
 
-  it.skipIf(isMissing(shell))(`lists what there is, with what it does (needs ${shell})`, async () => {
+  it(`lists what there is, with what it does`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl \t\t');
     const screen = await program.waitForText('what runs on agents');
     expect(screen).toMatch(/doctor\b.*say what this machine offers for each isolator/);
   });
 
-  it.skipIf(isMissing(shell))(`completes files where a flag takes one (needs ${shell})`, async () => {
+  it(`completes files where a flag takes one`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl master start --config sett\t');
     await lineIs(program, 'mesoctl master start --config settings.json ');
@@ -137,7 +136,7 @@ describe.each(SHELLS)('%s', (shell) => {
     await lineIs(program, 'mesoctl master start --config settings.json --config=settings.json ');
   });
 
-  it.skipIf(isMissing(shell))(`completes tasks of the cluster (needs ${shell})`, async () => {
+  it(`completes tasks of the cluster`, async () => {
     taskIds = ['web.7f3a', 'web.90b1', 'db:main=1'];
     const program = await open(shell, master.address);
     program.type('mesoctl task kill web.9\t');
@@ -151,31 +150,27 @@ describe.each(SHELLS)('%s', (shell) => {
     await lineIs(program, 'mesoctl task kill db:main=1 ');
   });
 
-  it.skipIf(isMissing(shell))(
-    `puts a hostile name in as one word and never runs it (needs ${shell})`,
-    async () => {
-      const trap = join(scratch, `trap-${shell}`);
-      taskIds = HOSTILE.map((pattern) => pattern.replaceAll('%', trap));
-      const program = await open(shell, master.address);
-      for (const id of taskIds)
-        for (const quote of ['', '"', "'"]) {
-          // bash is not offered what would not survive these quotes.
-          if (quote !== '' && (id.includes(quote) || (quote === '"' && id.includes('!')))) continue;
-          const typed = `mesoctl task kill ${quote}${id.slice(0, 4)}`;
-          program.type(`\x15${typed}\t`);
-          await program.waitFor(`more than ${typed}`, () => cursorLine(program).length > typed.length + 4);
-          rmSync(join(scratch, 'words'), { force: true });
-          program.type('\r');
-          const words = () => (existsSync(join(scratch, 'words')) ? readFileSync(join(scratch, 'words'), 'utf8') : '');
-          await program.waitFor('the words of the command', () => words() === `<task><kill><${id}>`);
-          expect(existsSync(trap)).toBe(false);
-          await lineIs(program, '');
-        }
-    },
-    180_000,
-  );
+  it(`puts a hostile name in as one word and never runs it`, async () => {
+    const trap = join(scratch, `trap-${shell}`);
+    taskIds = HOSTILE.map((pattern) => pattern.replaceAll('%', trap));
+    const program = await open(shell, master.address);
+    for (const id of taskIds)
+      for (const quote of ['', '"', "'"]) {
+        // bash is not offered what would not survive these quotes.
+        if (quote !== '' && (id.includes(quote) || (quote === '"' && id.includes('!')))) continue;
+        const typed = `mesoctl task kill ${quote}${id.slice(0, 4)}`;
+        program.type(`\x15${typed}\t`);
+        await program.waitFor(`more than ${typed}`, () => cursorLine(program).length > typed.length + 4);
+        rmSync(join(scratch, 'words'), { force: true });
+        program.type('\r');
+        const words = () => (existsSync(join(scratch, 'words')) ? readFileSync(join(scratch, 'words'), 'utf8') : '');
+        await program.waitFor('the words of the command', () => words() === `<task><kill><${id}>`);
+        expect(existsSync(trap)).toBe(false);
+        await lineIs(program, '');
+      }
+  }, 180_000);
 
-  it.skipIf(isMissing(shell))(`is quiet when no master answers (needs ${shell})`, async () => {
+  it(`is quiet when no master answers`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl task kill w\teb');
     await lineIs(program, 'mesoctl task kill web');

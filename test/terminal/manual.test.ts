@@ -36,11 +36,6 @@ function pageOf(id: string): string {
   return file;
 }
 
-const missing = (program: string) =>
-  spawnSync(program, ['--help'], { stdio: 'ignore' }).error === undefined ? undefined : `${program} is not installed`;
-const noMandoc = missing('mandoc');
-const noGroff = missing('groff');
-
 describe('the manual', () => {
   it.each(commands.map(({ id }) => id))('has a page for %s with every flag and argument', (id) => {
     const command = commands.find((one) => one.id === id);
@@ -73,15 +68,13 @@ describe('the manual', () => {
     }
   });
 
-  it('mandoc has nothing to say about', (context) => {
-    if (noMandoc !== undefined) context.skip(noMandoc);
+  it('mandoc has nothing to say about', () => {
     const args = ['-T', 'lint', ...pages.map((page) => join(manDir, page))];
     const { stdout, stderr, status } = spawnSync('mandoc', args, { encoding: 'utf8' });
     expect({ stdout, stderr, status }).toEqual({ stdout: '', stderr: '', status: 0 });
   });
 
-  it('groff has no warning for', (context) => {
-    if (noGroff !== undefined) context.skip(noGroff);
+  it('groff has no warning for', () => {
     for (const page of pages) {
       const args = ['-man', '-ww', '-Tutf8', join(manDir, page)];
       const { stderr, status } = spawnSync('groff', args, { encoding: 'utf8' });
@@ -89,8 +82,7 @@ describe('the manual', () => {
     }
   });
 
-  it('reads well', (context) => {
-    if (noMandoc !== undefined) context.skip(noMandoc);
+  it('reads well', () => {
     const launch = shown('mesoctl-task-launch.1');
     const heads = launch.split('\n').filter((line) => /^[A-Z ]+$/.test(line));
     expect(heads).toEqual([

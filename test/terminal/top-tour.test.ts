@@ -1,5 +1,5 @@
 /** The tour of `mesoctl top` as a person takes it: in tmux, on a real cluster, from open to quit, with everything that goes wrong. */
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,17 +9,6 @@ import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, until } from '../harness/process.mjs';
 
 const run = promisify(execFile);
-const hasTmux = isInstalled();
-if (!hasTmux) console.log('skipped: the tour of mesoctl top needs tmux (apt-get install tmux)');
-
-function isInstalled(): boolean {
-  try {
-    execFileSync('tmux', ['-V'], { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
-  }
-}
 
 /** One tmux server of our own with one window. */
 class Tmux {
@@ -97,7 +86,7 @@ function task(name: string, command: string): unknown {
   };
 }
 
-describe.skipIf(!hasTmux)('the tour of mesoctl top', () => {
+describe('the tour of mesoctl top', () => {
   let cluster: Cluster;
   let scheduler: TestScheduler;
   let tmux: Tmux;

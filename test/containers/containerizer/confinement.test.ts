@@ -1,18 +1,15 @@
 /** A process of the agent's that works for a task, within the limits of a container. The limits themselves are the guest's (test/vm). */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Agent, buildSupervisor, findProcesses, isRoot, until } from './fixture.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Agent, findProcesses, until } from './fixture.js';
 
 const SIZE = { requests: { cpus: 0.1, memMb: 32, diskMb: 0 }, limits: {} };
 
-if (!isRoot) console.log('confined processes: skipped, needs root');
-
-describe.skipIf(!isRoot)('a confined process', () => {
+describe('a confined process', () => {
   let agent: Agent;
   let mark: string;
   let child: ChildProcess;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open();
     mark = `300.${Math.floor(Math.random() * 1e9)}`;

@@ -13,19 +13,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ContainerCheckpoint } from '../../../src/runtime/containerizer.js';
-import {
-  ACCOUNTING,
-  Agent,
-  buildSupervisor,
-  findProcesses,
-  isAlive,
-  isRoot,
-  NAMESPACES,
-  openDescriptors,
-  until,
-} from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, isAlive, NAMESPACES, openDescriptors, until } from './fixture.js';
 
 const VARIANTS = [
   { name: 'cgroup and namespaces', isolation: [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'] },
@@ -44,11 +34,8 @@ function findChild(pid: number): number | undefined {
   return Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ')[0]) || undefined;
 }
 
-if (!isRoot) console.log('containerizer contract: skipped, needs root');
-
-describe.skipIf(!isRoot).each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => {
+describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => {
   let agent: Agent;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ isolation, cgroupMount });
   });

@@ -6,14 +6,12 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerCheckpoint, ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { AgentProcess } from './agent-driver.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isAlive, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, isAlive, NAMESPACES, until } from './fixture.js';
 
-if (!isRoot) console.log('containerizer crash tests: skipped, they need root');
-
-describe.skipIf(!isRoot).each([
+describe.each([
   { name: 'with cgroups', cgroupMount: undefined },
   { name: 'without cgroups', cgroupMount: null },
 ])('an agent killed with -9, $name', ({ cgroupMount }) => {
@@ -22,7 +20,6 @@ describe.skipIf(!isRoot).each([
   let agents: AgentProcess[];
   const cgroupsRoot = `mesoctl-test-${randomUUID().slice(0, 8)}`;
 
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'mesoctl-crash-'));
     settings = { dir, cgroupsRoot, cgroupMount, isolation: [...ACCOUNTING, ...NAMESPACES] };

@@ -7,16 +7,15 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { judgeIsolators, readMachineFacts } from '../../../src/runtime/isolators/requirements.js';
 import { makeNvidiaTree, uuidOf } from '../../harness/nvidia-tree.js';
-import { hasBusybox } from '../../harness/system-root.js';
 import { AgentProcess } from './agent-driver.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
-buildSupervisor();
 const findings = judgeIsolators(await readMachineFacts());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
-const canRun = isRoot && hasBusybox && lack === undefined;
-if (!canRun) console.log(`tests of devices: skipped, ${lack ?? 'they need root and /bin/busybox'}`);
+// The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
+const canRun = lack === undefined;
+if (!canRun) console.log(`tests of devices: skipped, ${lack}`);
 
 /** That of FUSE: whoever may use it hears of a driver at worst. */
 const NUMBERS = ['c', '10', '229'];

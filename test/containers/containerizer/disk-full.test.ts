@@ -12,15 +12,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Agent, buildSupervisor, isAlive, isRoot, until } from './fixture.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Agent, isAlive, until } from './fixture.js';
 
-if (!isRoot) console.log('full disk test: skipped, it mounts a small file system and needs root');
-
-describe.skipIf(!isRoot)('a full disk', () => {
+describe('a full disk', () => {
   let agent: Agent;
   let dir: string;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     dir = mkdtempSync(join(tmpdir(), 'mesoctl-full-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k,mode=700', 'none', dir]);

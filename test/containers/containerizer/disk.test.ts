@@ -14,11 +14,9 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { SandboxMeter } from '../../../src/runtime/disk/disk-meter.js';
 import { rootsDir } from '../../../src/runtime/sandbox/paths.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.js';
 
 const MB = 1024 * 1024;
-
-beforeAll(buildSupervisor);
 
 describe('the size of a directory', () => {
   const meter = new SandboxMeter('/missing');
@@ -60,7 +58,7 @@ describe('the size of a directory', () => {
   });
 });
 
-describe.skipIf(!isRoot)('disk/du (needs root)', () => {
+describe('disk/du', () => {
   let agent: Agent;
   afterEach(() => agent.dispose());
 

@@ -3,20 +3,16 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { hasBusybox } from '../../harness/system-root.js';
 import { VolumePlugin } from '../../harness/volume-plugin.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
-if (!isRoot) console.log('tests of volumes of drivers: skipped, they need root');
-
-describe.skipIf(!isRoot)('volumes of drivers', () => {
+describe('volumes of drivers', () => {
   let agent: Agent;
   let scratch: string;
   let plugin: VolumePlugin;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     scratch = mkdtempSync(join(tmpdir(), 'mesoctl-driver-'));
     plugin = new VolumePlugin(join(scratch, 'data'));
@@ -72,7 +68,7 @@ describe.skipIf(!isRoot)('volumes of drivers', () => {
     expect(statSync(join(scratch, 'data/data')).uid).not.toBe(0);
   });
 
-  it.skipIf(!hasBusybox)('are seen where the task likes in an image (needs /bin/busybox)', async () => {
+  it('are seen where the task likes in an image', async () => {
     const images = mkdtempSync('/var/tmp/mesoctl-image-');
     try {
       const root = rootOf(images, makeLayers(images));

@@ -1,14 +1,8 @@
-/**
- * One agent's containerizer on this machine for a test: its own runtime directory and cgroup root, the ends of its
- * containers, and at the end the proof that nothing is left.
- */
-import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { Logger } from '../../../src/base/system/logger.js';
 import type {
@@ -20,16 +14,9 @@ import type {
 import { createLinuxContainerizer, type LinuxContainerizer } from '../../../src/runtime/linux-containerizer.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
 
-export const isRoot = process.geteuid?.() === 0;
 export const NAMESPACES = ['namespaces/pid', 'namespaces/mnt', 'namespaces/ipc', 'namespaces/uts'] as const;
 export const ACCOUNTING = ['posix/cpu', 'posix/mem'] as const;
 const DEADLINE_MS = 60_000;
-
-/** Compiles the supervisor if its sources are newer. */
-export function buildSupervisor(): void {
-  const script = fileURLToPath(new URL('../../../src/runtime/supervisor/build.mjs', import.meta.url));
-  execFileSync(process.execPath, [script], { stdio: 'inherit' });
-}
 
 /** Waits for a condition; fails with `what` when it does not come true in time. */
 export async function until<T>(

@@ -17,13 +17,12 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
 import { DEFAULT_FIRST_ID } from '../../../src/runtime/user-map.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
@@ -34,19 +33,15 @@ const KINDS = [
   { name: 'with an image, in a user namespace', isolation: [...ALL, 'namespaces/user'], hasImage: true },
 ];
 
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('volumes of the machine: skipped, need root and /bin/busybox');
-
 function volume(host_path: string, container_path: string, mode: mesos.Volume_Mode = 'RW'): mesos.Volume {
   return { host_path, container_path, mode };
 }
 
-describe.skipIf(!canRun)('volumes of the machine', () => {
+describe('volumes of the machine', () => {
   let agent: Agent;
   /** Not on the temporary directory, which may be one that takes no overlay. */
   let dir: string;
 
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     dir = mkdtempSync('/var/tmp/mesoctl-host-volumes-');
     chmodSync(dir, 0o755);

@@ -2,12 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
 import { findIdsLack } from '../../../src/runtime/volumes/ids-in-volumes.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const PLAIN = [...ACCOUNTING, ...NAMESPACES];
@@ -15,15 +14,11 @@ const USERS = [...PLAIN, 'namespaces/user'];
 /** Of some directory service. */
 const ALICE = 1_234_567;
 
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('ids in volumes: skipped, need root and /bin/busybox');
-
-describe.skipIf(!canRun)('persistent volumes with namespaces/user', () => {
+describe('persistent volumes with namespaces/user', () => {
   let agents: Agent[];
   let dir: string;
   let volume: string;
 
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     agents = [];
     dir = mkdtempSync('/var/tmp/mesoctl-ids-');

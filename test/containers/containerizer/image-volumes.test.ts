@@ -4,16 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerRoot, ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
-
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('images as volumes: skipped, need root and /bin/busybox');
 
 const IMAGE: mesos.Image = { type: 'DOCKER', docker: { name: 'data' } };
 
-describe.skipIf(!canRun).each([
+describe.each([
   { name: 'without an image', hasImage: false, more: [] },
   { name: 'with an image of its own', hasImage: true, more: [] },
   { name: 'without an image, in a user namespace', hasImage: false, more: ['namespaces/user'] },
@@ -23,7 +19,6 @@ describe.skipIf(!canRun).each([
   let dir: string;
   let layers: readonly string[];
   beforeEach(async () => {
-    buildSupervisor();
     dir = mkdtempSync('/var/tmp/mesoctl-image-volumes-');
     layers = makeLayers(dir);
     agent = await Agent.open({ isolation: [...ACCOUNTING, ...NAMESPACES, ...more] });

@@ -2,19 +2,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { AGENT_PROGRAM } from './agent-program.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 
-if (!isRoot) console.log('inheritance tests: skipped, they need root');
-
-describe.skipIf(!isRoot)('a task of an agent with limits of its own', () => {
+describe('a task of an agent with limits of its own', () => {
   /** Only its directory and its specs are used: the agent under test is a process that a shell prepared. */
   let fixture: Agent;
   let agent: ChildProcess | undefined;
 
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     fixture = await Agent.open();
     await fixture.containerizer.close();

@@ -2,16 +2,13 @@
 import { existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseMountinfo } from '../../../src/runtime/cgroups/hierarchy.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 
-if (!isRoot) console.log('containerizer isolation tests: skipped, they need root');
-
-describe.skipIf(!isRoot)('isolation', () => {
+describe('isolation', () => {
   let agent: Agent;
-  beforeAll(buildSupervisor);
   afterEach(() => agent.dispose());
 
   async function open(options: Partial<LinuxContainerizerOptions> = {}): Promise<void> {

@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerProcess } from '../../../src/runtime/containerizer.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const VARIANTS = [
@@ -14,12 +14,9 @@ const VARIANTS = [
 ];
 const NAMESPACE_IDS = 'for one in mnt pid ipc uts net user cgroup; do readlink /proc/self/ns/$one; done';
 
-if (!isRoot) console.log('joining containers: skipped, needs root');
-
-describe.skipIf(!isRoot).each(VARIANTS)('a container with $name', ({ isolation }) => {
+describe.each(VARIANTS)('a container with $name', ({ isolation }) => {
   let agent: Agent;
   let task: ContainerProcess;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ isolation });
     task = await agent.shell(`${NAMESPACE_IDS}; echo ready; while [ ! -e stop ]; do sleep 0.01; done`);

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { encodeLaunchPlan, type LaunchPlan } from '../../../src/runtime/launcher/launch-plan.js';
 import {
@@ -16,7 +16,7 @@ import {
   REQUEST,
 } from '../../../src/runtime/launcher/protocol.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
-import { buildSupervisor, findProcesses, until } from './fixture.js';
+import { findProcesses, until } from './fixture.js';
 
 class RawLauncher {
   readonly events: LauncherEvent[] = [];
@@ -51,7 +51,6 @@ class RawLauncher {
 describe('launcher process', () => {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-launcher-'));
   let launcher: RawLauncher;
-  beforeAll(buildSupervisor);
   afterEach(() => launcher.end());
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 

@@ -2,17 +2,15 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { CgroupOwners } from '../../../src/runtime/cgroups/owners.js';
 import type { ContainerProcess } from '../../../src/runtime/containerizer.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 
 const SERVER = `require('node:net').createServer().listen(0, '127.0.0.1', function () { console.log('port ' + this.address().port + '.'); })`;
 
-beforeAll(buildSupervisor);
-
-describe.skipIf(!isRoot)('network/ports (needs root)', () => {
+describe('network/ports', () => {
   let agent: Agent;
   afterEach(() => agent.dispose());
 

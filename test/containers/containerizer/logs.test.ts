@@ -11,14 +11,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Agent, buildSupervisor, isRoot, until } from './fixture.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Agent, until } from './fixture.js';
 
-if (!isRoot) console.log('containerizer log tests: skipped, they need root');
-
-describe.skipIf(!isRoot)('output of tasks', () => {
+describe('output of tasks', () => {
   let agent: Agent;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ maxLogSizeBytes: 1000, maxLogFiles: 2 });
   });

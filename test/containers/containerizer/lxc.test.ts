@@ -3,10 +3,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerProcess, ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { findMissingProgram } from '../../../src/runtime/lxc/programs.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { HALTED, hasBusybox, makeSystemRoot } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isRoot, NAMESPACES } from './fixture.js';
+import { HALTED, makeSystemRoot } from '../../harness/system-root.js';
+import { ACCOUNTING, Agent, findProcesses, NAMESPACES } from './fixture.js';
 import { rootOf } from './image-layers.js';
 import { networks } from './lonely-network.js';
 
@@ -14,15 +13,11 @@ const ISOLATION = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const NAMESPACE_IDS = 'for one in mnt pid ipc uts net cgroup; do readlink /proc/self/ns/$one; done';
 const SIGTERM = 15;
 
-const canRun = isRoot && hasBusybox && findMissingProgram() === undefined;
-if (!canRun) console.log('containers of LXC: skipped, need root, /bin/busybox and lxc');
-
-describe.skipIf(!canRun)('a container of LXC', () => {
+describe('a container of LXC', () => {
   let agent: Agent;
   let dir: string;
   let layers: readonly string[];
   beforeAll(() => {
-    buildSupervisor();
     dir = mkdtempSync('/var/tmp/mesoctl-lxc-');
     layers = [join(dir, 'system')];
     makeSystemRoot(join(dir, 'system'));

@@ -3,20 +3,19 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findCgroupHierarchy } from '../../../src/runtime/cgroups/hierarchy.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
-import { Agent, buildSupervisor, isAlive, isRoot, until } from './fixture.js';
+import { Agent, isAlive, until } from './fixture.js';
 
 const mount = (await findCgroupHierarchy())?.mount;
-if (!isRoot || mount === undefined) console.log('agents side by side: skipped, they need root and cgroup v2');
+if (mount === undefined) console.log('agents side by side: skipped, the kernel has no cgroup v2 hierarchy mounted');
 
-describe.skipIf(!isRoot || mount === undefined)('agents side by side', () => {
+describe.skipIf(mount === undefined)('agents side by side', () => {
   let cgroupsRoot: string;
   let records: string;
   let agents: Agent[];
 
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     records = mkdtempSync(join(tmpdir(), 'mesoctl-records-'));
     cgroupsRoot = `mesoctl-test-${randomUUID().slice(0, 8)}`;

@@ -3,25 +3,22 @@ import { randomUUID } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LaunchPlan } from '../../../src/runtime/launcher/launch-plan.js';
 import { NetworkNamespaces } from '../../../src/runtime/network/namespaces.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
 import { FakeHost } from '../../harness/fake-host.js';
 import { IN_USER_NAMESPACE, runBare, startBare } from './bare-container.js';
-import { buildSupervisor, findProcesses, isAlive, isRoot, until } from './fixture.js';
+import { findProcesses, isAlive, until } from './fixture.js';
 
 const CONTAINERS: readonly (readonly [string, Partial<LaunchPlan>])[] = [
   ['a container', {}],
   ['one in a user namespace', IN_USER_NAMESPACE],
 ];
 
-if (!isRoot) console.log('network namespaces: skipped, needs root');
-
-describe.skipIf(!isRoot)('network namespaces', () => {
+describe('network namespaces', () => {
   let dir: string;
   let namespaces: NetworkNamespaces;
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'mesoctl-network-'));
     namespaces = new NetworkNamespaces(join(dir, 'networks'));

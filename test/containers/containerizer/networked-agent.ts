@@ -34,8 +34,8 @@ export class NetworkedAgent {
   }
 
   /** `settings`: which networks it has, see agent-process.ts. */
-  static async open(settings: object, ...programs: readonly string[]): Promise<NetworkedAgent> {
-    const agent = new NetworkedAgent(await FakeHost.open(...programs), settings);
+  static async open(settings: object): Promise<NetworkedAgent> {
+    const agent = new NetworkedAgent(await FakeHost.open(), settings);
     await agent.start();
     return agent;
   }

@@ -4,10 +4,10 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type { FakeHost } from '../../harness/fake-host.js';
-import { buildSupervisor, isRoot, until } from './fixture.js';
+import { until } from './fixture.js';
 import { NetworkedAgent } from './networked-agent.js';
 
 const VARIANTS = [
@@ -16,21 +16,17 @@ const VARIANTS = [
     kind: 'of plugins',
     settings: { hasPlugins: true },
     count: 100,
-    programs: ['/usr/lib/cni/bridge', 'iptables'],
   },
-  { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: 40, programs: ['nft'] },
+  { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: 40 },
 ];
 const AT_ONCE = 20;
 const ENDED = 10;
 const FIRST_PORT = 31_000;
 
-if (!isRoot) console.log('many tasks on a network: skipped, need root');
-
-describe.skipIf(!isRoot).each(VARIANTS)('many tasks on a network $kind', ({ count, name, programs, settings }) => {
+describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, settings }) => {
   let agent: NetworkedAgent;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
-    agent = await NetworkedAgent.open(settings, ...programs);
+    agent = await NetworkedAgent.open(settings);
     mkdirSync(join(agent.dir, 'cni'));
     writeFileSync(join(agent.dir, 'cni/web.conflist'), JSON.stringify(configuration(join(agent.dir, 'addresses'))));
   });

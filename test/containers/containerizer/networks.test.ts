@@ -5,20 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { hasBusybox } from '../../harness/system-root.js';
-import { buildSupervisor, isRoot, until } from './fixture.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 import { NetworkedAgent, on } from './networked-agent.js';
 import { STEPS } from './test-network.js';
 
 const SIZE = { requests: { cpus: 1, memMb: 96, diskMb: 0 }, limits: {} };
 
-if (!isRoot) console.log('containers with networks of their own: skipped, need root');
-
-describe.skipIf(!isRoot)('containers with networks of their own', () => {
+describe('containers with networks of their own', () => {
   let agent: NetworkedAgent;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await NetworkedAgent.open({ hasNetworks: true });
   });
@@ -76,7 +72,7 @@ describe.skipIf(!isRoot)('containers with networks of their own', () => {
       expect(readFileSync(`/proc/${initPid}/mountinfo`, 'utf8')).not.toContain(join(agent.dir, 'runtime/networks'));
   });
 
-  it.runIf(hasBusybox)('reach each other, in an image as well (needs /bin/busybox)', async () => {
+  it('reach each other, in an image as well', async () => {
     const layers = makeLayers(agent.dir);
     await agent.launch(SERVE, { containerInfo: on('red'), names: ['web'] });
     const script =

@@ -15,7 +15,7 @@ function ask(...fields: readonly string[]): { readonly answers: string; readonly
   return { answers: stdout, status };
 }
 
-it.runIf(process.getuid?.() === 0)('makes devices, with the whole mode (needs root)', () => {
+it('makes devices, with the whole mode', () => {
   expect(ask('mknod', `${dir}/whiteout`, '20000', '0', '0', 'mknod', `${dir}/null`, '20666', '1', '3')).toEqual({
     answers: '0\n0\n',
     status: 0,

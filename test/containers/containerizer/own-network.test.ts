@@ -3,19 +3,16 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { networks } from './lonely-network.js';
 
-if (!isRoot) console.log('own networks: skipped, needs root');
-
-describe.skipIf(!isRoot).each([
+describe.each([
   { name: 'a network of its own', more: [] },
   { name: 'a network and users of its own', more: ['namespaces/user'] },
 ])('a container with $name', ({ more }) => {
   let agent: Agent;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ networks, isolation: [...ACCOUNTING, ...NAMESPACES, ...more] });
   });

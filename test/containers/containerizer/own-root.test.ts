@@ -17,8 +17,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerRoot, ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
@@ -28,15 +27,11 @@ const VARIANTS = [
 ];
 const NOBODY = 'nobody';
 
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('containers with a root of their own: skipped, need root and /bin/busybox');
-
-describe.skipIf(!canRun).each(VARIANTS)('a container with a root of its own and $name', ({ isolation }) => {
+describe.each(VARIANTS)('a container with a root of its own and $name', ({ isolation }) => {
   let agent: Agent;
   let dir: string;
   let layers: readonly string[];
   beforeAll(() => {
-    buildSupervisor();
     // Not on the temporary directory, which may be one that takes no overlay.
     dir = mkdtempSync('/var/tmp/mesoctl-image-');
     layers = makeLayers(dir);

@@ -12,7 +12,7 @@ import { probeTcp } from '../../../src/daemon/agent/shell/checks/tcp-probe.js';
 import { NetworkNamespaces } from '../../../src/runtime/network/namespaces.js';
 import { hasOwnNetwork, PortConnection } from '../../../src/runtime/network/port-connection.js';
 import { type BareContainer, startBare } from './bare-container.js';
-import { buildSupervisor, isRoot, openDescriptors, until } from './fixture.js';
+import { openDescriptors, until } from './fixture.js';
 
 const id = randomUUID();
 const [HTTP, ECHO, HTTP_SIX, HASTY, CLOSED] = [8000, 8001, 8002, 8003, 8004];
@@ -25,16 +25,13 @@ const SERVER = `
   net.createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)).listen(${ECHO}, '127.0.0.1', up);
   net.createServer((socket) => socket.end('go away')).listen(${HASTY}, '127.0.0.1', up);`;
 
-if (!isRoot) console.log('ports of containers: skipped, needs root');
-
-describe.skipIf(!isRoot)('ports in a network of its own', () => {
+describe('ports in a network of its own', () => {
   // Longer than the address of a socket can be.
   const dir = mkdtempSync(join(tmpdir(), `mesoctl-ports-${'long-'.repeat(12)}`));
   const namespaces = new NetworkNamespaces(join(dir, 'networks'));
   let container: BareContainer;
 
   beforeAll(async () => {
-    buildSupervisor();
     container = await startBare(dir, [process.execPath, '-e', SERVER], { network: await namespaces.make(id) });
     await until('the servers listen', () => container.output('stdout') === 'up\n'.repeat(4));
   });

@@ -11,21 +11,18 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createLinuxContainerizer } from '../../../src/runtime/linux-containerizer.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { ACCOUNTING, Agent, buildSupervisor, isAlive, isRoot, NAMESPACES } from './fixture.js';
-
-if (!isRoot) console.log('tests of privileges: skipped, they need root');
+import { ACCOUNTING, Agent, isAlive, NAMESPACES } from './fixture.js';
 
 const SHOW = "sed -nE 's/^(Cap(Inh|Prm|Bnd|Amb)|NoNewPrivs|Seccomp):\\s+0*(.+)$/\\1=\\3/p' /proc/self/status";
 const NET_RAW = 1n << 13n;
 const KILL = 1n << 5n;
 
-describe.skipIf(!isRoot)('what programs of a container may do', () => {
+describe('what programs of a container may do', () => {
   let agent: Agent;
-  beforeAll(buildSupervisor);
   afterEach(() => agent.dispose());
 
   async function open(isolation: readonly string[], options: Partial<LinuxContainerizerOptions> = {}): Promise<void> {

@@ -9,16 +9,14 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ContainerPorts } from '../../../src/runtime/docker/ports/container-ports.js';
 import { FakeHost } from '../../harness/fake-host.js';
-import { buildSupervisor, isRoot, until } from './fixture.js';
+import { until } from './fixture.js';
 
 /** Its cgroups have that in their names, as those of everybody have. */
 const ID = '0::';
 const PORT = 8000;
 const SERVER = `require('node:net').createServer((socket) => socket.end('hello')).listen(${PORT}, '127.0.0.1', () => console.log('up'))`;
 
-if (!isRoot) console.log('ports of containers of others: skipped, needs root');
-
-describe.skipIf(!isRoot)('ports of a container of somebody else', () => {
+describe('ports of a container of somebody else', () => {
   let directory: string;
   let ports: ContainerPorts;
   let host: FakeHost;
@@ -26,7 +24,6 @@ describe.skipIf(!isRoot)('ports of a container of somebody else', () => {
   let pid: number;
 
   beforeAll(async () => {
-    buildSupervisor();
     directory = mkdtempSync(join(tmpdir(), 'mesoctl-ports-'));
     ports = new ContainerPorts(directory);
     host = await FakeHost.open();

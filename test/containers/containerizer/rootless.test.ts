@@ -5,18 +5,15 @@ import { chmodSync, chownSync, cpSync, mkdtempSync, readFileSync, rmSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { hasBusybox } from '../../harness/system-root.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AGENT_PROGRAM } from './agent-program.js';
-import { buildSupervisor, isRoot, until } from './fixture.js';
+import { until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const NOBODY = 65534;
-if (!isRoot) console.log('rootless containerizer tests: skipped, only root can become another user');
 
-describe.skipIf(!isRoot)('an agent without root', () => {
+describe('an agent without root', () => {
   let dir: string;
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'mesoctl-rootless-'));
     chownSync(dir, NOBODY, NOBODY);
@@ -99,7 +96,7 @@ describe.skipIf(!isRoot)('an agent without root', () => {
     await until('the agent ends', () => agent.child.exitCode !== null);
   });
 
-  it.skipIf(!hasBusybox)('runs tasks in images, whose files are all its own (needs /bin/busybox)', async () => {
+  it('runs tasks in images, whose files are all its own', async () => {
     const agent = start([
       'posix/cpu',
       'posix/mem',

@@ -1,15 +1,11 @@
 /** Volumes that show a secret: a file of the task's user, of which the machine keeps nothing. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
-
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('secrets as volumes: skipped, need root and /bin/busybox');
 
 const ALL = [...ACCOUNTING, ...NAMESPACES];
 
@@ -18,10 +14,9 @@ function secretAt(container_path: string, text: string): mesos.Volume {
   return { container_path, mode: 'RO', source: { type: 'SECRET', secret } };
 }
 
-describe.skipIf(!canRun)('volumes that show a secret', () => {
+describe('volumes that show a secret', () => {
   let agent: Agent;
   let dir: string;
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     dir = mkdtempSync('/var/tmp/mesoctl-secrets-');
   });

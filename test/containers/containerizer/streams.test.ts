@@ -2,15 +2,13 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerProcess, StreamsSpec } from '../../../src/runtime/containerizer.js';
 import type { ContainerStreams } from '../../../src/runtime/streams/container-streams.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const SIZE = { rows: 31, columns: 97 };
-
-if (!isRoot) console.log('streams of containers: skipped, needs root');
 
 /** A program and what was read of it. */
 class Used {
@@ -30,14 +28,13 @@ class Used {
   }
 }
 
-describe.skipIf(!isRoot).each([
+describe.each([
   { name: 'all namespaces', isolation: ALL },
   { name: 'a user namespace', isolation: [...ALL, 'namespaces/user'] },
   { name: 'a cgroup only', isolation: [...ACCOUNTING] },
 ])('in a container with $name', ({ isolation }) => {
   let agent: Agent;
   let task: ContainerProcess;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ isolation });
     task = await agent.shell('echo ready; exec sleep 1000');

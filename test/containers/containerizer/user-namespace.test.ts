@@ -5,21 +5,16 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { DEFAULT_FIRST_ID } from '../../../src/runtime/user-map.js';
-import { hasBusybox } from '../../harness/system-root.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const ISOLATION = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup', 'namespaces/user'];
 const SECRET = '/var/tmp/mesoctl-secret-of-root';
 
-const canRun = isRoot && hasBusybox;
-if (!canRun) console.log('user namespaces of root: skipped, need root and /bin/busybox');
-
-describe.skipIf(!canRun)('root in a container with namespaces/user', () => {
+describe('root in a container with namespaces/user', () => {
   let agent: Agent;
   let dir: string;
   beforeAll(() => {
-    buildSupervisor();
     dir = mkdtempSync('/var/tmp/mesoctl-user-namespace-');
     writeFileSync(SECRET, 'secret\n', { mode: 0o600 });
   });

@@ -15,20 +15,17 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { ACCOUNTING, Agent, buildSupervisor, isRoot, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 
-if (!isRoot) console.log('containerizer volume tests: skipped, they need root');
-
-describe.skipIf(!isRoot)('volumes', () => {
+describe('volumes', () => {
   let agent: Agent;
   let scratch: string;
 
-  beforeAll(buildSupervisor);
   beforeEach(() => {
     scratch = mkdtempSync(join(tmpdir(), 'mesoctl-volumes-'));
   });

@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync,
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerProcess, ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { ACCOUNTING, Agent, buildSupervisor, findProcesses, isAlive, isRoot, NAMESPACES, until } from './fixture.js';
+import { ACCOUNTING, Agent, findProcesses, isAlive, NAMESPACES, until } from './fixture.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const VARIANTS = [
@@ -20,13 +20,10 @@ const VARIANTS = [
 ];
 const SIZE = { requests: { cpus: 1, memMb: 96, diskMb: 0 }, limits: {} };
 
-if (!isRoot) console.log('containers in others: skipped, needs root');
-
-describe.skipIf(!isRoot).each(VARIANTS)('containers in one without a process, with $name', (variant) => {
+describe.each(VARIANTS)('containers in one without a process, with $name', (variant) => {
   const { cgroupMount, isolation } = variant;
   let agent: Agent;
   let within: NonNullable<ContainerSpec['within']>;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ cgroupMount, isolation });
     within = { containerId: randomUUID(), size: SIZE };
@@ -140,10 +137,9 @@ describe.skipIf(!isRoot).each(VARIANTS)('containers in one without a process, wi
   });
 });
 
-describe.skipIf(!isRoot).each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', ({ isolation }) => {
+describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', ({ isolation }) => {
   let agent: Agent;
   let outer: ContainerProcess;
-  beforeAll(buildSupervisor);
   beforeEach(async () => {
     agent = await Agent.open({ isolation });
     outer = await agent.shell('echo ready; sleep 100');

@@ -23,7 +23,7 @@ describe('the network bridge', () => {
 
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), 'mesoctl-bridge-'));
-    machine = await FakeHost.open('nft');
+    machine = await FakeHost.open();
     neighbour = await FakeHost.open();
     machine.connect(neighbour, 'lan0', `${MACHINE}/24`, `${NEIGHBOUR}/24`);
     agent = startAgent('one');

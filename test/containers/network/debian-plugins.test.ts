@@ -16,7 +16,7 @@ interface Attached extends AttachedInterface {
   readonly plan: unknown;
 }
 
-describe.skipIf(process.geteuid?.() !== 0)("Debian's plugins (needs root)", () => {
+describe("Debian's plugins", () => {
   let plugins: FakeHostPlugins;
   let networks: Networks;
   let network: Network;

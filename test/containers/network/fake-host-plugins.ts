@@ -31,7 +31,7 @@ export class FakeHostPlugins {
   }
 
   static async open(): Promise<FakeHostPlugins> {
-    const host = await FakeHost.open(join(PLUGINS, 'bridge'), 'iptables');
+    const host = await FakeHost.open();
     return new FakeHostPlugins(host, mkdtempSync(join(tmpdir(), 'mesoctl-cni-')));
   }
 

@@ -1,6 +1,5 @@
 import { describe } from 'vitest';
 import { describeEngine } from './engine.js';
-import { canRunDocker, startDocker, startFake } from './engines.js';
+import { startFake } from './engines.js';
 
 describe('the fake engine', () => describeEngine(startFake));
-describe.skipIf(!canRunDocker)('Docker (needs root)', () => describeEngine(() => startDocker()));

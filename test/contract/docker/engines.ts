@@ -3,13 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
-import { DOCKER_PROGRAMS, DockerEngine } from '../../harness/docker-engine.js';
+import { DockerEngine } from '../../harness/docker-engine.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { FakeHost } from '../../harness/fake-host.js';
 import type { EngineUnderTest } from './engine.js';
-
-/** Docker itself is for root only. */
-export const canRunDocker = process.geteuid?.() === 0;
 
 export async function startFake(): Promise<EngineUnderTest> {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-engine-'));
@@ -28,8 +25,11 @@ export async function startFake(): Promise<EngineUnderTest> {
 export async function startDocker(
   ...args: readonly string[]
 ): Promise<EngineUnderTest & { readonly docker: DockerEngine; readonly host: FakeHost }> {
-  const host = await FakeHost.open(...DOCKER_PROGRAMS);
-  const docker = await DockerEngine.start(host, ...args);
+  const host = await FakeHost.open();
+  const docker = await DockerEngine.start(host, ...args).catch(async (error: unknown) => {
+    await host.close();
+    throw error;
+  });
   return {
     docker,
     host,
