@@ -1,7 +1,8 @@
-/** Runs the command line as its users do, with stdout and stderr apart. */
+/** Runs the built command line and captures stdout and stderr separately. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { WITHOUT_SERVICES } from '../harness/cluster.mjs';
-import { mesoctlPath, until } from '../harness/process.mjs';
+import { join } from 'node:path';
+import { cleanEnvironment } from '../harness/cluster.mjs';
+import { mesoctlPath, projectRoot, until } from '../harness/process.mjs';
 
 export interface CliResult {
   /** Exit status as a shell shows it: 128 plus the signal that ended it. */
@@ -13,6 +14,14 @@ export interface CliResult {
 
 const SIGNAL_NUMBERS: Readonly<Record<string, number>> = { SIGINT: 2, SIGKILL: 9, SIGTERM: 15 };
 
+type Environment = Readonly<Record<string, string>>;
+
+function commandEnvironment(env: Environment): NodeJS.ProcessEnv {
+  const { NO_COLOR: _noColor, FORCE_COLOR: _forceColor, ...inherited } = cleanEnvironment();
+  return { ...inherited, ...env };
+}
+
+/** One command in a process of its own. */
 export class CliRun {
   readonly child: ChildProcess;
   readonly done: Promise<CliResult>;
@@ -21,12 +30,9 @@ export class CliRun {
 
   /** `uid`: run as that user and group. `input`: what stdin holds; undefined: nothing at all. */
   constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, uid?: number, input?: string) {
-    const kept = Object.entries(process.env).filter(
-      ([name]) => !/^(MESOS_|MESOCTL_|NODE_OPTIONS$|NO_COLOR$|FORCE_COLOR$)/.test(name),
-    );
     const started = performance.now();
     this.child = spawn(process.execPath, [mesoctlPath, ...args], {
-      env: { ...Object.fromEntries(kept), ...WITHOUT_SERVICES, ...env },
+      env: commandEnvironment(env),
       stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
       ...(uid === undefined ? {} : { uid, gid: uid }),
     });
@@ -58,6 +64,83 @@ export class CliRun {
   }
 }
 
-export function mesoctl(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<CliResult> {
+/** Runs one command in a process of its own. */
+export function mesoctl(args: readonly string[], env?: Environment): Promise<CliResult> {
   return new CliRun(args, env).done;
+}
+
+export interface CommandHostOptions {
+  /** The installation whose commands run. Default: this checkout. */
+  readonly root?: string;
+  /** The program and arguments that start Node. */
+  readonly node?: readonly string[];
+  readonly cwd?: string;
+  /** Variables of every command. */
+  readonly env?: Environment;
+}
+
+/**
+ * Runs commands of the built command line in one long-lived process (command-host.mjs). Starting Node and loading the program
+ * costs about ten times as much CPU as a typical command, so tables of cases should use this class.
+ *
+ * Commands may run concurrently. Their stdin is empty. Use `CliRun` for daemons and for tests of signals, pipes, stdin or live
+ * output. The process starts with the first command; call `stop` in `afterAll`.
+ */
+export class CommandHost {
+  readonly #options: CommandHostOptions;
+  readonly #pending = new Map<number, (result: Omit<CliResult, 'elapsedMs'> | Error) => void>();
+  #host: { readonly child: ChildProcess; readonly closed: Promise<void> } | undefined;
+  #nextId = 0;
+
+  constructor(options: CommandHostOptions = {}) {
+    this.#options = options;
+  }
+
+  readonly run = (args: readonly string[], env: Environment = {}): Promise<CliResult> => {
+    this.#host ??= this.#start();
+    const id = this.#nextId++;
+    const started = performance.now();
+    this.#host.child.send({ id, args, env: commandEnvironment({ ...this.#options.env, ...env }) });
+    return new Promise((resolve, reject) => {
+      this.#pending.set(id, (result) => {
+        this.#pending.delete(id);
+        if (result instanceof Error) reject(result);
+        else resolve({ ...result, elapsedMs: performance.now() - started });
+      });
+    });
+  };
+
+  readonly stop = async (): Promise<void> => {
+    this.#pending.clear();
+    this.#host?.child.kill('SIGKILL');
+    await this.#host?.closed;
+  };
+
+  #start() {
+    const { root = projectRoot, node = [process.execPath], cwd, env = {} } = this.#options;
+    const [command = '', ...args] = [...node, join(projectRoot, 'test/e2e/command-host.mjs'), root];
+    const child = spawn(command, args, { cwd, env: commandEnvironment(env), stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+    let output = '';
+    const record = (text: unknown) => {
+      output += String(text);
+    };
+    child.stdout?.on('data', record);
+    child.stderr?.on('data', record);
+    child.on('error', record);
+    child.on('message', (message) => {
+      const { id, ...result } = message as { id: number } & Omit<CliResult, 'elapsedMs'>;
+      // Output that bypasses the streams of a command, such as a warning of Node, must not escape the assertions.
+      this.#pending.get(id)?.({ ...result, stderr: result.stderr + output });
+      output = '';
+    });
+    const closed = new Promise<void>((resolve) => {
+      child.once('close', (code, signal) => {
+        this.#host = undefined;
+        const error = new Error(`The command host exited with ${code ?? signal}:\n${output}`);
+        for (const settle of this.#pending.values()) settle(error);
+        resolve();
+      });
+    });
+    return { child, closed };
+  }
 }

@@ -19,7 +19,7 @@ export interface DaemonOptions {
   /** Names the log, the ready file and the default work directory inside the scratch directory. */
   readonly name?: string | undefined;
   readonly workDir?: string | undefined;
-  /** Default 0: any free port. */
+  /** Default: a port from `freePorts`, which stays reserved while the daemon restarts. */
   readonly port?: number | undefined;
   /** More command-line arguments. */
   readonly args?: readonly string[] | undefined;
@@ -85,10 +85,13 @@ export interface Cluster {
 }
 
 export function startMaster(options?: DaemonOptions): Promise<Daemon>;
+/** Reserves distinct free ports of 127.0.0.1, which no other test process is given. The port 10 above each is free as well. */
 export function freePorts(count: number): Promise<number[]>;
 /** m1, m2, ... of one cluster. */
 export function startMasters(count: number, options?: DaemonOptions): Promise<Daemon[]>;
 export function startAgent(options: AgentOptions): Promise<Daemon>;
+/** Resolves once every running agent of an unsecured cluster is active. An agent is ready before it has registered. */
+export function untilAgentsActive(cluster: Cluster): Promise<void>;
 export function startCluster(options?: {
   /** Default 1. */
   readonly agents?: number | undefined;

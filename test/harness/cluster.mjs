@@ -5,7 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { mesoctlPath, readReadyFile, StartedProcess, sweep } from './process.mjs';
+import { get } from './api.mjs';
+import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from './process.mjs';
 
 const READY_DEADLINE_MS = 60_000;
 const REDUCED_ISOLATION =
@@ -53,7 +54,7 @@ class Daemon {
   async start(extraArgs = []) {
     const spec = this.#spec;
     rmSync(spec.readyFile, { force: true });
-    const port = this.port ?? spec.port;
+    const port = this.port ?? spec.port ?? (await this.#choosePort());
     this.#process = new StartedProcess({
       name: spec.name,
       logPath: spec.logPath,
@@ -69,7 +70,7 @@ class Daemon {
         ...spec.args,
         ...extraArgs,
       ],
-      env: spec.env,
+      env: { ...this.#servicesEnvironment([...spec.args, ...extraArgs]), ...spec.env },
     });
     try {
       this.ready = await readReadyFile(this.#process, spec.readyFile, spec.deadlineMs);
@@ -84,7 +85,23 @@ class Daemon {
     return this;
   }
 
-  /** A master that began on any port is given that one again, and would take the tenth above it for Raft, which anybody may have. */
+  /**
+   * Returns a reserved port, so that no other test can take it while the daemon restarts. An agent that has run in its work
+   * directory before gets port 0, with which it reuses the port in its checkpoint.
+   */
+  async #choosePort() {
+    if (this.kind === 'agent' && existsSync(join(this.workDir, 'checkpoint'))) return 0;
+    return (await freePorts(1))[0];
+  }
+
+  /** Keeps the services API off its default port 8080, unless the test has chosen the port of the master. */
+  #servicesEnvironment(args) {
+    const hasServices =
+      this.#spec.env.MESOS_SERVICES !== 'false' || args.some((arg) => /^--(services|dns-port)/.test(arg));
+    return this.kind === 'master' && this.#spec.port === undefined && hasServices ? { MESOS_SERVICES_PORT: '0' } : {};
+  }
+
+  /** A master that started with port 0 restarts on its actual port. Without this flag its Raft port would change. */
   #raftPortArgs(given) {
     const isChosen = this.#spec.port !== 0 || given.some((arg) => /^--(raft.port|peers)/.test(arg));
     const before = this.ready?.raftAddress;
@@ -148,7 +165,7 @@ function daemonSpec(kind, command, options) {
     workDir,
     readyFile: join(scratchDir, `${name}.ready.json`),
     logPath: join(scratchDir, `${name}.log`),
-    port: options.port ?? 0,
+    port: options.port,
     args: options.args ?? [],
     nodeArgs: options.nodeArgs ?? [],
     launcher: options.launcher ?? [],
@@ -166,20 +183,70 @@ export async function startMaster(options = {}) {
   return master.start();
 }
 
-/** Free ports of 127.0.0.1, each another one. Somebody else could take one before it is used: nobody else runs here. */
-export async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, () => {
-      const server = createServer();
-      return new Promise((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(0, '127.0.0.1', () => resolve(server));
-      });
-    }),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+/**
+ * Test ports lie above the service ports of apps (up to 20000), and below both the ports that agents offer (from 31000)
+ * and the ephemeral range (from 32768), so the kernel never assigns one. The range is divided into blocks. A process owns a
+ * block while it listens on the block's last port; that lock disappears with the process.
+ */
+const FIRST_PORT = 20_480;
+const BLOCK_SIZE = 64;
+const BLOCK_COUNT = 164;
+/** A process that owns this many blocks starts again with its oldest port. */
+const MAX_BLOCKS_PER_PROCESS = 8;
+/** The ports of a block that are handed out. The port 10 above each stays unused, because it is a master's default Raft port. */
+const BLOCK_OFFSETS = Array.from({ length: 60 }, (_, offset) => offset).filter((offset) => offset % 20 < 10);
+
+const ownedPorts = [];
+let nextPortIndex = 0;
+let lastReservation = Promise.resolve();
+
+/** Resolves with a server on the port, or with undefined if the port is in use. */
+function tryListen(port) {
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy());
+    server.once('error', (error) => (error.code === 'EADDRINUSE' ? resolve(undefined) : reject(error)));
+    server.listen(port, '127.0.0.1', () => resolve(server));
+  });
+}
+
+async function isPortFree(port) {
+  const server = await tryListen(port);
+  if (server !== undefined) await new Promise((resolve) => server.close(resolve));
+  return server !== undefined;
+}
+
+/** The search starts at a random block, so that a block is rarely reused soon after its owner has exited. */
+async function claimBlock() {
+  const start = Math.floor(Math.random() * BLOCK_COUNT);
+  for (let i = 0; i < BLOCK_COUNT; i++) {
+    const base = FIRST_PORT + ((start + i) % BLOCK_COUNT) * BLOCK_SIZE;
+    const lock = await tryListen(base + BLOCK_SIZE - 1);
+    if (lock === undefined) continue;
+    lock.unref();
+    ownedPorts.push(...BLOCK_OFFSETS.map((offset) => base + offset));
+    return;
+  }
+  throw new Error(`Cannot reserve test ports: all ${BLOCK_COUNT} blocks from port ${FIRST_PORT} are in use`);
+}
+
+async function reservePorts(count) {
+  const capacity = MAX_BLOCKS_PER_PROCESS * BLOCK_OFFSETS.length;
+  const ports = [];
+  for (let tried = 0; ports.length < count; tried++) {
+    if (tried === capacity) throw new Error(`Cannot reserve ${count} test ports: only ${ports.length} are free`);
+    if (nextPortIndex === ownedPorts.length) await claimBlock();
+    const port = ownedPorts[nextPortIndex];
+    nextPortIndex = (nextPortIndex + 1) % capacity;
+    if ((await isPortFree(port)) && (await isPortFree(port + 10))) ports.push(port);
+  }
   return ports;
+}
+
+/** Reserves distinct free ports of 127.0.0.1, which no other test process is given. The port 10 above each is free as well. */
+export function freePorts(count) {
+  const reservation = lastReservation.then(() => reservePorts(count));
+  lastReservation = reservation.catch(() => undefined);
+  return reservation;
 }
 
 /** `count` masters m1, m2, ... of one cluster, in one scratch directory. None needs to lead when this resolves. */
@@ -246,6 +313,20 @@ export async function startCluster(options = {}) {
     throw error;
   }
   return cluster;
+}
+
+/** Resolves once every running agent of an unsecured cluster is active. An agent is ready before it has registered. */
+export async function untilAgentsActive(cluster) {
+  const count = cluster.agents.filter((agent) => agent.running).length;
+  const isActiveAt = async (master) => {
+    const { status, text } = await get(`${master.url}/slaves`);
+    return status === 200 && JSON.parse(text).slaves.filter(({ active }) => active).length >= count;
+  };
+  await until(
+    `${count} agents are active`,
+    async () => (await Promise.all(cluster.masters.filter(({ running }) => running).map(isActiveAt))).includes(true),
+    { explain: cluster.logs },
+  );
 }
 
 async function stopCluster(cluster) {

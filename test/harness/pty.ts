@@ -23,7 +23,9 @@ function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): Record<
   const kept = Object.entries(process.env).filter(
     ([name, value]) =>
       value !== undefined &&
-      !/^(MESOS_|MESOCTL_|INK_|NODE_ENV$|NODE_OPTIONS$|CI$|NO_COLOR$|FORCE_COLOR$|DEV$|VITEST)/.test(name),
+      !/^(MESOS_|MESOCTL_|INK_|NODE_ENV$|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$|CI$|NO_COLOR$|FORCE_COLOR$|DEV$|VITEST)/.test(
+        name,
+      ),
   );
   return { ...(Object.fromEntries(kept) as Record<string, string>), TERM: 'xterm-256color', LANG: 'C.UTF-8', ...extra };
 }
