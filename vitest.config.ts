@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { commitSeed } from './test/harness/commit-seed.js';
 import { foldersOf, TIERS } from './test/tiers.mjs';
+import { compiledWorkers } from './tools/test/compiled-workers.mjs';
 import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
 import { NO_RERUN_TAG } from './tools/test/results.mjs';
 import { TierSequencer } from './tools/test/sequencer.mjs';
@@ -25,6 +26,7 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
 }
 
 export default defineConfig({
+  plugins: [compiledWorkers],
   test: {
     // These timeouts only detect hangs. Test files run concurrently, so any of them can be slowed down severalfold.
     testTimeout: 120_000,
