@@ -8,8 +8,6 @@ import type { Logger } from '../../src/base/system/logger.js';
 import type { MasterConfig } from '../../src/daemon/config/master-config.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { parseAcls } from '../../src/security/rules/acls.js';
-import { freePorts } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
 import { silentLogger } from '../unit/http/fixture.js';
 import { ask, Framework, masterConfig, post } from './bad-input-fixture.js';
 
@@ -91,26 +89,6 @@ describe('a master that demands credentials', () => {
     expect((await ask(port, { method: 'DELETE', path: '/state', headers: as('old:pw') })).status).toBe(405);
     expect((await post(port, '/api/v1', { type: 'GET_STATE' }, as('old:pw'))).status).toBe(200);
     expect((await post(port, '/api/v1/scheduler', { type: 'REVIVE' }, as('old:pw'))).status).toBe(400);
-  });
-});
-
-test('a master that does not lead asks who it is before it says who does', async () => {
-  const [one = 0, two = 0] = await freePorts(2);
-  const peers = [
-    { name: 'm1', address: `127.0.0.1:${one}` },
-    { name: 'm2', address: `127.0.0.1:${two}` },
-  ];
-  const over = { ...DEMANDING, credentials: credentials('followers', 'old pw\n'), peers };
-  const both = await Promise.all([start({ ...over, raftPort: one }), start({ ...over, name: 'm2', raftPort: two })]);
-  await until('one leads and the other knows it', async () => {
-    const answers = await Promise.all(both.map(({ address }) => get(address.port, '/state', as('old:pw'))));
-    const statuses = answers.map(({ status }) => status);
-    if (!statuses.includes(200) || !statuses.includes(307)) return false;
-    const follower = both[statuses.indexOf(307)]?.address.port ?? 0;
-    const leader = both[statuses.indexOf(200)]?.address.port ?? 0;
-    expect(answers[statuses.indexOf(307)]?.headers.location).toBe(`//127.0.0.1:${leader}/state`);
-    expect((await get(follower, '/state')).status).toBe(401);
-    return true;
   });
 });
 

@@ -176,7 +176,10 @@ describe('a secured cluster', () => {
   const own = identityOf(newAuthority(), 'agent');
   let cluster: SecuredCluster;
   beforeAll(async () => {
-    cluster = await SecuredCluster.start({ masterArgs: ['--no-authenticate-frameworks'] });
+    cluster = await SecuredCluster.start({
+      masterArgs: ['--no-authenticate-frameworks', '--allocation-interval', '100ms'],
+      agentArgs: ['--no-switch-user'],
+    });
   });
   afterAll(() => cluster?.stop());
 

@@ -1,6 +1,6 @@
 // The extension API over real HTTP, in both formats: one stream tells the whole story of a task, an agent and a framework,
 // KILL_TASK ends a task of somebody else, FIND knows what was meant; and a mirror of the stream is what GET_STATE says.
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Disconnected } from '../../src/client/subscription.js';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
@@ -10,7 +10,10 @@ import { until } from '../harness/process.mjs';
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:2;mem:512;ports:[31000-31009]' } });
+  cluster = await startCluster({
+    master: { args: ['--allocation-interval', '100ms'] },
+    agent: { resources: 'cpus:2;mem:512;ports:[31000-31009]', args: ['--no-switch-user'] },
+  });
 });
 afterAll(() => cluster?.stop());
 
@@ -174,24 +177,6 @@ describe.each(['json', 'protobuf'] as const)('in %s', (format) => {
     expect(stream.events.filter(({ type }) => type === 'DISCONNECTED')).toEqual([]);
   });
 
-  it('says when an agent is killed, and when it is back', async () => {
-    const stream = watch({ kinds: ['AGENTS'] });
-    await stream.waitFor('the snapshot', ({ type }) => type === 'SNAPSHOT_END');
-    const agent = await cluster.addAgent({ name: `victim-${format}`, resources: 'cpus:1;mem:64' });
-    const states = () =>
-      stream.events.flatMap((event) => ('agents_updated' in event ? (event.agents_updated?.agents ?? []) : []));
-    const isNow = (state: api.Agent_State) =>
-      until(`it is ${state}`, () => states().findLast(({ port }) => port === agent.port)?.state === state);
-    await isNow('ACTIVE');
-    await agent.kill();
-    await isNow('DISCONNECTED');
-    await agent.restart();
-    await isNow('ACTIVE');
-    await agent.unregister();
-    const gone = await stream.waitFor('its end', ({ agent_removed }) => agent_removed);
-    expect(gone.reason).toBe('UNREGISTERED');
-  });
-
   it('gives a snapshot that agrees with GET_STATE', async () => {
     const snapshot = watch({ snapshot_only: true });
     await snapshot.ended;
@@ -207,6 +192,36 @@ describe.each(['json', 'protobuf'] as const)('in %s', (format) => {
       ids([...tasks, ...completed_tasks].map(({ task_id }) => task_id)),
     );
   });
+});
+
+it('reports in JSON and in protobuf that an agent was killed, came back and unregistered', async () => {
+  const streams = (['json', 'protobuf'] as const).map((format) => {
+    const operator = new OperatorClient({ masters: cluster.master.address, format });
+    const stream = new Watch(operator, { kinds: ['AGENTS'] });
+    onTestFinished(async () => {
+      await stream.close();
+      operator.close();
+    });
+    return stream;
+  });
+  for (const stream of streams) await stream.waitFor('the snapshot', ({ type }) => type === 'SNAPSHOT_END');
+  const agent = await cluster.addAgent({ name: 'victim', resources: 'cpus:1;mem:64' });
+  const stateIn = ({ events }: Watch) =>
+    events
+      .flatMap((event) => ('agents_updated' in event ? (event.agents_updated?.agents ?? []) : []))
+      .findLast(({ port }) => port === agent.port)?.state;
+  const isNow = (state: api.Agent_State) =>
+    until(`the agent is ${state}`, () => streams.every((stream) => stateIn(stream) === state));
+  await isNow('ACTIVE');
+  await agent.kill();
+  await isNow('DISCONNECTED');
+  await agent.restart();
+  await isNow('ACTIVE');
+  await agent.unregister();
+  for (const stream of streams) {
+    const removed = await stream.waitFor('the removal', ({ agent_removed }) => agent_removed);
+    expect(removed.reason).toBe('UNREGISTERED');
+  }
 });
 
 it('comes from the master that lives: a killed one is missed and its successor found', async () => {

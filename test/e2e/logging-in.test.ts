@@ -1,18 +1,23 @@
 /** A secured cluster as people meet it: the first admin, a login, every kind of command about tasks, and clients without TLS. */
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAgent, startMaster } from '../harness/cluster.mjs';
-import { projectRoot, StartedProcess, sweep, until } from '../harness/process.mjs';
-import { CliRun, mesoctl } from './cli-process.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { CreateToken } from '../../src/wire/gen/mesoctl-security.js';
+import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
+import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
+import { SecuredCluster } from '../harness/secured-cluster.js';
+import { CliRun, CommandHost } from './cli-process.js';
 
-const NOBODY = 65_534;
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 let home: string;
-let master: Awaited<ReturnType<typeof startMaster>>;
-let agent: Awaited<ReturnType<typeof startAgent>>;
+let cluster: SecuredCluster;
+let master: Daemon;
+let agent: Daemon;
 /** Whoever owns the master. */
 let admin: Readonly<Record<string, string>>;
 /** Somebody who logs in. */
@@ -24,47 +29,28 @@ async function must(args: readonly string[], env: Readonly<Record<string, string
   return stdout.trim();
 }
 
+/** Creates a token through the API, for tests whose subject is not `token create`. */
+async function createToken(create_token: CreateToken): Promise<string> {
+  const { created_token } = await cluster.administer({ type: 'CREATE_TOKEN', create_token });
+  return created_token?.secret ?? '';
+}
+
 beforeAll(async () => {
-  home = mkdtempSync(join(tmpdir(), 'mesoctl-login-'));
-  master = await startMaster({ args: ['--security', 'required'] });
+  cluster = await SecuredCluster.start({ agents: 0, masterArgs: ['--allocation-interval', '100ms'] });
+  master = cluster.master;
+  home = mkdtempSync(join(cluster.daemons.scratchDir, 'home-'));
   admin = { XDG_CONFIG_HOME: join(home, 'admin'), MESOCTL_ADMIN_SOCKET: join(master.workDir, 'security/admin.sock') };
   ann = { XDG_CONFIG_HOME: join(home, 'ann'), XDG_STATE_HOME: home };
   const token = await must(['token', 'create', '--join', 'agent'], admin);
-  agent = await startAgent({ master: master.address, args: ['--token', token], resources: 'cpus:2;mem:512;disk:512' });
-  const annsToken = await must(['user', 'create', 'ann', '--level', 'operate', '--run-as', 'root'], admin);
+  agent = await cluster.daemons.addAgent({ args: ['--token', token], resources: 'cpus:2;mem:512;disk:512' });
+  const annsToken = await must(['user', 'create', 'ann', '--level', 'operate', '--run-as', userInfo().username], admin);
   writeFileSync(join(home, 'ann.token'), annsToken);
   const first = await mesoctl(['login', master.address, '--token-file', join(home, 'ann.token')], ann);
   expect(first.status).toBe(5);
   const [, ca = ''] = /--ca ([0-9A-F]{64})/.exec(first.stderr) ?? [];
   await must(['login', master.address, '--token-file', join(home, 'ann.token'), '--ca', ca], ann);
 });
-afterAll(async () => {
-  await agent?.unregister();
-  await master?.stop();
-  if (agent !== undefined) await sweep(agent.scratchDir);
-  if (master !== undefined) await sweep(master.scratchDir);
-  rmSync(home, { recursive: true, force: true });
-});
-
-describe('whoever owns a master', () => {
-  it.skipIf(process.getuid?.() !== 0)(
-    'is its admin before there are users, and others are not (needs root)',
-    async () => {
-      await must(['user', 'create', 'adm', '--level', 'admin'], admin);
-      chmodSync(home, 0o755);
-      const { status, stderr } = await new CliRun(
-        ['user', 'create', 'eve', '--level', 'admin'],
-        { ...admin, HOME: home },
-        NOBODY,
-      ).done;
-      expect({ status, stderr }).toMatchObject({ status: 4 });
-      expect(JSON.parse(await must(['user', 'list', '--json'], admin))).toMatchObject([
-        { name: 'adm' },
-        { name: 'ann' },
-      ]);
-    },
-  );
-});
+afterAll(() => cluster?.stop());
 
 it('beside a master a token is enough to come as somebody else', async () => {
   expect(await must(['whoami'], { ...admin, MESOCTL_TOKEN_FILE: join(home, 'ann.token') })).toMatch(/^ann\b/m);
@@ -97,7 +83,7 @@ describe('whoever has logged in', () => {
   it('has done so by password, if there is one', async () => {
     const password = 'correct horse battery\n';
     const eve = { XDG_CONFIG_HOME: join(home, 'eve'), XDG_STATE_HOME: join(home, 'eve') };
-    await must(['user', 'create', 'eve', '--level', 'view'], admin);
+    await cluster.administer({ type: 'SET_USER', set_user: { name: 'eve', create: true, level: 'VIEW' } });
     const set = await new CliRun(['user', 'set', 'eve', '--password'], admin, undefined, password).done;
     expect(set).toMatchObject({ status: 0 });
     const login = (typed: string) => {
@@ -113,8 +99,9 @@ describe('whoever has logged in', () => {
     const ca = join(home, 'ann/mesoctl', `${await must(['context', 'show', '-o', 'name'], ann)}.pem`);
     const env = { ...ann, MESOCTL_CA_FILE: ca, MESOCTL_TOKEN_FILE: join(home, 'short') };
     writeFileSync(env.MESOCTL_TOKEN_FILE, await must(['token', 'create', '--ttl', '1secs'], ann));
+    const expiryMs = Date.now() + 1000;
     const list = () => mesoctl(['--master', master.address, 'task', 'list'], env);
-    await until('the token has ended', async () => (await list()).status !== 0);
+    await until('the token has expired', () => Date.now() > expiryMs);
     expect(await list()).toMatchObject({ status: 4, stderr: expect.stringContaining('AUTH_EXPIRED 4') });
     const token = await must(['token', 'create'], ann);
     writeFileSync(env.MESOCTL_TOKEN_FILE, token);
@@ -125,6 +112,7 @@ describe('whoever has logged in', () => {
 
   it('lends the login to a framework that knows neither TLS nor tokens', async () => {
     const proxy = new CliRun(['proxy', '--listen', '127.0.0.1:0'], ann);
+    onTestFinished(() => void proxy.child.kill('SIGKILL'));
     await proxy.shows('stderr', 'has the rights of ann (operate)');
     const framework = new StartedProcess({
       name: 'mesos-framework',
@@ -150,7 +138,7 @@ describe('whoever has logged in', () => {
 /** Of the stream of a new framework: chunks as the connection brings them. */
 async function firstPieces(address: string, count: number): Promise<readonly string[]> {
   const [host = '', port] = address.replace(/^http:\/\//, '').split(':');
-  const framework_info = { user: 'root', name: 'pieces' };
+  const framework_info = { user: userInfo().username, name: 'pieces' };
   const body = JSON.stringify({ type: 'SUBSCRIBE', subscribe: { framework_info } });
   const socket = connect(Number(port), host);
   let text = '';
@@ -186,20 +174,20 @@ it('the join token of an agent that runs is in no list of processes', () => {
 });
 
 it('an agent whose join token has ended is told since when, and what to type', async () => {
-  const token = await must(['token', 'create', '--join', 'agent', '--ttl', '1secs'], admin);
-  const endMs = Date.now() + 1000;
+  const token = await createToken({ join: 'AGENT', ttl_seconds: 0.01 });
+  const endMs = Date.now() + 10;
   await until('the token has ended', () => Date.now() > endMs);
   const args = ['agent', 'join', master.address, '--token', token, '--port', '0', '--work-dir', join(home, 'late')];
-  const { status, stderr } = await mesoctl(args);
+  const { status, stderr } = await new CliRun(args).done;
   expect({ status, stderr }).toEqual({ status: 4, stderr: expect.stringMatching(/The join token expired \d+s ago/) });
   expect(stderr).toContain('mesoctl token create --join agent');
 });
 
 it('an agent with a token of another cluster says nothing to this one', async () => {
-  const token = await must(['token', 'create', '--join', 'agent'], admin);
+  const token = await createToken({ join: 'AGENT' });
   const other = `${token.slice(0, token.lastIndexOf('.'))}.${'A'.repeat(43)}`;
   const work = join(home, 'stranger');
-  const { status, stderr } = await mesoctl([
+  const { status, stderr } = await new CliRun([
     'agent',
     'join',
     master.address,
@@ -209,7 +197,54 @@ it('an agent with a token of another cluster says nothing to this one', async ()
     '0',
     '--work-dir',
     work,
-  ]);
+  ]).done;
   expect({ status, stderr }).toMatchObject({ status: 5, stderr: expect.stringContaining('TLS_UNKNOWN_CA') });
   expect(stderr).toContain('on a master: mesoctl token create --join agent');
+});
+
+// These tests come last because they change the cluster's CA and its members.
+describe('an administrator', () => {
+  const showAuthorities = async () => (await must(['security', 'show', '-o', 'name'], admin)).split('\n');
+
+  it('lists the accounts', async () => {
+    expect(JSON.parse(await must(['user', 'list', '--json'], admin))).toContainEqual(
+      expect.objectContaining({ name: 'ann' }),
+    );
+  });
+
+  it('rotates the CA, and existing logins keep working', async () => {
+    await must(['security', 'rotate', '--wait', '--timeout', '60s'], admin);
+    const both = await showAuthorities();
+    expect(both).toHaveLength(2);
+    await must(['security', 'rotate', '--finish'], admin);
+    expect(await showAuthorities()).toEqual(both.slice(0, 1));
+    expect(JSON.parse(await must(['agent', 'list', '--json'], ann))).toMatchObject([{ state: 'ACTIVE' }]);
+  });
+
+  it('disconnects an agent by revoking its certificate', async () => {
+    const authorization = `Bearer ${await cluster.ticket({ principal: 'root', level: 'admin' })}`;
+    const { slaves } = JSON.parse((await cluster.ask(master, '/slaves', { authorization })).text);
+    expect(agent.log()).not.toContain('lost the master');
+    await must(['security', 'revoke', slaves[0].id, '--yes'], admin);
+    await until('the link of the agent is closed', () => agent.log().includes('lost the master'));
+    // A revoked agent cannot unregister.
+    await agent.kill();
+  });
+
+  it('adds a master with a join token', async () => {
+    const token = await must(['token', 'create', '--join', 'master'], admin);
+    const [raftPort] = await freePorts(1);
+    const args = ['--name', 'second', '--raft-port', String(raftPort), '--join', String(master.ready.raftAddress)];
+    const second = await startMaster({
+      name: 'second',
+      scratchDir: cluster.daemons.scratchDir,
+      args: [...args, '--token', token],
+    });
+    onTestFinished(async () => void (await second.kill()));
+    expect(second.url).toMatch(/^https:/);
+    await until('the new master is a voter', async () => {
+      const { members } = await cluster.administer({ type: 'MEMBERS' });
+      return members?.members?.some(({ name, role }) => name === 'second' && role === 'VOTER');
+    });
+  });
 });

@@ -1,24 +1,31 @@
 // A team with an account that is bound to its role: what it sees and may do by `top`, by streams and by the web UI, at a real master and agent.
 
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:https';
-import { tmpdir } from 'node:os';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openAgent } from '../../src/client/agent-place.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import { startAgent, startMaster } from '../harness/cluster.mjs';
-import { mesoctlPath, sweep, until } from '../harness/process.mjs';
+import type { Level } from '../../src/wire/gen/mesoctl-security.js';
+import type { Daemon } from '../harness/cluster.mjs';
+import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
-import { CliRun, mesoctl } from './cli-process.js';
+import { SecuredCluster } from '../harness/secured-cluster.js';
+import { CliRun, CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 type Env = Readonly<Record<string, string>>;
 
 let home: string;
-let master: Awaited<ReturnType<typeof startMaster>>;
-let agent: Awaited<ReturnType<typeof startAgent>>;
+let secured: SecuredCluster;
+let master: Daemon;
+let agent: Daemon;
 let admin: Env;
 /** Ids of a task of role web and of one of role db, as `FRAMEWORK/TASK`. */
 let ours = '';
@@ -42,37 +49,42 @@ async function must(args: readonly string[], env: Env): Promise<string> {
   return stdout.trim();
 }
 
-async function addUser(name: string, ...flags: readonly string[]): Promise<void> {
-  writeFileSync(join(home, `${name}.token`), await must(['user', 'create', name, ...flags], admin));
+/** Creates an account and its token file through the API, which is cheaper than starting a command. */
+async function addUser(name: string, level: Level, role?: string): Promise<void> {
+  const roles = role === undefined ? undefined : { names: [role] };
+  await secured.administer({ type: 'SET_USER', set_user: { name, create: true, level, roles } });
+  const { created_token } = await secured.administer({ type: 'CREATE_TOKEN', create_token: { user: name } });
+  writeFileSync(join(home, `${name}.token`), created_token?.secret ?? '');
 }
 
 async function launch(role: string): Promise<string> {
   const args = ['task', 'launch', '--role', role, '--name', role, '--cpus', '0.5', '--mem', '32', '-d'];
   const id = await must([...args, '--', 'sh', '-c', `echo of ${role}; sleep 600`], as('all'));
-  const { agent_id, framework_id } = JSON.parse(await must(['task', 'show', id, '--json'], as('all')));
-  agentId = agent_id;
-  return `${framework_id}/${id}`;
+  const task = await until(`the task of role ${role} runs`, async () => {
+    const { tasks } = JSON.parse((await textOf(await ask('all', `/tasks?task_id=${id}`)))[1]);
+    return tasks[0]?.state === 'TASK_RUNNING' && tasks[0];
+  });
+  agentId = task.slave_id;
+  return `${task.framework_id}/${id}`;
 }
 
 beforeAll(async () => {
-  home = mkdtempSync(join(tmpdir(), 'mesoctl-own-part-'));
-  master = await startMaster({ args: ['--security', 'required'] });
+  secured = await SecuredCluster.start({ agents: 0, masterArgs: ['--allocation-interval', '100ms'] });
+  master = secured.master;
+  home = mkdtempSync(join(secured.daemons.scratchDir, 'home-'));
   admin = { XDG_CONFIG_HOME: join(home, 'admin'), MESOCTL_ADMIN_SOCKET: join(master.workDir, 'security/admin.sock') };
-  const token = await must(['token', 'create', '--join', 'agent'], admin);
-  agent = await startAgent({ master: master.address, args: ['--token', token], resources: 'cpus:4;mem:512;disk:512' });
-  await addUser('all', '--level', 'operate');
-  await addUser('ann', '--level', 'operate', '--role', 'web');
-  await addUser('vic', '--level', 'view', '--role', 'web');
+  agent = await secured.addAgent([], 'cpus:4;mem:512;disk:512');
+  await addUser('all', 'OPERATE');
+  await addUser('vic', 'VIEW', 'web');
+  // This account is created on the command line, to cover --role.
+  const token = await must(['user', 'create', 'ann', '--level', 'operate', '--role', 'web'], admin);
+  writeFileSync(join(home, 'ann.token'), token);
   ours = await launch('web');
   theirs = await launch('db');
 });
 afterAll(async () => {
   await endAllPrograms();
-  await agent?.unregister();
-  await master?.stop();
-  if (agent !== undefined) await sweep(agent.scratchDir);
-  if (master !== undefined) await sweep(master.scratchDir);
-  rmSync(home, { recursive: true, force: true });
+  await secured?.stop();
 });
 
 const idOf = (key: string) => key.slice(key.indexOf('/') + 1);
@@ -152,7 +164,7 @@ describe('whoever is bound to a role', () => {
         type: 'LAUNCH_NESTED_CONTAINER',
         launch_nested_container: {
           container_id: { value: randomUUID(), parent: containerOf(key) },
-          command: { value: 'true', user: 'root' },
+          command: { value: 'true', user: userInfo().username },
         },
       });
     expect(String(Buffer.from((await own.agent.readFile(stdoutOf(ours), 0)).data))).toBe('of web\n');
@@ -165,15 +177,14 @@ describe('whoever is bound to a role', () => {
     }
   });
 
-  it.each(['list', 'top'])('is told at once when its account is gone: %s', async (way) => {
-    await addUser('eve', '--level', 'view', '--role', 'web');
-    const top = way === 'top' ? startTop('eve') : undefined;
+  it('is disconnected from task list --watch and from top when its account is deleted', async () => {
+    await addUser('eve', 'VIEW', 'web');
+    const top = startTop('eve');
     const list = new CliRun(['task', 'list', '--watch'], as('eve'));
     await list.shows('stdout', idOf(ours));
-    await top?.waitForText(idOf(ours));
+    await top.waitForText(idOf(ours));
     await must(['user', 'delete', 'eve', '--yes'], admin);
     expect(await list.done).toMatchObject({ status: 4, stderr: expect.stringContaining('NOT_AUTHENTICATED 4') });
-    if (top === undefined) return;
     expect((await top.exited).code).toBe(4);
     expect(top.raw).toContain('mesoctl login');
   });

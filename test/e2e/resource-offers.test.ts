@@ -11,20 +11,23 @@ import { until } from '../harness/process.mjs';
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:4;mem:4096;disk:0;ports:[]' } });
+  cluster = await startCluster({
+    agents: 1,
+    agent: { resources: 'cpus:4;mem:4096;disk:0;ports:[]', args: ['--no-switch-user'] },
+  });
 }, 90_000);
 afterAll(() => cluster?.stop());
 
 const quantities = (offer: Json) =>
   Object.fromEntries(offer.resources.map((one: Json) => [one.name, one.scalar?.value ?? one.ranges]));
 
-it('offers the rest of an agent to the next framework', { timeout: 60_000 }, async () => {
+it('offers the rest of an agent to the next framework', async () => {
   const first = await TestScheduler.subscribe(cluster.master.url, { user: 'root', name: 'framework 1' });
   const offered = await until('framework 1 is offered the agent', () => first.offers()[0]);
   expect(quantities(offered)).toEqual({ cpus: 4, mem: 4096 });
 
   const second = await TestScheduler.subscribe(cluster.master.url, { user: 'root', name: 'framework 2' });
-  const command = { shell: true, value: 'sleep 30' };
+  const command = { shell: true, value: 'sleep 600' };
   const answer = await first.launch(
     offered,
     [

@@ -51,7 +51,7 @@ beforeAll(async () => {
   }
   agent = new LinkedAgent(port, 'cpus:2;mem:256');
   await agent.registered();
-}, 60_000);
+});
 
 // What it was offered is for the next one.
 afterEach(() => {
@@ -156,7 +156,6 @@ test('an operator hears nothing more when the token is deleted', async () => {
         method: 'POST',
         headers: { 'content-type': 'application/json', authorization: `Bearer ${secret}` },
         body: JSON.stringify({ type: 'SUBSCRIBE' }),
-        signal: AbortSignal.timeout(20_000),
       }),
     ),
   );
@@ -164,4 +163,4 @@ test('an operator hears nothing more when the token is deleted', async () => {
   const ends = streams.map((stream) => stream.text().catch((error: Error) => error.name));
   await call('root', { type: 'DELETE_TOKEN', delete_token: { id: token.id } });
   expect(await Promise.all(ends)).toEqual(['TypeError', 'TypeError']);
-}, 30_000);
+});

@@ -98,8 +98,9 @@ describe('tasks', () => {
 
   test('several offers of one agent are one pool; what is left comes back', async () => {
     const framework = await subscribe();
-    await runTask(framework, taskInfo('short', 'sleep 0.3', { resources: scalars({ cpus: 3, mem: 64 }) }));
+    await runTask(framework, taskInfo('short', 'sleep 100', { resources: scalars({ cpus: 3, mem: 64 }) }));
     const first = await nextOffer(framework, 1);
+    await framework.call({ type: 'KILL', kill: { task_id: { value: 'short' } } });
     await framework.runToEnd('short');
     const second = await nextOffer(framework, 2);
     expect([first, second].map((offer) => offered([offer], 'cpus'))).toEqual([1, 3]);
@@ -165,7 +166,7 @@ describe('tasks', () => {
     await Promise.all([framework.launch(offer, infos, NOW), ...ids.map(kill)]);
     await Promise.all(ids.map(kill));
     for (const id of ids) {
-      const statuses = await framework.runToEnd(id, { deadlineMs: 10_000 });
+      const statuses = await framework.runToEnd(id);
       expect(statuses.at(-1)).toMatchObject({ state: 'TASK_KILLED', uuid: expect.any(String) });
     }
     const before = framework.events.length;
@@ -188,7 +189,7 @@ describe('tasks', () => {
     await framework.call({ type: 'KILL', kill: { task_id: { value: 't' } } });
     const kill_policy = { grace_period: { nanoseconds: 0.2e9 } };
     await framework.call({ type: 'KILL', kill: { task_id: { value: 't' }, kill_policy } });
-    await framework.runToEnd('t', { deadlineMs: 10_000 });
+    await framework.runToEnd('t');
     await updateOf(framework, 't', 'TASK_KILLED');
   });
 

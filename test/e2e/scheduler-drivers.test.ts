@@ -1,74 +1,18 @@
 /** Frameworks on the old scheduler driver at a real master with real agents. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { present } from '../../src/base/assert.js';
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import * as internal from '../../src/wire/gen/internal.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
-import { get, type Json, postJson } from '../harness/api.mjs';
-import { type Cluster, type Daemon, startCluster, startMaster, startMasters } from '../harness/cluster.mjs';
-import { commandTask, FakeDriver, type FakeDriverOptions } from '../harness/fake-driver.js';
+import { postJson } from '../harness/api.mjs';
+import { type Daemon, startMaster } from '../harness/cluster.mjs';
+import { commandTask, type FakeDriver } from '../harness/fake-driver.js';
 import { requestBytes } from '../harness/libprocess-peer.js';
-import { sweep, until } from '../harness/process.mjs';
+import { until } from '../harness/process.mjs';
 import { mesoctl } from './cli-process.js';
+import { caughtUp, FOR_EVER, killMasters, logged, running, sharedDriverCluster } from './scheduler-drivers-fixture.js';
 
-const FOR_EVER = { failover_timeout: 3600 };
-
-let cluster: Cluster;
-let auditLog: string;
-const drivers: FakeDriver[] = [];
-
-async function start(options: FakeDriverOptions = {}, master: Daemon = cluster.master): Promise<FakeDriver> {
-  const driver = await FakeDriver.start(master.address, options);
-  drivers.push(driver);
-  return driver;
-}
-
-const registered = async (options?: FakeDriverOptions) => (await start(options)).register();
-const read = async (path: string, master = cluster.master): Promise<Json> =>
-  JSON.parse((await get(`${master.url}${path}`)).text);
-const metric = async (name: string): Promise<number> => (await read('/metrics/snapshot'))[`master/${name}`];
-const shown = async ({ id }: FakeDriver, list = 'frameworks'): Promise<Json> =>
-  (await read('/frameworks'))[list].find((framework: Json) => framework.id === id.value);
-const untilShown = (driver: FakeDriver, what: string, holds: (framework: Json) => boolean) =>
-  until(`the framework ${what}`, async () => {
-    const framework = await shown(driver);
-    return framework !== undefined && holds(framework);
-  });
-const tearDown = (value: string) =>
-  postJson(`${cluster.master.url}/api/v1`, { type: 'TEARDOWN', teardown: { framework_id: { value } } });
-const logged = (master: Daemon, text: string) => until(`'${text}' in the log`, () => master.log().includes(text));
-
-async function running(driver: FakeDriver, id: string): Promise<internal.StatusUpdateMessage> {
-  const offer = await driver.offer();
-  driver.launch([offer], [commandTask(offer, id, 'sleep 600')]);
-  return driver.update(id, 'TASK_RUNNING');
-}
-
-/** All that the driver has sent is dealt with, and what came of it is here. */
-async function caughtUp(driver: FakeDriver): Promise<void> {
-  const value = `probe-${driver.peer.received.length}`;
-  const statuses: mesos.TaskStatus[] = [{ task_id: { value }, state: 'TASK_RUNNING' }];
-  driver.send(internal.ReconcileTasksMessage, { framework_id: driver.id, statuses });
-  await driver.update(value, 'TASK_LOST');
-}
-
-beforeAll(async () => {
-  auditLog = join(mkdtempSync(join(tmpdir(), 'mesoctl-drivers-')), 'audit.log');
-  const master = { args: ['--allocation-interval', '50ms', '--audit-log', auditLog] };
-  cluster = await startCluster({ master, agent: { resources: 'cpus:2;mem:512' } });
-});
-afterEach(async () => {
-  await Promise.all(drivers.splice(0).map((driver) => driver.close()));
-  for (const { id } of (await read('/frameworks')).frameworks) await tearDown(id);
-  await until('no framework', async () => (await read('/frameworks')).frameworks.length === 0);
-});
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(dirname(auditLog), { recursive: true, force: true });
-});
+const { auditLog, cluster, metric, read, registered, shown, start, tearDown, untilShown } = sharedDriverCluster();
 
 describe('registration', () => {
   it('row 1: dials the driver back, and tells it its id and who the master is', async () => {
@@ -81,10 +25,10 @@ describe('registration', () => {
     expect(framework_id.value.startsWith(master_info.id)).toBe(true);
     expect(driver.peer.received[0]?.from).toBe(driver.master);
     expect(await shown(driver)).toMatchObject({ pid: driver.pid, active: true, connected: true });
-    const show = await mesoctl(['framework', 'show', framework_id.value, '--master', cluster.master.address]);
+    const show = await mesoctl(['framework', 'show', framework_id.value, '--master', cluster().master.address]);
     expect(show.stdout).toMatch(/^DRIVER +the old one/m);
     expect(show.stdout).toContain(driver.pid);
-    await until('a line of the audit log', () => readFileSync(auditLog, 'utf8').includes('"action":"SUBSCRIBE"'));
+    await until('a line of the audit log', () => readFileSync(auditLog(), 'utf8').includes('"action":"SUBSCRIBE"'));
   });
 
   it('row 16: answers a repeated registration with the same id', async () => {
@@ -196,7 +140,7 @@ describe('links', () => {
     const [driver, gone] = [await start(), await start()];
     await gone.close();
     registerAs(driver, gone.pid);
-    await logged(cluster.master, 'a driver cannot be dialled back');
+    await logged(cluster().master, 'a driver cannot be dialled back');
     expect((await read('/frameworks')).frameworks).toEqual([]);
   });
 
@@ -204,26 +148,10 @@ describe('links', () => {
     const driver = await start();
     driver.peer.sendBody(driver.master, 'mesos.internal.NoSuchMessage', Buffer.from('x'));
     driver.peer.sendBody(driver.master, internal.KillTaskMessage.fullName, Buffer.from([0xff, 0xff]));
-    await logged(cluster.master, 'a message of a driver is unknown');
-    await logged(cluster.master, 'a message of a driver is unreadable');
+    await logged(cluster().master, 'a message of a driver is unknown');
+    await logged(cluster().master, 'a message of a driver is unreadable');
     await driver.register();
     await expect.poll(() => driver.peer.answers).toEqual([202, 202, 202]);
-  });
-
-  it('row 12: takes 20,000 acknowledgements of a driver that reads no answer', async () => {
-    const driver = await registered();
-    const before = await metric('messages_status_update_acknowledgement');
-    const { agent_id: slave_id } = await driver.offer();
-    const type = internal.StatusUpdateAcknowledgementMessage;
-    const message = { framework_id: driver.id, slave_id, task_id: { value: 't' }, uuid: new Uint8Array(16) };
-    const pids = { from: driver.pid, to: driver.master };
-    const one = requestBytes('libmesos-0.21', pids, type.fullName, encodeProtobuf(type, message));
-    driver.peer
-      .socketTo(driver.master)
-      .pause()
-      .write(Buffer.alloc(20_000 * one.length, one));
-    await caughtUp(driver);
-    expect(await metric('messages_status_update_acknowledgement')).toBe(before + 20_000);
   });
 });
 
@@ -354,7 +282,7 @@ describe('tasks', () => {
   });
 
   it('rows 26, 36: each offer has a pid; of an agent that is lost a driver hears in the oldest words', async () => {
-    const agent = await cluster.addAgent({ resources: 'cpus:7;mem:512' });
+    const agent = await cluster().addAgent({ resources: 'cpus:7;mem:512' });
     await until('two agents', async () => (await read('/slaves')).slaves.length === 2);
     const driver = await registered();
     const offer = await driver.offer((one) => cpusOf(one) === 7);
@@ -364,7 +292,7 @@ describe('tasks', () => {
     driver.launch([offer], [commandTask(offer, 't', 'sleep 600')]);
     await driver.update('t', 'TASK_RUNNING');
     const gone = { type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: offer.agent_id } };
-    expect((await postJson(`${cluster.master.url}/api/v1`, gone)).status).toBe(200);
+    expect((await postJson(`${cluster().master.url}/api/v1`, gone)).status).toBe(200);
     await driver.update('t', 'TASK_LOST');
     expect((await driver.peer.next(internal.LostSlaveMessage)).slave_id).toEqual(offer.agent_id);
     await agent.exited;
@@ -375,65 +303,6 @@ function cpusOf({ resources = [] }: mesos.Offer): number | undefined {
   return resources.find(({ name }) => name === 'cpus')?.scalar?.value;
 }
 
-describe('another term', () => {
-  it('rows 21, 25: one driver is taken back without a word, a successor registers and finds its tasks', async () => {
-    const moved = await registered({ info: FOR_EVER });
-    await running(moved, 'kept');
-    moved.call({ type: 'SUPPRESS' });
-    await caughtUp(moved);
-    const silent = await registered();
-    moved.launch([...moved.offers.values()], []);
-    await running(silent, 'killed');
-    const stale = await silent.offer();
-    await cluster.master.kill();
-    await moved.close();
-    await until('the end of the link', () => silent.peer.open.inbound === 0);
-    silent.offers.clear();
-    await cluster.master.restart();
-    await untilShown(silent, 'back with its task', ({ connected, tasks }) => connected && tasks.length === 1);
-    silent.kill('killed');
-    await silent.update('killed', 'TASK_KILLED');
-    silent.launch([stale], [commandTask(stale, 'late', 'true')]);
-    expect((await silent.update('late', 'TASK_LOST')).update.status.reason).toBe('REASON_INVALID_OFFERS');
-    await running(silent, 'new');
-    expect(silent.heard.filter((name) => name.startsWith('Framework'))).toEqual(['FrameworkRegisteredMessage']);
-
-    const successor = await (await start({ info: moved.info })).register(false);
-    expect(successor.id).toEqual(moved.id);
-    expect(await shown(successor)).toMatchObject({ tasks: [{ id: 'kept', state: 'TASK_RUNNING' }] });
-  });
-
-  it('row 15: a master that follows takes nobody in, and says where the leader is', async () => {
-    const masters = await startMasters(2);
-    try {
-      const leader = await until('a leader', async () => {
-        for (const master of masters)
-          if ((await read('/metrics/snapshot', master))['master/elected'] === 1) return master;
-        return undefined;
-      });
-      const follower = present(
-        masters.find((master) => master !== leader),
-        'there are two',
-      );
-      await logged(follower, 'another master leads');
-      const driver = await start({}, follower);
-      driver.askToRegister();
-      await logged(follower, 'a driver calls, and this master does not lead');
-      expect(driver.peer.connections).toBe(0);
-      driver.master = `master@${leader.address}`;
-      await driver.register();
-      expect((await read('/frameworks', leader)).frameworks).toHaveLength(1);
-    } finally {
-      await end(...masters);
-    }
-  });
-});
-
-async function end(...masters: readonly Daemon[]): Promise<void> {
-  await Promise.all(masters.map((master) => master.kill()));
-  for (const { scratchDir } of masters) await sweep(scratchDir);
-}
-
 describe('flags', () => {
   it('row 14: a driver is dialled where it comes from, and where it says only if the master is told to', async () => {
     const dialledBy = async (master: Daemon) => {
@@ -442,12 +311,12 @@ describe('flags', () => {
       await driver.peer.next(internal.FrameworkRegisteredMessage);
       return (await read('/frameworks', master)).frameworks[0].pid;
     };
-    expect(await dialledBy(cluster.master)).toContain('@127.0.0.1:');
+    expect(await dialledBy(cluster().master)).toContain('@127.0.0.1:');
     const trusting = await startMaster({ args: ['--no-require-peer-address-ip-match'] });
     try {
       expect(await dialledBy(trusting)).toContain('@localhost:');
     } finally {
-      await end(trusting);
+      await killMasters(trusting);
     }
   });
 
@@ -459,7 +328,7 @@ describe('flags', () => {
       await until('the answer', () => driver.peer.answers.length > 0);
       expect([driver.peer.answers, driver.peer.connections]).toEqual([[404], 0]);
     } finally {
-      await end(master);
+      await killMasters(master);
     }
   });
 });

@@ -5,7 +5,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import { get, type Json, postJson, scalars, type TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { slowness } from '../harness/slowness.js';
 import { Frameworks, multiRole, RawConnection, rawPost, recordOf, ScriptedAgent } from './scheduler-fixture.js';
 
 const SMALL = scalars({ cpus: 0.5, mem: 64 });
@@ -15,12 +14,10 @@ let url = '';
 const frameworks = new Frameworks();
 const agents: ScriptedAgent[] = [];
 let nextAgentPort = 7001;
-/** Subscribed before the first test, looked at in the last. */
+/** This framework subscribes before the first test, so that its heartbeat interval passes while the other tests run. */
 let heart: TestScheduler;
-let heartStartedMs = 0;
-/** How much earlier than `heartStartedMs` the master may have begun to count. */
-let heartDoubtMs = 0;
-const heartbeatsMs: number[] = [];
+/** Time from the SUBSCRIBE call of `heart` to its second heartbeat. */
+let secondHeartbeatMs: number | undefined;
 
 const startMaster = (...args: readonly string[]) =>
   startCluster({ agents: 0, master: { args: ['--allocation-interval', '100ms', ...args] } });
@@ -30,10 +27,13 @@ beforeAll(async () => {
   url = cluster.master.url;
   const askedMs = performance.now();
   heart = await new Frameworks().subscribe(url, { name: 'heart', ...multiRole });
-  heartStartedMs = performance.now();
-  heartDoubtMs = heartStartedMs - askedMs;
-  heart.onEvent = ({ type }) => type === 'HEARTBEAT' && heartbeatsMs.push(performance.now() - heartStartedMs);
-}, 90_000);
+  // The answer to this call marks a position in the stream that the first heartbeat must precede.
+  await heart.call({ type: 'RECONCILE', reconcile: { tasks: [{ task_id: { value: 'marker' } }] } });
+  await heart.waitFor('UPDATE');
+  heart.onEvent = ({ type }) => {
+    if (type === 'HEARTBEAT') secondHeartbeatMs ??= performance.now() - askedMs;
+  };
+});
 
 afterEach(async () => {
   await frameworks.tearDown(url);
@@ -469,12 +469,10 @@ describe('agents that leave', () => {
   });
 });
 
-test('heartbeats come at once and every 15 s', async () => {
-  const later = () => heartbeatsMs.filter((atMs) => atMs > 5000);
-  const early = heart.events.filter(({ type }) => type === 'HEARTBEAT').length + heartbeatsMs.length - later().length;
-  expect(early).toBe(1);
-  const [atMs] = await until('the next heartbeat', () => later().length > 0 && later());
-  expect(atMs).toBeGreaterThan(14_900 - heartDoubtMs);
-  expect(atMs).toBeLessThan(15_000 + 3000 * slowness());
+test('sends a heartbeat right after SUBSCRIBED, and the next one after the announced interval of 15 s', async () => {
+  expect(heart.events.slice(0, 2).map(({ type }) => type)).toEqual(['SUBSCRIBED', 'HEARTBEAT']);
+  expect(heart.events[0].subscribed.heartbeat_interval_seconds).toBe(15);
+  // test/unit/master/subscribe.test.ts checks the exact interval with a fake clock.
+  expect(await until('the second heartbeat', () => secondHeartbeatMs)).toBeGreaterThan(14_900);
   expect(heart.closed).toBe(false);
 });

@@ -304,7 +304,8 @@ export function agentCluster(resources: string): AgentCluster {
     subscribe: (info: Json = {}, subscribe: Json = {}) => frameworks.subscribe(site.url, info, subscribe),
   };
   beforeAll(async () => {
-    const args = ['--attributes', 'rack:a1;level:[1-3];weight:2.5'];
+    // The frameworks name root as their user, and an agent that is not root cannot switch to it.
+    const args = ['--no-switch-user', '--attributes', 'rack:a1;level:[1-3];weight:2.5'];
     const master = { args: ['--allocation-interval', '100ms'] };
     cluster = await startCluster({ agents: 1, master, agent: { resources, args } });
     site.url = cluster.master.url;

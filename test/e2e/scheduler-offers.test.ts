@@ -4,7 +4,6 @@
 import { describe, expect, test } from 'vitest';
 import { get, type Json, offered, scalars, type TestScheduler } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
-import { slowness } from '../harness/slowness.js';
 import { agentCluster, capable, multiRole, NOW, nextOffer, runTask, taskInfo, updateOf } from './scheduler-fixture.js';
 
 const site = agentCluster('cpus:4;mem:4096;disk:1000;ports:[31000-31010];cpus(res):1;mem(res):64');
@@ -96,9 +95,8 @@ describe('who is offered what', () => {
     await decline(second, await nextOffer(second, 1), { refuse_seconds: -3 });
     // Now both refuse it; whose filter ends first gets it.
     await nextOffer(first, 1);
-    const elapsedMs = performance.now() - started;
-    expect(elapsedMs).toBeGreaterThan(4900);
-    expect(elapsedMs).toBeLessThan(5000 + 3000 * slowness());
+    // test/unit/master/offers.test.ts checks the exact end of the filter with a fake clock.
+    expect(performance.now() - started).toBeGreaterThan(4900);
     expect(second.offers()).toHaveLength(2);
     expect(first.events.filter(({ type }) => type === 'RESCIND')).toEqual([]);
   });
@@ -206,10 +204,11 @@ describe('who is offered what', () => {
 
   test('offers of two roles cannot be accepted together; both come back', async () => {
     const framework = await subscribe({ roles: ['one', 'two'], ...multiRole }, { suppressed_roles: ['two'] });
-    await runTask(framework, taskInfo('holder', 'sleep 0.3'));
+    await runTask(framework, taskInfo('holder'));
     const one = await nextOffer(framework, 1);
     await framework.call({ type: 'SUPPRESS', suppress: { roles: ['one'] } });
     await framework.call({ type: 'REVIVE', revive: { roles: ['two'] } });
+    await framework.call({ type: 'KILL', kill: { task_id: { value: 'holder' } } });
     await framework.runToEnd('holder');
     const two = await nextOffer(framework, 2);
     expect([one, two].map((offer) => offer.allocation_info.role)).toEqual(['one', 'two']);

@@ -5,11 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { OperatorClient } from '../../src/client/operator-client.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
-import { writeClusterFile } from '../../src/daemon/security/cluster-file.js';
-import { createAuthority } from '../../src/security/certificates/certificate.js';
 import type { Level } from '../../src/wire/gen/mesoctl-security.js';
-import { freePorts } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
 import { silentLogger } from '../unit/http/fixture.js';
 import { masterConfig } from './bad-input-fixture.js';
 import { SecuredAddress } from './secured-fixture.js';
@@ -154,7 +150,8 @@ describe('a browser', () => {
   });
 
   test('does not guess: ten wrong passwords a minute, for each name', async () => {
-    for (let i = 0; i < 10; i++) expect((await login('adm', 'wrong')).status).toBe(401);
+    const wrong = await Promise.all(Array.from({ length: 10 }, () => login('adm', 'wrong')));
+    expect(wrong.map(({ status }) => status)).toEqual(Array(10).fill(401));
     const refused = await login('adm', PASSWORD);
     expect([refused.status, refused.headers['retry-after']]).toEqual([429, '60']);
     expect((await login('vic', PASSWORD)).status).toBe(200);
@@ -186,48 +183,4 @@ test('the audit log says who did what, and has no secret', async () => {
   expect(lines.some(({ action }) => String(action).startsWith('GET'))).toBe(false);
   for (const secret of [PASSWORD, ...Object.values(tokens).map((token) => token.split('.')[1] ?? '')])
     expect(text).not.toContain(secret);
-});
-
-test('a master that does not lead signs browsers in as well', async () => {
-  const [one = 0, two = 0] = await freePorts(2);
-  const authority = createAuthority({ nowMs: Date.now() });
-  const securityFile = join(scratch, 'cluster.pem');
-  writeClusterFile(securityFile, { authority, authorities: [authority.certificate] });
-  const peers = [
-    { name: 'm1', address: `127.0.0.1:${one}` },
-    { name: 'm2', address: `127.0.0.1:${two}` },
-  ];
-  const start = (name: string, raftPort: number) => {
-    const config = { ...masterConfig(join(scratch, name)), name, raftPort, peers, securityFile };
-    return startMaster({ ...config, security: 'required' }, silentLogger, { isNew: true });
-  };
-  const masters = await Promise.all([start('m1', one), start('m2', two)]);
-  try {
-    const [m1, m2] = masters.map((each, index) => new SecuredAddress(each, join(scratch, `m${index + 1}`)));
-    if (m1 === undefined || m2 === undefined) throw new Error('there are two');
-    const root = await m1.admin();
-    await root.callExtension({
-      type: 'SET_USER',
-      set_user: { name: 'eve', create: true, level: 'VIEW', password: PASSWORD },
-    });
-    root.close();
-    const shown = JSON.stringify({ user: 'eve', password: PASSWORD });
-    for (const [asked, other] of [
-      [m1, m2],
-      [m2, m1],
-    ] as const) {
-      // What the leader has decided comes to the other a moment later.
-      let answer = await asked.ask('POST', '/api/mesoctl/v1/login', json, shown);
-      await until('the user is known', async () => {
-        if (answer.status !== 200) answer = await asked.ask('POST', '/api/mesoctl/v1/login', json, shown);
-        return answer.status === 200;
-      });
-      const { key } = JSON.parse(answer.text) as { readonly key: string };
-      const session = { Cookie: answer.headers['set-cookie']?.[0]?.replace(/;.*/, '') ?? '', 'Mesoctl-Key': key };
-      for (const each of [asked, other])
-        await until('the session is known', async () => (await each.ask('GET', '/flags', session)).status === 200);
-    }
-  } finally {
-    for (const each of masters) await each.stop();
-  }
 });

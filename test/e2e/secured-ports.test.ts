@@ -1,6 +1,6 @@
 // The ports of a real master of a secured cluster, as nodes and strangers find them.
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
@@ -123,8 +123,20 @@ it('an open cluster speaks HTTPS with certificates of its operator, and agents v
   } finally {
     await agent.unregister();
     await open.stop();
+    await sweep(agent.scratchDir);
     await sweep(open.scratchDir);
     rmSync(folder, { recursive: true, force: true });
+  }
+});
+
+it('a master that listens only on loopback speaks plain HTTP and creates no keys', async () => {
+  const local = await startMaster();
+  try {
+    expect(local.ready.url).toMatch(/^http:/);
+    expect(existsSync(join(local.workDir, 'security'))).toBe(false);
+  } finally {
+    await local.stop();
+    await sweep(local.scratchDir);
   }
 });
 

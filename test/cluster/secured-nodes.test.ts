@@ -21,12 +21,12 @@ import { createAuthority, publicKeyOf } from '../../src/security/certificates/ce
 import { nameIn } from '../../src/security/certificates/verify-node.js';
 import type { NodeIdentity } from '../../src/security/identity.js';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
+import { masterConfig } from '../e2e/bad-input-fixture.js';
+import { SecuredAddress } from '../e2e/secured-fixture.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { ringOf } from '../harness/identities.js';
 import { until } from '../harness/process.mjs';
 import { silentLogger } from '../unit/http/fixture.js';
-import { masterConfig } from './bad-input-fixture.js';
-import { SecuredAddress } from './secured-fixture.js';
 
 const NAMES = ['m1', 'm2', 'm3'];
 const AGENTS = 10;
@@ -200,8 +200,8 @@ it('a revoked agent is cut off at once, and gets no other certificate', async ()
   const { certificate, key } = agent.identity;
   const node = present(nameIn(new X509Certificate(certificate)), 'a node').id;
   await administer({ type: 'REVOKE_NODE', revoke_node: { node } });
-  // At once, which is not tied to a clock here; missed pings would take more than a minute.
-  await until('the end of its link', () => agent.losses.length > 0, { deadlineMs: 10_000 });
+  // The agent answers pings, so only the revocation can close its link.
+  await until('the end of its link', () => agent.losses.length > 0);
   const trust: Trust = { keys: new KeyRing(agent.identity), role: 'master' };
   const body = { public_key: publicKeyOf(key), names: [] };
   const answers = await Promise.all(

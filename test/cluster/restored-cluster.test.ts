@@ -1,14 +1,15 @@
 /** All masters are lost with their disks, one is restored from a snapshot: agents come back as who they are, and their tasks never notice. */
 import { rmSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { mesoctl } from '../e2e/cli-process.js';
 import { get, type Json, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, type Daemon, freePorts, startCluster, startMaster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
 
 const FRAMEWORK = {
-  user: process.getuid?.() === 0 ? 'root' : 'nobody',
+  user: userInfo().username,
   name: 'lasting',
   checkpoint: true,
   failover_timeout: 3600,

@@ -1,29 +1,26 @@
 /**
  * A secured cluster as its operators make it: masters and agents at addresses that others reach, in a network of their own, by nothing but the command
- * line. Needs root for that network.
+ * line.
+ *
+ * @duration 45s
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WITHOUT_SERVICES } from '../harness/cluster.mjs';
+import { type CliResult, CommandHost } from '../e2e/cli-process.js';
+import { cleanEnvironment } from '../harness/cluster.mjs';
 import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from '../harness/process.mjs';
 
-const canIsolate =
-  process.getuid?.() === 0 && spawnSync('unshare', ['--net', 'ip', 'link', 'set', 'lo', 'up']).status === 0;
 const START_MS = 90_000;
-
-interface Result {
-  readonly status: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+const CLI_POLL = { pollMs: 200 };
 
 let folder: string;
 /** Holds the network. */
 let network: ReturnType<typeof spawn>;
 let inNetwork: readonly string[];
+let commands: CommandHost;
 const daemons = new Map<string, StartedProcess>();
 
 const masterDir = (name: string) => join(folder, name);
@@ -34,19 +31,9 @@ function mesoctl(
   args: readonly string[],
   admin: string | null = 'm1',
   more: Readonly<Record<string, string>> = {},
-): Promise<Result> {
+): Promise<CliResult> {
   const socket = admin === null ? join(folder, 'none.sock') : socketOf(admin);
-  const env = { ...process.env, HOME: folder, XDG_CONFIG_HOME: folder, MESOCTL_ADMIN_SOCKET: socket, ...more };
-  const child = spawn('nsenter', [...inNetwork, process.execPath, mesoctlPath, ...args], {
-    env,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  const texts = { stdout: '', stderr: '' };
-  for (const stream of ['stdout', 'stderr'] as const)
-    child[stream].on('data', (chunk: Buffer) => {
-      texts[stream] += chunk;
-    });
-  return new Promise((resolve) => child.once('close', (status) => resolve({ status, ...texts })));
+  return commands.run(args, { HOME: folder, XDG_CONFIG_HOME: folder, MESOCTL_ADMIN_SOCKET: socket, ...more });
 }
 
 async function expectWell(args: readonly string[], admin?: string): Promise<string> {
@@ -65,7 +52,7 @@ async function start(name: string, args: readonly string[]): Promise<Readonly<Re
       ...[...inNetwork, process.execPath, mesoctlPath, ...args],
       ...['--work-dir', join(folder, name), '--ready-file', ready],
     ],
-    env: { ...process.env, ...WITHOUT_SERVICES, HOME: folder },
+    env: cleanEnvironment({ HOME: folder }),
   });
   daemons.set(name, daemon);
   return readReadyFile(daemon, ready, START_MS);
@@ -120,7 +107,7 @@ async function jobOf(user: string) {
   };
 }
 
-describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs root and network namespaces)', () => {
+describe('a cluster at addresses that others reach', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'mesoctl-secured-'));
     const script = `ip link set lo up && ${[1, 2, 3]
@@ -129,10 +116,12 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
     network = spawn('unshare', ['--net', 'sh', '-c', script, join(folder, 'network')], { stdio: 'ignore' });
     await until('the network is up', () => existsSync(join(folder, 'network')));
     inNetwork = ['--target', String(network.pid), '--net', '--'];
+    commands = new CommandHost({ node: ['nsenter', ...inNetwork, process.execPath] });
   });
 
   afterAll(async () => {
     await Promise.all([...daemons.keys()].map(stop));
+    await commands?.stop();
     network?.kill('SIGKILL');
     await sweep(folder);
   });
@@ -148,14 +137,18 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
     const token = await expectWell(['token', 'create', '--join', 'agent']);
     const agent = await start('a1', ['agent', 'join', '10.99.0.1:5050', '--token', token, ...ISOLATION]);
     expect(agent.url).toMatch(/^https:\/\/10\.99\.0\.1:/);
-    await until('the agent is there', async () => (await agents()).length === 1);
+    await until('the agent is there', async () => (await agents()).length === 1, CLI_POLL);
     expect(await expectWell(['task', 'launch', '--', 'echo', 'hello'])).toContain('hello');
   });
 
   it('is open where that is asked for, but keeps its directory from being opened by mistake', async () => {
     await stop('m1');
     const args = ['master', 'start', '--ip', '10.99.0.1', '--insecure', '--work-dir', masterDir('m1')];
-    const { status, stderr } = await mesoctl(args);
+    const { status, stderr } = spawnSync('nsenter', [...inNetwork, process.execPath, mesoctlPath, ...args], {
+      env: cleanEnvironment({ HOME: folder }),
+      encoding: 'utf8',
+      timeout: START_MS,
+    });
     expect({ status, stderr }).toEqual({
       status: 2,
       stderr: expect.stringContaining('belongs to a secured cluster: leave out --insecure'),
@@ -167,7 +160,7 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
     expect(open.url).toBe('http://10.99.0.2:5050');
     expect(existsSync(join(masterDir('open'), 'security'))).toBe(false);
     await stop('open');
-    await until('its agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'));
+    await until('its agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'), CLI_POLL);
   });
 
   it('gets more masters by tokens, and another authority while all go on', async () => {
@@ -180,11 +173,15 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
         ...['master', 'start', '--ip', ip, '--name', name, '--port', '5050'],
         ...['--join', '10.99.0.1:5060', '--token', token],
       ]);
-      await until(`${name} votes`, async () => {
-        const list = await expectWell(['master', 'list', '--json']);
-        const members = JSON.parse(list) as readonly { readonly name: string; readonly role: string }[];
-        return members.some((member) => member.name === name && member.role === 'VOTER');
-      });
+      await until(
+        `${name} votes`,
+        async () => {
+          const list = await expectWell(['master', 'list', '--json']);
+          const members = JSON.parse(list) as readonly { readonly name: string; readonly role: string }[];
+          return members.some((member) => member.name === name && member.role === 'VOTER');
+        },
+        CLI_POLL,
+      );
     }
     const [before] = await agents();
     const losses = lossesOf('a1');
@@ -208,7 +205,7 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
     // Connections that begin now are of the new authority, on all sides.
     await stop('a1');
     await start('a1', ['agent', 'join', '10.99.0.1:5050,10.99.0.2:5050', ...ISOLATION]);
-    await until('the agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'));
+    await until('the agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'), CLI_POLL);
     await stop('m3');
     await start('m3', ['master', 'start', '--ip', '10.99.0.3', '--name', 'm3', '--join', '10.99.0.1:5060']);
   }, 300_000);
@@ -245,27 +242,13 @@ describe.skipIf(!canIsolate)('a cluster at addresses that others reach (needs ro
   it('shuts out an agent that is revoked', async () => {
     const token = await expectWell(['token', 'create', '--join', 'agent'], 'r1');
     await start('a2', ['agent', 'join', '10.99.0.1:5050', '--token', token, '--port', '0', ...ISOLATION]);
-    await until('the agent is there', async () => (await agents('r1')).some(({ state }) => state === 'ACTIVE'));
+    await until(
+      'the agent is there',
+      async () => (await agents('r1')).some(({ state }) => state === 'ACTIVE'),
+      CLI_POLL,
+    );
     const [agent] = (await agents('r1')).filter(({ state }) => state === 'ACTIVE');
     await expectWell(['security', 'revoke', agent?.id ?? '', '--yes'], 'r1');
-    await until('its link is cut', () => daemons.get('a2')?.log().includes('lost the master'), { deadlineMs: 10_000 });
+    await until('its link is cut', () => daemons.get('a2')?.log().includes('lost the master'));
   });
-});
-
-it('a master on this machine alone has no keys', async () => {
-  const own = mkdtempSync(join(tmpdir(), 'mesoctl-open-'));
-  const ready = join(own, 'ready.json');
-  const master = new StartedProcess({
-    name: 'open',
-    logPath: join(own, 'log'),
-    command: process.execPath,
-    args: [mesoctlPath, 'master', 'start', '--port', '0', '--work-dir', join(own, 'm'), '--ready-file', ready],
-  });
-  try {
-    expect(await readReadyFile(master, ready, START_MS)).toMatchObject({ url: expect.stringMatching(/^http:/) });
-    expect(existsSync(join(own, 'm/security'))).toBe(false);
-  } finally {
-    await master.end();
-    await sweep(own);
-  }
 });

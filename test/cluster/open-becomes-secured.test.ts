@@ -1,16 +1,22 @@
 /** An open cluster becomes a secured one in the steps of docs/security.md#from-an-open-cluster, under tasks that run all the time. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { bearer, type mesos, takeScalars } from '../../src/client/index.js';
+import { CommandHost } from '../e2e/cli-process.js';
+import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
-import { SdkScheduler } from './sdk-scheduler.js';
+import { createSteps } from '../harness/steps.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 const TASKS = ['t1', 't2'];
 /** Says once that it begins, and then that it goes on. */
-const SCRIPT = 'echo begins; while :; do echo on; sleep 0.5; done';
+const SCRIPT = 'echo begins; while :; do echo on; sleep 0.2; done';
+const CLI_POLL = { pollMs: 200 };
 
 let cluster: Cluster;
 let masters: string;
@@ -36,23 +42,22 @@ async function whoIsOpen(): Promise<readonly string[]> {
   return open.map(({ what }) => what).sort();
 }
 
-/** Both have begun once, and go on. */
+/** Checks that each task was started exactly once and still produces output. */
 async function expectTasksToRun(env: Readonly<Record<string, string>>): Promise<void> {
-  const read = async (task: string) => {
-    const { stdout } = await mesoctl(['--master', masters, 'task', 'logs', task], env);
-    return stdout.split('\n').slice(0, -1);
+  const readMoreThan = (task: string, count: number) => {
+    const read = async () => {
+      const { stdout } = await mesoctl(['--master', masters, 'task', 'logs', task], env);
+      const lines = stdout.split('\n').slice(0, -1);
+      return lines.length > count ? lines : undefined;
+    };
+    return until(`${task} has printed more than ${count} lines`, read, CLI_POLL);
   };
-  for (const task of TASKS) {
-    const before = await until(`logs of ${task}`, async () => {
-      const lines = await read(task);
-      return lines.length > 0 ? lines : undefined;
-    });
-    const after = await until(`${task} goes on`, async () => {
-      const lines = await read(task);
-      return lines.length > before.length ? lines : undefined;
-    });
+  const check = async (task: string) => {
+    const before = await readMoreThan(task, 0);
+    const after = await readMoreThan(task, before.length);
     expect(after.filter((line) => line === 'begins')).toHaveLength(1);
-  }
+  };
+  await Promise.all(TASKS.map(check));
 }
 
 async function restartAll(daemons: readonly Daemon[], args: readonly string[] = []): Promise<void> {
@@ -60,8 +65,14 @@ async function restartAll(daemons: readonly Daemon[], args: readonly string[] = 
 }
 
 describe('an open cluster becomes a secured one', () => {
+  const step = createSteps();
+
   beforeAll(async () => {
-    cluster = await startCluster({ masters: 3, agents: 2, agent: { resources: 'cpus:1;mem:512;disk:512' } });
+    cluster = await startCluster({
+      masters: 3,
+      agents: 2,
+      agent: { resources: 'cpus:1;mem:512;disk:512', args: ['--no-switch-user'] },
+    });
     masters = cluster.masters.map(({ address }) => address).join(',');
     anybody = { HOME: cluster.scratchDir, XDG_CONFIG_HOME: join(cluster.scratchDir, 'anybody') };
     admin = { ...anybody, MESOCTL_ADMIN_SOCKET: join(cluster.master.workDir, 'security/admin.sock') };
@@ -85,7 +96,7 @@ describe('an open cluster becomes a secured one', () => {
     await cluster?.stop();
   });
 
-  it('first its masters, one by one: all that come are taken as before, and told of', async () => {
+  step('secures the masters one by one, and still accepts and reports unauthenticated clients', async () => {
     const file = join(cluster.scratchDir, 'cluster.pem');
     await must(['security', 'init', '--out', file], anybody);
     const args = ['--security', 'optional', '--security-file', file];
@@ -99,24 +110,32 @@ describe('an open cluster becomes a secured one', () => {
         const open = await whoIsOpen().catch(() => []);
         return open.includes('master m2') && open.includes('master m3');
       },
-      { explain: () => cluster.logs() },
+      { ...CLI_POLL, explain: () => cluster.logs() },
     );
     await restartAll(others, args);
-    await until('agents and the framework are told of, and nobody else', async () => {
-      const open = (await whoIsOpen().catch(() => [])).filter((what) => !what.includes('/mesoctl/'));
-      return open.join() === 'POST /api/v1/scheduler,link of an agent';
-    });
+    await until(
+      'agents and the framework are told of, and nobody else',
+      async () => {
+        const open = (await whoIsOpen().catch(() => [])).filter((what) => !what.includes('/mesoctl/'));
+        return open.join() === 'POST /api/v1/scheduler,link of an agent';
+      },
+      CLI_POLL,
+    );
     await expectTasksToRun(anybody);
   });
 
-  it('then its agents, with a token', async () => {
+  step('secures the agents with a join token', async () => {
     const token = await must(['token', 'create', '--join', 'agent']);
     await restartAll(cluster.agents, ['--security', 'optional', '--token', token]);
-    await until('no agent comes without a certificate', async () => !(await whoIsOpen()).includes('link of an agent'));
+    await until(
+      'no agent comes without a certificate',
+      async () => !(await whoIsOpen()).includes('link of an agent'),
+      CLI_POLL,
+    );
     await expectTasksToRun(anybody);
   });
 
-  it('then the framework, with an account: it has its tasks', async () => {
+  step('moves the framework to an account, and the framework keeps its tasks', async () => {
     const token = await must(['user', 'create', 'steady', '--level', 'framework']);
     const authorities = [readFileSync(join(cluster.master.workDir, 'security/ca.pem'), 'utf8')];
     const former = framework;
@@ -126,15 +145,24 @@ describe('an open cluster becomes a secured one', () => {
     await until('it is subscribed', () => framework.client.isSubscribed);
     await framework.client.reconcile(TASKS.map((value) => ({ task_id: { value } })));
     for (const task of TASKS) await framework.reaches(task, 'TASK_RUNNING');
-    await until('it comes with credentials only', async () => !(await whoIsOpen()).includes('POST /api/v1/scheduler'));
+    await until(
+      'it comes with credentials only',
+      async () => !(await whoIsOpen()).includes('POST /api/v1/scheduler'),
+      CLI_POLL,
+    );
   });
 
-  it('and at last it wants to know everybody', async () => {
+  step('rejects anonymous clients once authentication is required, and keeps tasks running', async () => {
     await restartAll([...cluster.masters, ...cluster.agents]);
-    await until('agents and framework are back', async () => {
-      const { nodes } = JSON.parse(await must(['security', 'show', '--json'])) as OpenClients;
-      return framework.client.isSubscribed && nodes.filter(({ connected }) => connected).length === 5;
-    });
+    await until('the framework has resubscribed', () => framework.client.isSubscribed);
+    await until(
+      'agents and framework are back',
+      async () => {
+        const { nodes } = JSON.parse(await must(['security', 'show', '--json'])) as OpenClients;
+        return framework.client.isSubscribed && nodes.filter(({ connected }) => connected).length === 5;
+      },
+      CLI_POLL,
+    );
     await expectTasksToRun(admin);
     const { status } = await mesoctl(['--master', masters, 'task', 'list'], anybody);
     expect(status).not.toBe(0);
