@@ -1,44 +1,41 @@
-// Go programs on the mesos-go library as Debian packages it, built once each.
+// Builds the Go programs of the tests against the mesos-go library as Debian packages it.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { randomUUID } from 'node:crypto';
+import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = dirname(fileURLToPath(import.meta.url));
+const CACHE_DIR = join(here, '../../.cache/go-programs');
 const GO_PATH = '/usr/share/gocode';
 export const BUILD_DEADLINE_MS = 300_000;
 
-/** By name. */
-const programs = new Map();
-let folder;
+/** The names of the programs that this process has already built. */
+const upToDate = new Set();
 
-/** What keeps them from being built. */
-export function missingForGo() {
-  if (spawnSync('go', ['version']).status !== 0) return 'no Go compiler: apt-get install golang-go';
-  if (!existsSync(`${GO_PATH}/src/github.com/mesos/mesos-go/api/v1/lib`))
-    return 'no mesos-go: apt-get install golang-github-mesos-mesos-go-dev';
-  return undefined;
-}
-
-/** `sources`: its directory; default: `name` beside this file. Returns the path of the program. */
+/**
+ * Builds the program in the directory `sources` (default: `name` next to this file) and returns the path of the
+ * executable. Executables stay in a cache folder, which concurrent workers can share because each update is a rename.
+ */
 export function buildGo(name, sources = join(here, name)) {
-  const known = programs.get(name);
-  if (known !== undefined) return known;
-  folder ??= mkdtempSync(join(tmpdir(), 'mesoctl-interop-go-'));
-  const built = join(folder, name);
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' };
-  const go = spawnSync('go', ['build', '-o', built, '.'], {
-    cwd: sources,
-    env,
-    encoding: 'utf8',
-    timeout: BUILD_DEADLINE_MS,
-  });
-  if (go.status !== 0) throw new Error(`the Go program ${name} does not build: ${go.error?.message ?? go.stderr}`);
-  programs.set(name, built);
-  return built;
-}
-
-export function removeGoPrograms() {
-  if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+  const executable = join(CACHE_DIR, name);
+  if (upToDate.has(name)) return executable;
+  mkdirSync(CACHE_DIR, { recursive: true });
+  const temporary = `${executable}.${randomUUID()}`;
+  try {
+    // Go skips linking if the output file is already up to date.
+    if (existsSync(executable)) copyFileSync(executable, temporary);
+    const go = spawnSync('go', ['build', '-o', temporary, '.'], {
+      cwd: sources,
+      env: { ...process.env, GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' },
+      encoding: 'utf8',
+      timeout: BUILD_DEADLINE_MS,
+    });
+    if (go.status !== 0) throw new Error(`Cannot build the Go program ${name}: ${go.error?.message ?? go.stderr}`);
+    renameSync(temporary, executable);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+  upToDate.add(name);
+  return executable;
 }
