@@ -7,6 +7,8 @@ import { spawnSync } from 'node:child_process';
 export type Cut = 'both' | 'in' | 'out';
 
 const SUBNET = '10.99.7';
+/** The node of the test process itself, in a network made by `Network.createAroundTest`. */
+export const CLIENTS = 'clients';
 
 export class Network {
   readonly #prefix: string;
@@ -22,10 +24,19 @@ export class Network {
     return network;
   }
 
-  /** A handle on one that another process made, with these nodes in this order. */
-  static attach(name: string, nodes: readonly string[]): Network {
-    const network = new Network(name);
-    network.#nodes.push(...nodes);
+  /**
+   * Creates a network of `nodes`, and connects the network namespace of this process to it as the node CLIENTS. This
+   * works only in a tier with `hasPrivateNetwork` (test/tiers.mjs). The network disappears with the tier's worker.
+   */
+  static createAroundTest(nodes: readonly string[]): Network {
+    if (process.env.MESOCTL_TEST_PRIVATE_NETWORK !== '1')
+      throw new Error(
+        "Refusing to change the machine's own network. Run this test in a tier with hasPrivateNetwork (test/tiers.mjs).",
+      );
+    const network = Network.create('test');
+    for (const node of nodes) network.add(node);
+    run('ip', 'netns', 'attach', network.#namespaceOf(CLIENTS), String(process.pid));
+    network.#connect(CLIENTS);
     return network;
   }
 
@@ -37,10 +48,14 @@ export class Network {
 
   /** Adds a node. */
   add(name: string): void {
+    run('ip', 'netns', 'add', this.#namespaceOf(name));
+    this.#connect(name);
+  }
+
+  #connect(name: string): void {
     this.#nodes.push(name);
     const namespace = this.#namespaceOf(name);
     const port = `p${this.#nodes.length}`;
-    run('ip', 'netns', 'add', namespace);
     this.#in(this.#switch, 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
     this.#in(this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
     this.setAddress('add', name);

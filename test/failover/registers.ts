@@ -19,7 +19,8 @@ export class RegisterClients {
   #lastValue = 0;
   #isOver = false;
   readonly #running: Promise<void>[];
-  acknowledged = 0;
+  /** The numbers of operations that a master has answered with status 200. */
+  readonly answered = { reads: 0, writes: 0 };
 
   constructor(masters: readonly MasterAt[]) {
     this.#masters = masters;
@@ -55,7 +56,7 @@ export class RegisterClients {
     // Sent elsewhere: it did not happen. Anything else but 200 may or may not have.
     if (status === 307) return;
     const isDone = status === 200;
-    if (isDone) this.acknowledged += 1;
+    if (isDone) this.answered.writes += 1;
     const returnedAt = isDone ? performance.now() : undefined;
     this.#history.push({ key, kind: 'write', value: String(value), calledAt, returnedAt });
   }
@@ -64,7 +65,7 @@ export class RegisterClients {
     const calledAt = performance.now();
     const { status, body } = await callMaster(master.url, { type: 'GET_WEIGHTS' }, TIMEOUT_MS);
     if (status !== 200) return;
-    this.acknowledged += 1;
+    this.answered.reads += 1;
     const value = weightsOf(body).get(key);
     const text = value === undefined ? undefined : String(value);
     this.#history.push({ key, kind: 'read', value: text, calledAt, returnedAt: performance.now() });

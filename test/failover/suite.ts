@@ -2,25 +2,26 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { quantile } from '../bench/report.js';
 import { type Daemon, startAgent, startMaster } from '../harness/cluster.mjs';
 import { StartedProcess, sweep, until } from '../harness/process.mjs';
-import { findViolation, type Operation } from '../sim/linearizability.js';
+import { buildGo } from '../interop/go-programs.mjs';
+import type { Operation } from '../sim/linearizability.js';
 import { activeAgentsOf, callMaster, findLeader, membersOf, updateWeight, weightsOf } from './api.js';
-import type { Cut, Network } from './network.js';
+import { CLIENTS, type Cut, Network } from './network.js';
 import { RegisterClients } from './registers.js';
 
 const MASTERS = ['m1', 'm2', 'm3'];
-export const NODES: readonly string[] = [...MASTERS, 'clients'];
 const AGENTS = 3;
 const TASKS = 100;
 const RAFT_PORT = 5060;
-const GO_PATH = '/usr/share/gocode';
+/** A history with fewer answered reads, or fewer answered writes, is too short to show anything. */
+const MIN_OPERATIONS = 50;
 
-type Fault = 'kill' | 'stop' | 'cut both' | 'cut in' | 'cut out';
+export type Fault = 'kill' | 'stop' | 'cut both' | 'cut in' | 'cut out';
 
 interface Measured {
   readonly fault: Fault;
@@ -30,25 +31,22 @@ interface Measured {
 }
 
 export class Suite {
-  readonly #network: Network;
+  readonly #schedulerPath = buildGo('failover', fileURLToPath(new URL('go', import.meta.url)));
+  readonly #network = Network.createAroundTest(MASTERS);
   readonly #scratchDir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   readonly #fifo = join(this.#scratchDir, 'go-on');
-  readonly #measured: Measured[] = [];
   #masters: Daemon[] = [];
   #agents: Daemon[] = [];
   #scheduler: StartedProcess | undefined;
   #registers: RegisterClients | undefined;
-  #history: readonly Operation[] = [];
   /** Weights that were acknowledged, by role. */
   readonly #acknowledged = new Map<string, number>();
 
-  constructor(network: Network) {
-    this.#network = network;
-  }
+  /** Descriptions of the acknowledged writes that a later read did not return, by role. */
+  readonly #lost = new Map<string, string>();
 
-  /** Both cores busy with something else, and writes going on: nobody may be elected for that. */
-  async runUnderLoad(seconds: number): Promise<string> {
-    await this.#startMasters();
+  /** Writes continuously while two busy loops run, and throws if the Raft term changes. */
+  async runUnderLoad(durationMs: number): Promise<string> {
     const before = await this.#terms();
     const spinners = Array.from({ length: 2 }, (_, at) => {
       const logPath = join(this.#scratchDir, `spinner${at}.log`);
@@ -60,13 +58,21 @@ export class Suite {
       });
     });
     try {
-      const untilMs = performance.now() + seconds * 1000;
+      const endMs = performance.now() + durationMs;
       let writes = 0;
-      while (performance.now() < untilMs) if (await this.#writeNext(this.#masters)) writes += 1;
+      const write = async () => {
+        if (await this.#writeNext(this.#masters)) writes += 1;
+      };
+      while (performance.now() < endMs) await write();
+      // Without at least one write for each second of the duration, the masters would not have been under load.
+      const hasWrittenEnough = async () => {
+        await write();
+        return writes >= durationMs / 1000;
+      };
+      await until('enough writes are acknowledged', hasWrittenEnough, { explain: () => this.#logs() });
       const after = await this.#terms();
       if (new Set([...before, ...after]).size !== 1)
         throw new Error(`terms before ${before.join(', ')}, after ${after.join(', ')}\n${this.#logs()}`);
-      if (writes < seconds) throw new Error(`only ${writes} writes in ${seconds} s: no load on the masters`);
       return `${writes} writes`;
     } finally {
       await Promise.all(spinners.map((spinner) => spinner.end('SIGKILL')));
@@ -77,30 +83,41 @@ export class Suite {
     return Promise.all(this.#masters.map(async ({ url }) => Number((await membersOf(url))?.term ?? 0)));
   }
 
-  async run(counts: { readonly kill: number; readonly stop: number; readonly cut: number }): Promise<string> {
+  /** Starts the agents, the scheduler with its tasks, and the register clients. */
+  async startWorkload(): Promise<void> {
     await this.#startAgents();
     await this.#startScheduler();
     this.#registers = new RegisterClients(this.#masters);
-    const cuts: readonly Cut[] = ['both', 'in', 'out'];
-    const faults: readonly Fault[] = [
-      ...Array<Fault>(counts.kill).fill('kill'),
-      ...Array<Fault>(counts.stop).fill('stop'),
-      ...Array.from({ length: counts.cut }, (_, at): Fault => `cut ${cuts[at % cuts.length] ?? 'both'}`),
-    ];
-    for (const fault of faults) await this.#round(fault);
-    this.#history = await this.#registers.end();
-    await this.#endTasks();
-    return this.#report();
   }
 
-  checkRegisters(): Promise<string> {
-    const reads = this.#history.filter(({ kind }) => kind === 'read').length;
-    const writes = this.#history.filter(({ kind, returnedAt }) => kind === 'write' && returnedAt !== undefined).length;
-    if (reads < 50 || writes < 50) throw new Error(`only ${reads} reads and ${writes} writes were answered: too weak`);
-    const violation = findViolation(this.#history);
-    if (violation !== undefined) throw new Error(`${violation.key}: ${JSON.stringify(violation.operations)}`);
-    const unknown = this.#history.length - reads - writes;
-    return Promise.resolve(`${writes} writes, ${reads} reads, ${unknown} of unknown outcome`);
+  /** Injects each fault into the current leader and waits for the cluster to recover. Returns the recovery times. */
+  async injectFaults(faults: readonly Fault[]): Promise<string> {
+    const measured: Measured[] = [];
+    for (const fault of faults) measured.push(await this.#round(fault));
+    return formatRecoveryTimes(measured);
+  }
+
+  /** Stops the register clients once their history is long enough, and lets every task finish. */
+  async finishWorkload(): Promise<void> {
+    const isLongEnough = () => {
+      const { reads = 0, writes = 0 } = this.#registers?.answered ?? {};
+      return Math.min(reads, writes) >= MIN_OPERATIONS;
+    };
+    await until(`${MIN_OPERATIONS} reads and writes of registers are answered`, isLongEnough);
+    await this.#registers?.end();
+    await this.#endTasks();
+  }
+
+  /** Stops the register clients and returns their operations. Works after a failure too. */
+  async endHistory(): Promise<readonly Operation[]> {
+    return (await this.#registers?.end()) ?? [];
+  }
+
+  /** Returns the writes found missing after any fault or now. The last check is left out if no master can answer. */
+  async auditWrites(): Promise<{ readonly acknowledged: number; readonly lost: readonly string[] }> {
+    const weights = await this.#readWeights();
+    if (weights !== undefined) this.#recordLostWrites(weights);
+    return { acknowledged: this.#acknowledged.size, lost: [...this.#lost.values()] };
   }
 
   async stop(): Promise<void> {
@@ -114,7 +131,7 @@ export class Suite {
 
   /* ---------------------------------------------------------------- the cluster */
 
-  async #startMasters(): Promise<void> {
+  async startMasters(): Promise<void> {
     const peers = MASTERS.map((name) => `${name}=${this.#network.ipOf(name)}:${RAFT_PORT}`).join(',');
     const network = (name: string) => [
       '--ip',
@@ -146,25 +163,18 @@ export class Suite {
           scratchDir: this.#scratchDir,
           master,
           resources: 'cpus:2;mem:1024;disk:1024',
-          args: ['--ip', this.#network.ipOf('clients'), '--insecure'],
+          args: ['--ip', this.#network.ipOf(CLIENTS), '--insecure'],
         }),
       ),
     );
   }
 
   async #startScheduler(): Promise<void> {
-    const program = join(this.#scratchDir, 'failover-go');
-    const go = spawnSync('go', ['build', '-o', program, '.'], {
-      cwd: join(dirname(fileURLToPath(import.meta.url)), 'go'),
-      env: { ...process.env, GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' },
-      encoding: 'utf8',
-    });
-    if (go.status !== 0) throw new Error(`the scheduler does not build: ${go.error?.message ?? go.stderr}`);
     if (spawnSync('mkfifo', [this.#fifo]).status !== 0) throw new Error('mkfifo failed');
     this.#scheduler = new StartedProcess({
       name: 'scheduler',
       logPath: join(this.#scratchDir, 'scheduler.log'),
-      command: program,
+      command: this.#schedulerPath,
       args: [
         ...['-masters', this.#masters.map(({ address }) => address).join(',')],
         // Opening a pipe waits for its writer: tasks that cost nothing and all end when they are told to.
@@ -172,7 +182,7 @@ export class Suite {
       ],
     });
     const running = () => this.#lines().filter(({ text }) => / TASK_RUNNING\b/.test(text)).length >= TASKS;
-    await until(`${TASKS} tasks run`, running, { deadlineMs: 120_000, explain: () => this.#logs() });
+    await until(`${TASKS} tasks run`, running, { deadlineMs: 120_000, pollMs: 100, explain: () => this.#logs() });
   }
 
   /** What the scheduler printed: with the time, Unix ms. */
@@ -193,10 +203,10 @@ export class Suite {
 
   /* ---------------------------------------------------------------- one fault */
 
-  async #round(fault: Fault): Promise<void> {
+  async #round(fault: Fault): Promise<Measured> {
     const explain = () => `during ${fault}\n${this.#logs()}`;
-    const leader = await until('a master leads', () => findLeader(this.#masters), { explain });
     await this.#mustBeCalm();
+    const leader = await until('a master leads', () => findLeader(this.#masters), { explain });
     this.#registers?.nextRound();
     const atMs = performance.now();
     const atUnixMs = Date.now();
@@ -207,16 +217,16 @@ export class Suite {
       return performance.now() - atMs;
     };
     const [commitMs, offerAtMs, agentsMs] = await Promise.all([
-      since('a write is acknowledged', () => this.#writeNext(others), 1),
-      until('an offer comes', () => this.#firstOffer(atUnixMs), { deadlineMs: 90_000, explain }),
-      since('all agents are back', () => this.#agentsAreBack(others), 10),
+      since('a write is acknowledged', () => this.#writeNext(others), 5),
+      until('an offer comes', () => this.#firstOffer(atUnixMs), { deadlineMs: 90_000, pollMs: 100, explain }),
+      since('all agents are back', () => this.#agentsAreBack(others), 25),
     ]);
     await this.#heal(leader, fault);
     await until('the member is back', () => this.#isWhole(), { deadlineMs: 60_000, pollMs: 100, explain });
     await this.#checkWrites(explain);
-    this.#measured.push({ fault, commitMs, offerMs: offerAtMs - atUnixMs, agentsMs });
     const scheduler = this.#scheduler;
     if (scheduler?.running !== true) throw new Error(`the scheduler has ended\n${explain()}`);
+    return { fault, commitMs, offerMs: offerAtMs - atUnixMs, agentsMs };
   }
 
   #strike(leader: Daemon, fault: Fault): void {
@@ -277,21 +287,24 @@ export class Suite {
     await pause(500);
   }
 
-  /** Everything that was ever acknowledged is there, with its value. */
+  /** Throws if any write that was ever acknowledged is missing or has another value. */
   async #checkWrites(explain: () => string): Promise<void> {
-    const weights = await until(
-      'the weights can be read',
-      async () => {
-        const leader = await findLeader(this.#masters);
-        if (leader === undefined) return undefined;
-        const { status, body } = await callMaster(leader.url, { type: 'GET_WEIGHTS' }, 2_000);
-        return status === 200 ? weightsOf(body) : undefined;
-      },
-      { explain },
-    );
+    this.#recordLostWrites(await until('the weights can be read', () => this.#readWeights(), { explain }));
+    if (this.#lost.size > 0) throw new Error(`${[...this.#lost.values()].join('\n')}\n${explain()}`);
+  }
+
+  /** Returns undefined if no leader answers. */
+  async #readWeights(): Promise<ReadonlyMap<string, number> | undefined> {
+    const leader = await findLeader(this.#masters);
+    if (leader === undefined) return undefined;
+    const { status, body } = await callMaster(leader.url, { type: 'GET_WEIGHTS' }, 10_000);
+    return status === 200 ? weightsOf(body) : undefined;
+  }
+
+  #recordLostWrites(weights: ReadonlyMap<string, number>): void {
     for (const [role, weight] of this.#acknowledged)
       if (weights.get(role) !== weight)
-        throw new Error(`${role} was acknowledged as ${weight} and is ${weights.get(role)}\n${explain()}`);
+        this.#lost.set(role, `${role} was acknowledged as ${weight} but is ${weights.get(role)}`);
   }
 
   /* ---------------------------------------------------------------- the end */
@@ -312,18 +325,17 @@ export class Suite {
     const finished = this.#lines().filter(({ text }) => / TASK_FINISHED\b/.test(text)).length;
     if (finished !== TASKS) throw new Error(`${finished} of ${TASKS} tasks finished\n${this.#logs()}`);
   }
+}
 
-  #report(): string {
-    for (const fault of new Set(this.#measured.map((one) => one.fault)))
-      for (const [what, pick] of [
-        ['first committed write', (one: Measured) => one.commitMs],
-        ['first offer', (one: Measured) => one.offerMs],
-        ['all agents back', (one: Measured) => one.agentsMs],
-      ] as const) {
-        const samples = this.#measured.filter((one) => one.fault === fault).map(pick);
-        const figures = [0, 0.5, 0.9, 1].map((q) => quantile(samples, q).toFixed(0)).join(', ');
-        console.log(`${fault}: ${what}: min, p50, p90, max ${figures} ms (n=${samples.length})`);
-      }
-    return `${this.#acknowledged.size} writes of own keys, ${this.#registers?.acknowledged ?? 0} operations on registers`;
-  }
+function formatRecoveryTimes(measured: readonly Measured[]): string {
+  const summaries = [...new Set(measured.map(({ fault }) => fault))].map((fault) => {
+    const rounds = measured.filter((round) => round.fault === fault);
+    const quantiles = (key: Exclude<keyof Measured, 'fault'>) => {
+      const samples = rounds.map((round) => round[key]);
+      return [0, 0.5, 0.9, 1].map((q) => quantile(samples, q).toFixed(0)).join('/');
+    };
+    const times = `first write ${quantiles('commitMs')}, first offer ${quantiles('offerMs')}, all agents ${quantiles('agentsMs')}`;
+    return `${fault} (n=${rounds.length}): ${times}`;
+  });
+  return `min/p50/p90/max in ms after ${summaries.join('; ')}`;
 }

@@ -1,5 +1,5 @@
 /** Everything that passes the switch of a network, in a file, and what can be read in it. Needs dumpcap. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { StartedProcess, until } from '../harness/process.mjs';
 
 export class Capture {
@@ -25,13 +25,12 @@ export class Capture {
     return readFileSync(this.#file).includes(text);
   }
 
-  /** Ends it. Which of `texts` can be read in the traffic, and how much there was. */
-  async end(texts: readonly string[]): Promise<{ readonly found: readonly string[]; readonly bytes: number }> {
+  /** Stops the capture and returns its size in bytes. Throws if packets were dropped. */
+  async end(): Promise<number> {
     await this.#process.end('SIGINT');
     const log = this.#process.log();
     const dropped = /received\/dropped on interface .*: \d+\/(\d+)/.exec(log)?.[1];
-    if (dropped !== '0') throw new Error(`the capture is not whole\n${log}`);
-    const traffic = readFileSync(this.#file);
-    return { found: texts.filter((text) => traffic.includes(text)), bytes: traffic.length };
+    if (dropped !== '0') throw new Error(`The capture is incomplete.\n${log}`);
+    return statSync(this.#file).size;
   }
 }

@@ -20,7 +20,9 @@ function read() {
 
 if (file !== undefined) {
   read();
-  every(read, 100).unref();
+  const timer = every(read, 100).unref();
+  // A process that deletes the file calls this first.
+  exports.stopReading = () => clearInterval(timer);
   Date.now = () => wallClock() + aheadMs;
   // Masters look at their certificates like this, agents at old images.
   if (process.argv.includes('master'))

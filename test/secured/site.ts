@@ -7,19 +7,25 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { present } from '../../src/base/assert.js';
+import { accessByMaster } from '../../src/cli/context/admin-access.js';
+import { OperatorClient } from '../../src/client/index.js';
 import type { Network } from '../failover/network.js';
 import { cleanEnvironment, type Daemon, startAgent, startMaster } from '../harness/cluster.mjs';
 import { mesoctlPath, sweep } from '../harness/process.mjs';
 
 export const MASTERS = ['m1', 'm2', 'm3'] as const;
 export const AGENTS = ['a1', 'a2', 'a3', 'a4', 'a5'] as const;
-export const NODES: readonly string[] = [...MASTERS, ...AGENTS, 'clients'];
 export const CLOCK_VARIABLE = 'SECURED_CLOCK';
 export const CLOCK_ARGS: readonly string[] = ['--require', fileURLToPath(new URL('clock.cjs', import.meta.url))];
 
 const PORT = 5050;
 const RAFT_PORT = 5060;
 const COMMAND_MS = 90_000;
+
+function adminSocketOf({ workDir }: Daemon): string {
+  return join(workDir, 'security/admin.sock');
+}
 
 export class Site {
   readonly scratchDir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
@@ -50,7 +56,7 @@ export class Site {
   /** `mesoctl ARGS`, typed on the machine of that master as root. Returns what it prints. */
   async command(master: string, ...args: readonly string[]): Promise<string> {
     const daemon = this.masters.get(master);
-    const socket = daemon && { MESOCTL_ADMIN_SOCKET: join(daemon.workDir, 'security/admin.sock') };
+    const socket = daemon && { MESOCTL_ADMIN_SOCKET: adminSocketOf(daemon) };
     const [program = '', ...launcher] = this.network.launcherOf(master);
     const all = [...launcher, process.execPath, ...CLOCK_ARGS, mesoctlPath, ...args];
     const env = cleanEnvironment({ ...socket, XDG_CONFIG_HOME: this.scratchDir });
@@ -60,6 +66,19 @@ export class Site {
         else reject(new Error(`mesoctl ${args.join(' ')}: ${error.code ?? error.signal}\n${stderr}\n${this.logs()}`));
       });
     });
+  }
+
+  /** Returns the Raft role of each master. It authenticates with a ticket from the admin socket of `master`. */
+  async memberRoles(master: string): Promise<readonly (string | undefined)[]> {
+    const socket = { path: adminSocketOf(present(this.masters.get(master), `${master} was started`)), isNamed: true };
+    const { access } = await accessByMaster({ masters: [], source: 'default', context: undefined }, socket);
+    const client = new OperatorClient({ masters: this.addresses, access });
+    try {
+      const { members } = await client.members();
+      return members?.members?.map(({ role }) => role) ?? [];
+    } finally {
+      client.close();
+    }
   }
 
   async startMaster(name: string, args: readonly string[]): Promise<void> {

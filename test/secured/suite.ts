@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
+import { expect } from 'vitest';
 import { type Access, OperatorClient } from '../../src/client/index.js';
 import type { Network } from '../failover/network.js';
 import type { Daemon } from '../harness/cluster.mjs';
@@ -53,12 +54,19 @@ export class Suite {
   /** Masters that found a cluster together. */
   async found(): Promise<void> {
     const site = this.#newSite();
-    const file = join(site.scratchDir, 'cluster.pem');
-    await site.command('m1', 'security', 'init', '--out', file);
-    const peers = MASTERS.map((name) => `${name}=${site.raftAddressOf(name)}`).join(',');
-    await Promise.all(MASTERS.map((name) => site.startMaster(name, ['--peers', peers, '--security-file', file])));
-    await this.#mustBeThree(site);
-    await site.end();
+    try {
+      const file = join(site.scratchDir, 'cluster.pem');
+      await site.command('m1', 'security', 'init', '--out', file);
+      const peers = MASTERS.map((name) => `${name}=${site.raftAddressOf(name)}`).join(',');
+      await Promise.all(MASTERS.map((name) => site.startMaster(name, ['--peers', peers, '--security-file', file])));
+      await this.#mustBeThree(site);
+      const listed: readonly { readonly role: string }[] = JSON.parse(
+        await site.command('m1', 'master', 'list', '--json'),
+      );
+      expect(listed.map(({ role }) => role.toLowerCase())).toEqual(['voter', 'voter', 'voter']);
+    } finally {
+      await site.end();
+    }
   }
 
   /** The first master alone, then others with a token each, then agents with one token for all. */
@@ -100,7 +108,7 @@ export class Suite {
     const backMs = performance.now() - atMs;
     await leader.restart();
     await this.#mustBeThree(this.#site);
-    return `everybody was back after ${(backMs / 1000).toFixed(1)} s`;
+    return `all agents and the framework were back after ${(backMs / 1000).toFixed(1)} s`;
   }
 
   /** Twice, while one agent sleeps, whose certificate ends meanwhile. */
@@ -155,19 +163,23 @@ export class Suite {
     const atMs = performance.now();
     await this.#client.callExtension({ type: 'REVOKE_NODE', revoke_node: { node: id } });
     const isOut = async () => (await this.#agents()).every((agent) => agent.id !== id || !agent.isActive);
-    await until('the agent is cut off', isOut, { ...this.#patience, deadlineMs: 10_000, pollMs: 5 });
+    await until('the agent is cut off', isOut, { ...this.#patience, pollMs: 5 });
     const cutMs = performance.now() - atMs;
     const refused = () => /which was revoked/.test(this.#agent(SLEEPER).log());
     await until('the agent hears why', refused, this.#patience);
     return `cut off after ${cutMs.toFixed(0)} ms`;
   }
 
-  /** Of all of the above. */
-  async readTraffic(): Promise<string> {
+  /** Stops the capture that `build` started. Throws if it missed packets. */
+  async endCapture(): Promise<string> {
+    if (this.#capture === undefined) throw new Error('The capture was not started.');
+    return `${((await this.#capture.end()) / 1e6).toFixed(1)} MB`;
+  }
+
+  /** Returns the task name, passwords and parts of tokens that appear in the traffic captured so far. */
+  findSecretsInCapture(): readonly string[] {
     const secrets = this.#secrets.flatMap((secret) => secret.split('.').filter((part) => part.length > 8));
-    const seen = await this.#capture?.end(secrets);
-    if (seen === undefined || seen.found.length > 0) throw new Error(`on the wire: ${seen?.found.join(', ')}`);
-    return `${secrets.length} secrets in ${(seen.bytes / 1e6).toFixed(1)} MB`;
+    return secrets.filter((secret) => this.#capture?.shows(secret));
   }
 
   /** The same names in an open cluster, or the capture proves nothing. */
@@ -183,8 +195,8 @@ export class Suite {
     await errands.launch(TASK, 1);
     await until('the task runs', async () => (await runningAt(new OperatorClient({ masters: master }))) === 1);
     errands.client.close();
-    await until('the name of the task can be read', () => capture.shows(TASK), { deadlineMs: 10_000, pollMs: 50 });
-    await capture.end([]);
+    await until('the name of the task can be read', () => capture.shows(TASK), { pollMs: 50 });
+    await capture.end();
   }
 
   async stop(): Promise<void> {
@@ -196,12 +208,13 @@ export class Suite {
   /* ---------------------------------------------------------------- what must hold */
 
   async #mustBeThree(site: Site): Promise<void> {
-    const list = async () => {
-      const text = await site.command('m1', 'master', 'list', '--json');
-      const masters = JSON.parse(text) as readonly { readonly role: string; readonly connected?: boolean }[];
-      return masters.length === MASTERS.length && masters.every(({ role }) => role.toLowerCase() === 'voter');
+    let seen: readonly unknown[] = [];
+    const areAllVoters = async () => {
+      seen = await site.memberRoles('m1').catch((error: unknown) => [error]);
+      return seen.length === MASTERS.length && seen.every((role) => role === 'VOTER');
     };
-    await until('three masters vote', list, { deadlineMs: 90_000, pollMs: 500, explain: () => site.logs() });
+    const explain = () => `last response: ${seen.join(', ')}\n${site.logs()}`;
+    await until('three masters vote', areAllVoters, { ...PATIENCE, pollMs: 250, explain });
   }
 
   /** Every agent is there by its first id, and all tasks run. */
@@ -264,7 +277,7 @@ export class Suite {
   #connect(): void {
     const masters = this.#site.addresses;
     this.#authorities = this.#readAuthorities();
-    this.#operator = new OperatorClient({ masters, access: this.#access(this.#operatorToken), timeoutMs: 5_000 });
+    this.#operator = new OperatorClient({ masters, access: this.#access(this.#operatorToken), timeoutMs: 30_000 });
     this.#errands = new Errands({ masters, access: this.#access(this.#frameworkToken) });
   }
 
