@@ -7,20 +7,23 @@ import type { Site } from './site.js';
 
 interface Case {
   readonly title: string;
-  /** What it resolves with is printed beside it. */
+  /** A string that it resolves with is reported with the test. */
   run(site: Site, round: number): Promise<string | undefined>;
 }
 
 export const CASES: readonly Case[] = [
-  { title: 'A: a master that was alone once, and has two others now, loses its disk', run: firstOfThree },
-  { title: 'B: removed masters come back empty, then the last of the first three loses its disk', run: lastOfTheFirst },
-  { title: 'C: three of five masters lose their disks at once', run: threeOfFive },
-  { title: 'D: a master that was alone once, and has one other now, loses its disk', run: firstOfTwo },
-  { title: 'E: after a power cut all start at once, one without its disk', run: powerCut },
-  { title: 'F: a master without its disk starts before the others', run: emptyOneFirst },
-  { title: 'G: three machines are installed anew, one after the other', run: installedAnew },
-  { title: 'H: three new masters found a cluster', run: threeNewOnes },
-  { title: 'I: a new master is a cluster of one', run: newOneAlone },
+  { title: 'A: the first master of a cluster that grew to three rejoins after losing its disk', run: firstOfThree },
+  { title: 'B: two removed masters and the last founder, all with empty disks, form no cluster', run: lastOfTheFirst },
+  { title: 'C: writes are refused after three of five masters lose their disks at once', run: threeOfFive },
+  {
+    title: 'D: writes are refused after the first master of a cluster that grew to two loses its disk',
+    run: firstOfTwo,
+  },
+  { title: 'E: the cluster recovers when all masters restart at once, one with an empty disk', run: powerCut },
+  { title: 'F: a master with an empty disk that starts first waits for the others', run: emptyOneFirst },
+  { title: 'G: the cluster survives the sequential reinstallation of three of five masters', run: installedAnew },
+  { title: 'H: three new masters bootstrap a cluster', run: threeNewOnes },
+  { title: 'I: a single new master bootstraps a cluster of one', run: newOneAlone },
 ];
 
 async function firstOfThree(site: Site, round: number): Promise<undefined> {

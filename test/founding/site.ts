@@ -21,11 +21,14 @@ const NOT_FOUND = 3;
 const NOT_NOW: ReadonlySet<number> = new Set([5, 6, 7, 8]);
 
 export class Site {
+  /** The safety violations found so far: a second cluster, a lost write, or a write without a majority. */
+  readonly violations: string[] = [];
   readonly #network: string;
   readonly #scratchDir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   readonly #machines: Machine[] = [];
   readonly #writers = new Writers();
   #commands = 0;
+  #hasEnded = false;
 
   /** `network`: the first three numbers of addresses that nobody else uses. */
   constructor(network: string) {
@@ -33,6 +36,7 @@ export class Site {
   }
 
   async end(): Promise<void> {
+    this.#hasEnded = true;
     await this.#writers.end();
     await Promise.all(this.#machines.map((machine) => machine.kill()));
     await sweep(this.#scratchDir);
@@ -146,6 +150,8 @@ export class Site {
   /** Like that of the harness; ends at once when there is a second cluster. */
   until<T>(what: string, probe: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
     const watched = async () => {
+      // A case that timed out or was interrupted must not continue to start masters.
+      if (this.#hasEnded) throw new Error(`The test ended while waiting for: ${what}`);
       await this.#mustBeOneCluster();
       return probe();
     };
@@ -154,6 +160,7 @@ export class Site {
 
   /** Everything that was acknowledged, by whomever, is in the cluster of these masters. */
   async holdsEverything(members: readonly Machine[]): Promise<void> {
+    await this.until('a write is acknowledged', () => this.#writers.acknowledged.length > 0);
     const written = [...this.#writers.acknowledged];
     const weights = await this.until('the weights can be read', async () => {
       const leader = await findLeader(members);
@@ -183,9 +190,15 @@ export class Site {
     if (count === 0) throw new Error(`nothing was written\n${this.#explain()}`);
     if (lost.length === 0) return;
     const examples = lost.slice(0, 5).map(({ role, by }) => `${role} by ${by.name}`);
-    throw new Error(
-      `${lost.length} of ${count} acknowledged writes are not ${where}: ${examples.join(', ')}\n${this.#explain()}`,
+    throw this.#recordViolation(
+      `${lost.length} of ${count} acknowledged writes are not ${where}: ${examples.join(', ')}`,
     );
+  }
+
+  /** Returns the error to throw. */
+  #recordViolation(message: string): Error {
+    this.violations.push(message);
+    return new Error(`${message}\n${this.#explain()}`);
   }
 
   /** Each has met a cluster that it may not be in by itself, and says so. */
@@ -204,13 +217,15 @@ export class Site {
 
   /** Nobody takes a write until each of those that run has refused this many more. */
   async takesNothing(refusals = 30): Promise<void> {
-    const written = this.#writers.acknowledged.length;
+    // The response to an earlier write may still arrive from a master that has just been killed.
+    const { lastWeight } = this.#writers;
     const goals = this.#machines
       .filter(({ isOn }) => isOn)
       .map((machine) => ({ machine, refused: this.#writers.refusedBy(machine) + refusals }));
     await this.until('every master refuses to write', () => {
-      const surprise = this.#writers.acknowledged[written];
-      if (surprise !== undefined) throw new Error(`${surprise.by.name} took ${surprise.role}\n${this.#explain()}`);
+      const surprise = this.#writers.acknowledged.find(({ weight }) => weight > lastWeight);
+      if (surprise !== undefined)
+        throw this.#recordViolation(`${surprise.by.name} acknowledged ${surprise.role} without a majority`);
       return goals.every(({ machine, refused }) => this.#writers.refusedBy(machine) >= refused);
     });
   }
@@ -233,7 +248,7 @@ export class Site {
     // What follows is for people: whether both are in use.
     await pause(3_000);
     const clusters = [...this.#clusters()].map(([id, masters]) => `${id}: ${masters.join(', ')}`);
-    throw new Error(`there are ${clusters.length} clusters\n${clusters.join('\n')}\n${this.#explain()}`);
+    throw this.#recordViolation(`there are ${clusters.length} clusters\n${clusters.join('\n')}`);
   }
 
   #explain(): string {

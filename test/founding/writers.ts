@@ -45,6 +45,11 @@ export class Writers {
     this.#isResting = false;
   }
 
+  /** The weight of the last write that was sent. Weights increase with each write. */
+  get lastWeight(): number {
+    return this.#count;
+  }
+
   get acknowledged(): readonly Write[] {
     return this.#acknowledged;
   }

@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '../../src/base/random.js';
 import type { Run } from '../../src/services/jobs/protocol.js';
 import { ask } from '../e2e/services-fixture.js';
 import { type Cluster, cleanEnvironment, freePorts, startCluster } from '../harness/cluster.mjs';
@@ -40,15 +41,11 @@ export class KilledJobs {
   /** By id, as it was seen last: histories are bounded. */
   readonly #runs = new Map<string, Run>();
   #aheadMs = 0;
-  #firstMinute = 0;
+  /** The due times to which the scheduler's clock was advanced, in Unix ms. */
+  readonly #dueTimes: number[] = [];
   #cluster: Cluster | undefined;
   #scheduler: StartedProcess | undefined;
   #api = '';
-
-  async run(kills: number): Promise<string> {
-    await this.#start();
-    return this.#kill(kills);
-  }
 
   async stop(): Promise<void> {
     await this.#scheduler?.end('SIGTERM');
@@ -56,7 +53,7 @@ export class KilledJobs {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  async #start(): Promise<void> {
+  async start(): Promise<void> {
     this.#setClock(0);
     writeFileSync(this.#trace, '');
     this.#cluster = await startCluster();
@@ -67,18 +64,18 @@ export class KilledJobs {
       const schedule = { cron: '* * * * *', timezone: 'UTC', overlap: 'allow' };
       await ask(this.#api, '/v1/jobs', { id, run, schedule });
     }
-    this.#firstMinute = this.#minute() + 1;
   }
 
-  async #kill(times: number): Promise<string> {
+  /** Kills the scheduler at a random moment after each of `times` due times, then waits until all runs have ended. */
+  async killScheduler(times: number, random: Random): Promise<void> {
     for (let kill = 0; kill < times; kill++) {
       await this.#nextMinute();
-      await sleep(Math.random() * LONGEST_LIFE_MS);
+      await sleep(random.next() * LONGEST_LIFE_MS);
       await this.#scheduler?.end('SIGKILL');
       await this.#startScheduler();
       await this.#look();
     }
-    return this.#judge();
+    await this.#waitForRuns();
   }
 
   /* ---------------------------------------------------------------- time */
@@ -95,6 +92,7 @@ export class KilledJobs {
   /** The scheduler looks at its clock when something happens, so that something does. */
   async #nextMinute(): Promise<void> {
     const next = (this.#minute() + 1) * MINUTE_MS;
+    this.#dueTimes.push(next);
     this.#setClock(next - Date.now());
     const isServed = async () => {
       const signal = AbortSignal.timeout(ANSWER_MS);
@@ -107,35 +105,50 @@ export class KilledJobs {
 
   /* ---------------------------------------------------------------- what became of them */
 
-  async #judge(): Promise<string> {
-    const last = this.#minute();
-    await until(
-      'all runs are over',
-      async () => {
-        await this.#look();
-        return [...this.#runs.values()].every(({ state }) => OVER.has(state));
-      },
-      this.#patience,
-    );
-    const began = new Map<string, number>();
+  async #waitForRuns(): Promise<void> {
+    const lastDueAt = this.#dueTimes.at(-1) ?? 0;
+    const haveEnded = async () => {
+      for (const id of JOBS) if (((await this.#job(id)).nextDueAt ?? 0) <= lastDueAt) return false;
+      await this.#look();
+      return [...this.#runs.values()].every(({ state }) => OVER.has(state));
+    };
+    await until('all runs have ended', haveEnded, this.#patience);
+  }
+
+  /** Returns how often each run started its command, by run id. A task of an unknown run is listed by its task id. */
+  #countStarts(): ReadonlyMap<string, number> {
+    const starts = new Map<string, number>();
     for (const taskId of readFileSync(this.#trace, 'utf8').split('\n').filter(Boolean)) {
-      const runId = [...this.#runs.keys()].find((id) => taskId.includes(id));
-      if (runId === undefined) throw new Error(`nobody knows of ${taskId}, which has run`);
-      began.set(runId, (began.get(runId) ?? 0) + 1);
+      const key = [...this.#runs.keys()].find((id) => taskId.includes(id)) ?? taskId;
+      starts.set(key, (starts.get(key) ?? 0) + 1);
     }
-    const wrong = [...began].filter(([, times]) => times > 1).map(([id, times]) => `${id} ran ${times} times`);
+    return starts;
+  }
+
+  /** Describes the runs that started more than once. The result is valid at any time, also after a failure. */
+  findRepeatedRuns(): readonly string[] {
+    return [...this.#countStarts()].filter(([, times]) => times > 1).map(([id, times]) => `${id} ran ${times} times`);
+  }
+
+  /** Compares the scheduler's history with what really ran. Call it only after `killScheduler` has succeeded. */
+  auditHistory(): { readonly errors: readonly string[]; readonly summary: string } {
+    const starts = this.#countStarts();
+    const errors = [...starts.keys()].filter((id) => !this.#runs.has(id)).map((id) => `${id} ran but is in no history`);
     const counts = new Map<string, number>();
-    for (let minute = this.#firstMinute; minute <= last; minute++)
+    for (const dueAt of this.#dueTimes)
       for (const jobId of JOBS) {
-        const run = [...this.#runs.values()].find((one) => one.jobId === jobId && one.dueAt === minute * MINUTE_MS);
-        const name = `${jobId} at ${new Date(minute * MINUTE_MS).toISOString()}`;
-        if (run === undefined) wrong.push(`${name} is forgotten`);
-        else if (run.state === 'succeeded' && !began.has(run.id)) wrong.push(`${name} succeeded and never ran`);
-        else if (run.state !== 'succeeded' && !run.message) wrong.push(`${name} is ${run.state}, and nobody says why`);
-        counts.set(run?.state ?? 'forgotten', (counts.get(run?.state ?? 'forgotten') ?? 0) + 1);
+        const run = [...this.#runs.values()].find((one) => one.jobId === jobId && one.dueAt === dueAt);
+        const name = `${jobId} at ${new Date(dueAt).toISOString()}`;
+        if (run === undefined) errors.push(`${name} is missing from the history`);
+        else if (run.state === 'succeeded' && !starts.has(run.id)) errors.push(`${name} succeeded but never ran`);
+        else if (run.state !== 'succeeded' && !run.message) errors.push(`${name} is ${run.state} without a reason`);
+        counts.set(run?.state ?? 'missing', (counts.get(run?.state ?? 'missing') ?? 0) + 1);
       }
-    if (wrong.length > 0) throw new Error(`${wrong.join('\n')}\n${this.#scheduler?.log()}`);
-    return [...counts].map(([state, count]) => `${count} ${state}`).join(', ');
+    return { errors, summary: [...counts].map(([state, count]) => `${count} ${state}`).join(', ') };
+  }
+
+  schedulerLog(): string {
+    return this.#scheduler?.log() ?? '';
   }
 
   async #look(): Promise<void> {
@@ -171,6 +184,6 @@ export class KilledJobs {
   }
 
   get #patience() {
-    return { deadlineMs: 90_000, pollMs: 100, explain: () => this.#scheduler?.log() ?? '' };
+    return { deadlineMs: 90_000, pollMs: 100, explain: () => this.schedulerLog() };
   }
 }

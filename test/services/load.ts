@@ -3,7 +3,8 @@ import { get } from 'node:http';
 import type { Backend, Balancer } from './balancer.js';
 
 const TICK_MS = 5;
-const DEADLINE_MS = 5_000;
+/** This deadline only detects a request that hangs. */
+const DEADLINE_MS = 60_000;
 
 export interface Failure {
   readonly count: number;

@@ -27,25 +27,18 @@ export class RollingUpdate {
   readonly #apis = new Map<string, string>();
   #release = 0;
 
-  async run(updates: number): Promise<string> {
-    await this.#start();
-    let requests = 0;
-    for (let update = 0; update < updates; update++) requests += await this.#update();
-    return `${requests} requests`;
-  }
-
   async stop(): Promise<void> {
     await this.#cluster?.stop();
   }
 
-  async #start(): Promise<void> {
+  async start(): Promise<void> {
     this.#cluster = await startServicesCluster({ masters: 3, agents: 3 });
     await this.#deploy();
     await this.#complete();
   }
 
-  /** From one release to the next. */
-  async #update(): Promise<number> {
+  /** Deploys the next release under load. Returns the number of requests sent, and throws if any of them failed. */
+  async update(): Promise<number> {
     const balancer = new Balancer(APP, () => this.#apisNow());
     const load = new Load(balancer, REQUESTS_PER_SECOND);
     balancer.start();

@@ -1,0 +1,46 @@
+/**
+ * Scheduled jobs without retries come due while their scheduler is killed repeatedly.
+ *
+ * @duration 50s
+ */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { seededRandom } from '../../src/base/random.js';
+import { commitSeed } from '../harness/commit-seed.js';
+import { isLong } from '../harness/long.js';
+import { createSteps } from '../harness/steps.js';
+import { KilledJobs } from './killed-jobs.js';
+
+const KILLS = isLong ? 300 : 10;
+const AUDIT = { tags: ['no-rerun'] };
+
+let jobs: KilledJobs;
+
+beforeAll(async () => {
+  jobs = new KilledJobs();
+  await jobs.start();
+});
+
+afterAll(() => jobs?.stop());
+
+const step = createSteps();
+
+step(
+  `serves every due time and ends every run across ${KILLS} kills of the scheduler`,
+  () => jobs.killScheduler(KILLS, seededRandom(commitSeed())),
+  { timeout: (isLong ? 120 : 10) * 60_000 },
+);
+
+step(
+  'records a truthful run for every due time',
+  () => {
+    const { errors, summary } = jobs.auditHistory();
+    expect(errors, jobs.schedulerLog()).toEqual([]);
+    return summary;
+  },
+  AUDIT,
+);
+
+// This is not a step: it also checks what ran before a step failed.
+test('never starts a run of a job without retries twice', AUDIT, () => {
+  expect(jobs.findRepeatedRuns(), jobs.schedulerLog()).toEqual([]);
+});
