@@ -1,15 +1,15 @@
-/** What the scenarios of `--zk` have in common: a path that is looked at, and what a master tells of it. */
+/** Helpers for the tests of `--zk`: they read a ZooKeeper path, and what a master reports about it. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import { decodeProtobuf } from '../../src/wire/codec.js';
 import { MasterInfo } from '../../src/wire/gen/mesos.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import type { ZooKeeperServer } from '../harness/zookeeper.js';
-import type { Stage } from './scenario.js';
 import { type Child, ZooKeeperReader } from './zookeeper-reader.js';
 
-/** Outlasts every deadline of a scenario: nodes that go were taken away, and a slow machine loses none. */
+/** Outlasts every deadline of a test: nodes that go were taken away, and a slow machine loses none. */
 export const LONG_SESSION = ['--zk-session-timeout', '10mins'];
 
 /** As Mesos 1.11 writes it. */
@@ -24,15 +24,19 @@ export interface Pair {
   readonly info: MasterInfo;
 }
 
-export async function readerOf(stage: Stage, server: ZooKeeperServer, credentials?: string): Promise<ZooKeeperReader> {
+export async function readerOf(
+  context: TestContext,
+  server: ZooKeeperServer,
+  credentials?: string,
+): Promise<ZooKeeperReader> {
   const reader = await ZooKeeperReader.connect(server.address, credentials);
-  stage.defer(() => reader.close());
+  context.onTestFinished(() => reader.close());
   return reader;
 }
 
-export async function clusterOf(stage: Stage, options: Parameters<typeof startCluster>[0]): Promise<Cluster> {
+export async function clusterOf(context: TestContext, options: Parameters<typeof startCluster>[0]): Promise<Cluster> {
   const cluster = await startCluster({ agents: 0, ...options });
-  stage.defer(() => cluster.stop());
+  context.onTestFinished(() => cluster.stop());
   return cluster;
 }
 

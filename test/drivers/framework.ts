@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { type Exit, StartedProcess, until } from '../harness/process.mjs';
-import { buildGo, removeGoPrograms } from '../interop/go-programs.mjs';
+import { buildGo } from '../interop/go-programs.mjs';
 
 export type Order =
   /** `text`: for a shell, in which MESOS_TASK_ID is set. */
@@ -55,8 +55,6 @@ export interface FrameworkOptions {
 export const PATIENT_AGENT = ['--executor-reregistration-timeout', '15secs'];
 
 const LAST_ENTRIES = 20;
-
-process.once('exit', removeGoPrograms);
 
 /** The scheduler on mesos-go's old driver; go/main.go has its flags. */
 export function goScheduler(...args: string[]): FrameworkOptions['program'] {

@@ -1,5 +1,5 @@
 /**
- * A driver that names another address than it comes from, as behind NAT. Runs in a network of its own (scenarios/peer-address.ts), where that
+ * A driver that names another address than it comes from, as behind NAT. Runs in a network of its own (peer-address.test.ts), where that
  * address can be listened at and yet is none of the machine's.
  */
 import assert from 'node:assert/strict';

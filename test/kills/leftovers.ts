@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { get, type Json } from '../harness/api.mjs';
 import type { Cluster, Daemon } from '../harness/cluster.mjs';
+import { isLong } from '../harness/long.js';
 import { findProcesses, isAlive } from '../harness/process.mjs';
 import { childrenOf } from './containers.js';
 import type { Engine } from './engine.js';
@@ -29,7 +30,7 @@ export async function findLeftovers(place: Place, others: Namespaces): Promise<r
     ...place.engine.containers.map((name) => `container ${name} of the engine`),
     ...findCgroups(place).map((path) => `cgroup ${path}`),
     ...findMounts(place).map((line) => `mount ${line}`),
-    ...[...findNamespaces()].filter((path) => !others.has(path)).map((path) => `network namespace ${path}`),
+    ...findNewNamespaces(place, others).map((path) => `network namespace ${path}`),
     ...findSandboxes(place).map((path) => `sandbox ${path}`),
     ...findVolumes(place).map((path) => `volume ${path}`),
     ...(await findHeld(place)),
@@ -67,9 +68,23 @@ function findCgroups({ cluster }: Place): readonly string[] {
   );
 }
 
-function findMounts({ agent, cluster }: Place): readonly string[] {
-  const places = [cluster.scratchDir, realpathSync(join(agent.workDir, 'runtime'))];
-  return mounts().filter((line) => places.some((place) => line.split(' ')[4]?.startsWith(place)));
+/**
+ * The short form runs at the same time as other tiers, which create network namespaces of their own. It therefore
+ * counts only the namespaces in this cluster's directories. The long form runs alone and checks the whole machine.
+ */
+function findNewNamespaces(place: Place, others: Namespaces): readonly string[] {
+  const directories = directoriesOf(place);
+  const isInCluster = (path: string) => directories.some((directory) => path.startsWith(directory));
+  return [...findNamespaces()].filter((path) => !others.has(path) && (isLong || isInCluster(path)));
+}
+
+function findMounts(place: Place): readonly string[] {
+  const directories = directoriesOf(place);
+  return mounts().filter((line) => directories.some((directory) => line.split(' ')[4]?.startsWith(directory)));
+}
+
+function directoriesOf({ agent, cluster }: Place): readonly string[] {
+  return [cluster.scratchDir, realpathSync(join(agent.workDir, 'runtime'))];
 }
 
 function findSandboxes({ agent }: Place): readonly string[] {

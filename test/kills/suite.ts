@@ -1,11 +1,19 @@
 /** Rounds on one cluster, and which points they hit. A round that fails ends its cluster: the next one has a new one. */
+import { isLong } from '../harness/long.js';
 import { CELLS, drawPlan } from './plan.js';
 import { mustForgetAll, runRound } from './round.js';
 import { Site } from './site.js';
 
 /** Together on one agent: more would mostly wait for it to come back. */
 export const ROUND = 40;
+/** The number of sequences in the long form. */
+export const LONG_SEQUENCES = 500;
 const MOST_MORE = 6 * ROUND;
+
+/** Returns the words by which a test title names the round of the sequences from `from` up to, but excluding, `to`. */
+export function nameOfRound(from: number, to: number): string {
+  return `sequences ${from} to ${to - 1}`;
+}
 
 export class Suite {
   readonly #seed: number;
@@ -26,8 +34,10 @@ export class Suite {
       return `${hits.length} of ${plans.flatMap(({ blows }) => blows).length} kills hit their point`;
     } catch (cause) {
       await this.stop();
-      const again = `npm run test:kills -- --seed ${this.#seed} --first ${from} --sequences ${to - from}`;
-      throw new Error(`again: ${again}`, { cause });
+      const command = isLong ? 'npm run test:long -- kills' : 'npm run test:system -- kills';
+      // The extra rounds of `meetAll` have no test of their own.
+      const filter = isLong && from < LONG_SEQUENCES ? ` -t '${nameOfRound(from, to)}'` : '';
+      throw new Error(`The round failed. To repeat it: MESOCTL_SEED=${this.#seed} ${command}${filter}`, { cause });
     }
   }
 

@@ -7,7 +7,6 @@ import { type Cluster, startCluster } from '../../harness/cluster.mjs';
 import { findProcesses, until } from '../../harness/process.mjs';
 import { childrenOf, nameOf } from '../../kills/containers.js';
 import { Framework, type FrameworkOptions, goScheduler, PATIENT_AGENT } from '../framework.js';
-import type { Stage } from '../scenario.js';
 import { type Life, readMarks } from './marks.js';
 import { Services } from './services.js';
 import { type Heard, PLACES, type Role, WEIGHTS } from './verdict.js';
@@ -27,8 +26,8 @@ export class Site {
   readonly frameworks: readonly Framework[];
   readonly services: Services;
 
-  static async start(stage: Stage): Promise<Site> {
-    const url = (await stage.zooKeeper()).url('/soak');
+  /** `url` is the zk:// URL at which the masters announce their leader. */
+  static async start(url: string): Promise<Site> {
     const weights = Object.entries(WEIGHTS).map((pair) => pair.join('='));
     const args = [
       ...['--zk', url, '--services', '--services-port', '0', '--weights', weights.join(',')],
@@ -39,10 +38,20 @@ export class Site {
     const places = PLACES / AGENTS;
     const agent = { resources: `cpus:${places};mem:${places * MEM + EXECUTOR_MEM};disk:0`, args: PATIENT_AGENT };
     const cluster = await startCluster({ masters: 3, master: { args }, agents: AGENTS, agent });
-    stage.defer(() => cluster.stop());
-    const site = new Site(cluster, url);
-    stage.defer(() => Promise.all([site.services.close(), ...site.frameworks.map((one) => one.kill())]));
-    return site;
+    try {
+      return new Site(cluster, url);
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
+  }
+
+  async stop(): Promise<void> {
+    try {
+      await Promise.all([this.services.close(), ...this.frameworks.map((one) => one.kill())]);
+    } finally {
+      await this.cluster.stop();
+    }
   }
 
   private constructor(cluster: Cluster, zooKeeperUrl: string) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { meanTasks, readMarks } from './marks.js';
-import { type Heard, judgeShares, judgeTasks, WEIGHTS } from './verdict.js';
+import { findSafetyViolations, type Heard, judgeShares, judgeTasks, WEIGHTS } from './verdict.js';
 
 const BEGAN = 't role began 1000\n';
 const FINISHED = `${BEGAN}t role ended 3000 0\n`;
@@ -29,6 +29,18 @@ describe('the verdict of the soak of drivers', () => {
     ['', undefined, 't never ran; its framework heard nothing'],
   ])('finds fault %#', (marks, end, fault) => {
     expect(judge(marks, end)).toEqual([fault]);
+  });
+
+  it.each<[string, string, Heard['end'], readonly string[]]>([
+    ['a task that is still running', BEGAN, undefined, []],
+    ['a result that is still on its way', FINISHED, undefined, []],
+    ['a correct failure', FAILED, 'failed', []],
+    ['a second start', FINISHED + BEGAN, undefined, ['t ran twice']],
+    ['a false success', FAILED, 'finished', ['t did not succeed, but its framework received finished']],
+    ['a false failure', FINISHED, 'failed', ['t succeeded, but its framework received failed']],
+  ])('decides whether %s is a safety violation', (_title, marks, end, violations) => {
+    const heard = new Map([['t', { end, words: end ?? 'nothing' }]]);
+    expect(findSafetyViolations(readMarks(marks), heard)).toEqual(violations);
   });
 
   it('finds a task that nobody launched', () => {

@@ -65,6 +65,26 @@ export function judgeTasks(lives: readonly Life[], heard: ReadonlyMap<string, He
   return faults;
 }
 
+/**
+ * Returns the errors that no amount of waiting can resolve, so it may be called at any time: a task ran twice, or its
+ * framework was sent the wrong result. `heard` must have been read before `lives`.
+ */
+export function findSafetyViolations(lives: readonly Life[], heard: ReadonlyMap<string, Heard>): readonly string[] {
+  const violations: string[] = [];
+  const byId = new Map<string, Life>();
+  for (const life of lives) {
+    if (byId.has(life.id)) violations.push(`${life.id} ran twice`);
+    byId.set(life.id, life);
+  }
+  for (const [id, { end, words }] of heard) {
+    const status = byId.get(id)?.end?.status;
+    if (end === 'finished' && status !== 0)
+      violations.push(`${id} did not succeed, but its framework received ${words}`);
+    if (end === 'failed' && status === 0) violations.push(`${id} succeeded, but its framework received ${words}`);
+  }
+  return violations;
+}
+
 export function sum(numbers: Iterable<number>): number {
   return [...numbers].reduce((all, one) => all + one, 0);
 }

@@ -1,17 +1,20 @@
 /**
- * Two frameworks on old drivers, two on the v1 API and the built-in one want more than one cluster has, while masters, agents and schedulers are
- * killed. After each round of kills the shares come back to what the weights say, and in the end no task is lost (verdict.ts).
+ * Two frameworks on libprocess drivers, two on the v1 API and the built-in framework compete for one cluster, while
+ * masters, agents and schedulers are killed. After each round of kills the shares must return to the configured
+ * weights, and at the end no task may be lost (verdict.ts).
+ *
+ * @duration 60s
  */
 import { loadavg } from 'node:os';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { commitSeed } from '../../harness/commit-seed.js';
-import { missingForZooKeeper } from '../../harness/zookeeper.js';
-import { missingForGo } from '../../interop/go-programs.mjs';
-import type { Scenario, Stage } from '../scenario.js';
+import { isLong, soakDurationMs } from '../../harness/long.js';
+import { shareZooKeeper } from '../shared-zookeeper.js';
 import { Killer } from './killer.js';
 import { meanTasks } from './marks.js';
 import { Site } from './site.js';
-import { judgeShares, judgeTasks, PLACES, sharesOf, sum } from './verdict.js';
+import { findSafetyViolations, judgeShares, judgeTasks, PLACES, sharesOf, sum } from './verdict.js';
 
 /** Shares are back when they have held for about the life of a task. */
 const HELD_MS = 4_000;
@@ -19,19 +22,36 @@ const HELD_MS = 4_000;
 const WHOLE_JUDGED_FROM_MS = 5 * 60_000;
 const MARGIN_MS = 10 * 60_000;
 
-/** Rounds of kills begin for `lengthMs`. */
-export function soak(lengthMs: number): Scenario {
-  const seed = commitSeed();
-  return {
-    title: `soak: five frameworks share by weight and lose no task in ${lengthMs / 1000} s of kills, MESOCTL_SEED=${seed}`,
-    skip: missingForGo() ?? missingForZooKeeper(),
-    deadlineMs: lengthMs + MARGIN_MS,
-    run: (stage) => run(stage, lengthMs, seed),
-  };
-}
+/** New rounds of kills start for this long. */
+const DURATION_MS = isLong ? soakDurationMs('10m') : 15_000;
 
-async function run(stage: Stage, lengthMs: number, seed: number): Promise<string> {
-  const site = await Site.start(stage);
+const zooKeeper = shareZooKeeper();
+let site: Site;
+
+beforeAll(async () => {
+  site = await Site.start(zooKeeper().url('/soak'));
+}, MARGIN_MS);
+
+afterAll(() => site?.stop());
+
+test('five frameworks share by weight and lose no task while masters, agents and schedulers are killed', {
+  timeout: DURATION_MS + MARGIN_MS,
+}, async ({ annotate }) => {
+  const seed = commitSeed();
+  const command = `MESOCTL_SEED=${seed} npm run ${isLong ? 'test:long' : 'test:system'} -- test/drivers/soak`;
+  const figures = await runSoak(site, DURATION_MS, seed).catch((cause: unknown) => {
+    throw new Error(`The soak failed. To repeat it: ${command}`, { cause });
+  });
+  await annotate(figures);
+});
+
+// This test also checks what ran before the soak failed.
+test('no task of the soak runs twice or is reported with the wrong result', { tags: ['no-rerun'] }, () => {
+  const heard = site.heard();
+  expect(findSafetyViolations(site.lives(), heard)).toEqual([]);
+});
+
+async function runSoak(site: Site, lengthMs: number, seed: number): Promise<string> {
   await site.beginWork();
   await sharesHold(site, 'before any kill');
   const killer = new Killer(site, seededRandom(seed));

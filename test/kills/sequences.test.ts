@@ -1,0 +1,55 @@
+/**
+ * The agent, the launcher, supervisors, executors and the Docker Engine of a real cluster are killed at the points of a
+ * container's life that plan.ts names. Each task must get exactly one terminal state, which must match what the task
+ * itself recorded. Nothing may be left on the machine, and agent and master must agree that all resources are free.
+ *
+ * The sequences follow from the commit's seed. The long form runs 500 of them, and shows with planted faults that the
+ * checks work. All of this is one file, because the long form's search for leftovers must not see another cluster.
+ */
+import { afterAll, describe, expect, test } from 'vitest';
+import { commitSeed } from '../harness/commit-seed.js';
+import { isLong } from '../harness/long.js';
+import { FAULTS, FaultyCopy, isFound, seesAll } from './planted-faults.js';
+import { LONG_SEQUENCES, nameOfRound, ROUND, Suite } from './suite.js';
+
+const SEQUENCES = isLong ? LONG_SEQUENCES : 10;
+const OPTIONS = { timeout: 10 * 60_000, tags: ['no-rerun'] };
+
+describe('random kills', () => {
+  const suite = new Suite(commitSeed());
+  afterAll(() => suite.stop());
+
+  for (let from = 0; from < SEQUENCES; from += ROUND) {
+    const to = Math.min(from + ROUND, SEQUENCES);
+    const title = `${nameOfRound(from, to)} give each task one true terminal state and leave nothing behind`;
+    test(title, OPTIONS, async ({ annotate }) => {
+      const summary = await suite.round(from, to);
+      expect(summary).toMatch(/^[1-9]\d* of \d+ kills hit/);
+      await annotate(summary);
+    });
+  }
+
+  if (isLong) {
+    test('the agent deletes the records of terminated containers', OPTIONS, () => suite.forgetAll());
+
+    test('each kind of process was killed at each point', { ...OPTIONS, timeout: 30 * 60_000 }, async ({
+      annotate,
+    }) => {
+      await annotate(await suite.meetAll(SEQUENCES));
+    });
+  }
+});
+
+if (isLong)
+  describe('the checks', () => {
+    let copy: FaultyCopy | undefined;
+    afterAll(() => copy?.remove());
+
+    test('find a leftover process, mount, network namespace and volume', OPTIONS, seesAll);
+
+    for (const fault of FAULTS)
+      test(`find the planted fault "${fault.name}"`, OPTIONS, () => {
+        copy ??= new FaultyCopy();
+        return isFound(copy.binPath, fault);
+      });
+  });
