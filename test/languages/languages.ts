@@ -1,8 +1,7 @@
-/** The five examples: what each needs of Debian, how it is built as examples/README.md says, and how it learns of an authority. */
+/** The five examples: how each is built, following examples/README.md, and how it is made to trust a CA. */
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectRoot } from '../harness/process.mjs';
-import type { Needs } from './packages.js';
 
 /** `env`: beside the usual one. */
 export interface Program {
@@ -14,7 +13,6 @@ export interface Program {
 export interface Language {
   readonly name: string;
   readonly source: string;
-  readonly needs: Needs;
   /** Into `folder`, with warnings as errors. */
   build(folder: string): Promise<Program>;
   /** The same program, which trusts the certificates in a PEM file. Default: by SSL_CERT_FILE. */
@@ -24,6 +22,9 @@ export interface Language {
 export const BUILD_DEADLINE_MS = 600_000;
 const GO_PATH = '/usr/share/gocode';
 const JACKSON = ['core', 'databind', 'annotations'].map((part) => `/usr/share/java/jackson-${part}.jar`);
+/** These programs run for seconds, so the optimizing compiler and parallel GC of the JVM cost more than they save. */
+const QUICK_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+const QUICK_JDK_TOOL = QUICK_JVM.map((option) => `-J${option}`);
 
 const tool = execa({ timeout: BUILD_DEADLINE_MS });
 const example = (path: string) => join(projectRoot, 'examples', path);
@@ -32,12 +33,6 @@ export const LANGUAGES: readonly Language[] = [
   {
     name: 'C++',
     source: example('cpp/run_tasks.cpp'),
-    needs: {
-      'g++': 'g++',
-      pkgconf: 'pkg-config',
-      'libcpp-httplib-dev': '/usr/include/httplib.h',
-      'nlohmann-json3-dev': '/usr/include/nlohmann/json.hpp',
-    },
     async build(folder) {
       const command = join(folder, 'run-tasks');
       const library = (await tool`pkg-config --cflags --libs cpp-httplib`).stdout.trim().split(/\s+/);
@@ -48,7 +43,6 @@ export const LANGUAGES: readonly Language[] = [
   {
     name: 'Go',
     source: example('go/main.go'),
-    needs: { 'golang-go': 'go', 'golang-github-mesos-mesos-go-dev': `${GO_PATH}/src/github.com/mesos/mesos-go` },
     async build(folder) {
       const command = join(folder, 'run-tasks');
       const go = tool({ env: { GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' } });
@@ -62,14 +56,13 @@ export const LANGUAGES: readonly Language[] = [
   {
     name: 'Java',
     source: example('java/RunTasks.java'),
-    needs: { 'default-jdk-headless': 'javac', 'libjackson2-databind-java': '/usr/share/java/jackson-databind.jar' },
     async build(folder) {
-      await tool`javac -Xlint:all -Werror -cp ${JACKSON.join(':')} -d ${folder} ${this.source}`;
-      return { command: 'java', args: ['-cp', [folder, ...JACKSON].join(':'), 'RunTasks'] };
+      await tool`javac ${QUICK_JDK_TOOL} -Xlint:all -Werror -cp ${JACKSON.join(':')} -d ${folder} ${this.source}`;
+      return { command: 'java', args: [...QUICK_JVM, '-cp', [folder, ...JACKSON].join(':'), 'RunTasks'] };
     },
     async trusting(program, pemFile) {
       const store = `${pemFile}.p12`;
-      await tool`keytool -importcert -noprompt -file ${pemFile} -keystore ${store} -storepass changeit`;
+      await tool`keytool ${QUICK_JDK_TOOL} -importcert -noprompt -file ${pemFile} -keystore ${store} -storepass changeit`;
       const options = [`-Djavax.net.ssl.trustStore=${store}`, '-Djavax.net.ssl.trustStorePassword=changeit'];
       return { ...program, args: [...options, ...program.args] };
     },
@@ -77,7 +70,6 @@ export const LANGUAGES: readonly Language[] = [
   {
     name: 'JavaScript',
     source: example('javascript/run-tasks.mjs'),
-    needs: {},
     async build() {
       await tool`${process.execPath} --check ${this.source}`;
       return { command: process.execPath, args: ['--throw-deprecation', this.source] };
@@ -87,7 +79,6 @@ export const LANGUAGES: readonly Language[] = [
   {
     name: 'Python',
     source: example('python/run_tasks.py'),
-    needs: { python3: 'python3' },
     async build(folder) {
       await tool`python3 -W error -X ${`pycache_prefix=${folder}`} -m py_compile ${this.source}`;
       return { command: 'python3', args: ['-W', 'error', this.source] };
