@@ -1,5 +1,6 @@
-/** Debian's Chromium with pages of servers that a test started, and what a page may not do: complain, ask others, be wider than the screen. */
+/** Starts Chromium, opens pages, and collects their problems: console errors, requests to other hosts, axe violations, overflow. */
 import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import axe, { type RunOptions } from 'axe-core';
 import {
   type BrowserContext,
@@ -10,7 +11,6 @@ import {
 } from 'playwright-core';
 import { until as poll } from '../harness/process.mjs';
 
-const CHROMIUM = process.env.MESOCTL_CHROMIUM ?? '/usr/bin/chromium';
 const FLAGS = [
   '--disable-gpu',
   '--disable-quic',
@@ -25,13 +25,16 @@ const PATIENCE_MS = 110_000;
 /** Of a case, with all its waits. */
 export const CASE_MS = 280_000;
 
-/** undefined: there is one. */
-export const whyNoBrowser = existsSync(CHROMIUM)
-  ? undefined
-  : 'no chromium (apt-get install --no-install-recommends chromium)';
+/** Returns MESOCTL_CHROMIUM if it is set, and otherwise the `chromium` on the PATH. */
+function findChromium(): string {
+  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'chromium'));
+  const path = process.env.MESOCTL_CHROMIUM ?? candidates.find((candidate) => existsSync(candidate));
+  if (path === undefined) throw new Error('Cannot find chromium on the PATH: apt-get install chromium');
+  return path;
+}
 
 export function startBrowser(): Promise<Chromium> {
-  return chromium.launch({ executablePath: CHROMIUM, args: FLAGS });
+  return chromium.launch({ executablePath: findChromium(), args: FLAGS });
 }
 
 export type Browser = Pick<Chromium, 'newContext'>;
@@ -98,12 +101,13 @@ const SMALL_TARGET = 'class="square"';
 
 /** What axe finds, by all its rules or the named ones. */
 export async function judge(page: Page, rules: readonly string[] | undefined): Promise<readonly string[]> {
-  await page.evaluate(axe.source);
+  if ((await page.evaluate('typeof axe')) === 'undefined') await page.evaluate(axe.source);
   const chosen: RunOptions =
     rules === undefined ? { rules: { 'target-size': { enabled: true } } } : { runOnly: [...rules] };
   const violations = await page.evaluate(
     async (options) => (await (globalThis as unknown as { axe: typeof axe }).axe.run(options)).violations,
-    chosen,
+    // Without `resultTypes`, axe computes a selector for every element that passes a rule.
+    { ...chosen, resultTypes: ['violations'] } satisfies RunOptions,
   );
   return violations.flatMap(({ id, nodes }) => {
     const wrong = nodes.filter(({ html }) => id !== 'target-size' || !html.includes(SMALL_TARGET));

@@ -9,11 +9,12 @@ import { masterConfig } from '../e2e/bad-input-fixture.js';
 import { SecuredAddress } from '../e2e/secured-fixture.js';
 import { silentLogger } from '../unit/http/fixture.js';
 import { type Browser, visit } from './browser.js';
+import { saveScreenshot } from './fixture.js';
 
 const PASSWORD = 'correct horse battery';
 const EXPECTED = /status of 401|WebSocket connection to .* failed/;
 
-export async function checkSecuredPages(browser: Browser, shots: string | undefined): Promise<void> {
+export async function checkSecuredPages(browser: Browser): Promise<void> {
   const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-secured-pages-'));
   const config = { ...masterConfig(workDir), security: 'required' as const, cluster: 'prod' };
   const master = await startMaster(config, silentLogger, { isNew: true });
@@ -34,7 +35,7 @@ export async function checkSecuredPages(browser: Browser, shots: string | undefi
     const add = page.getByRole('button', { name: 'Add a master' });
     assert.equal(await add.isDisabled(), true);
     assert.equal(await add.getAttribute('title'), 'vic may only look: this takes level admin');
-    if (shots !== undefined) await page.screenshot({ path: join(shots, 'only-looks.png') });
+    await saveScreenshot(page, 'only-looks');
     assert.equal(await askAs(page, 'mesoctl', { type: 'WHOAMI' }), 'vic');
     const weights = { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role: 'web', weight: 2 }] } };
     assert.equal(await askAs(page, 'mesos', weights), 'NOT_ALLOWED');
@@ -64,7 +65,7 @@ export async function checkSecuredPages(browser: Browser, shots: string | undefi
       }),
       'NOT_ALLOWED',
     );
-    if (shots !== undefined) await page.screenshot({ path: join(shots, 'own-role.png') });
+    await saveScreenshot(page, 'own-role');
     await page.getByRole('button', { name: 'Sign out eve' }).first().click();
     await signIn(page, 'ann');
 

@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { startWebCluster } from '../harness/web-cluster.js';
 import { type Browser, judge, measure, until, visit } from './browser.js';
+import { saveScreenshot } from './fixture.js';
 
 /** Browsers tell of each answer that says no. */
 const EXPECTED = /status of 401|WebSocket connection to .* failed/;
 const PHONE = { width: 360, height: 780 };
 
-export async function checkSignIn(browser: Browser, shots: string | undefined): Promise<void> {
+export async function checkSignIn(browser: Browser): Promise<void> {
   const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-sign-in-'));
   const credentials = join(scratch, 'credentials');
   writeFileSync(credentials, 'ann correct-horse\n', { mode: 0o600 });
@@ -20,18 +21,18 @@ export async function checkSignIn(browser: Browser, shots: string | undefined): 
   try {
     const { page, complaints, close } = await visit(browser, `${origin}/ui/agents?filter=state%3Dactive`);
     await headingIs(page, `Sign in to 127.0.0.1:${cluster.port}`);
-    await judgeLooks(page, shots);
+    await judgeLooks(page);
 
     await page.getByLabel('Name').fill('ann');
     await page.getByLabel('Password').fill('battery');
     await page.getByRole('button', { name: 'Sign in' }).click();
     await page.getByText('Name or password is wrong.').waitFor();
-    if (shots !== undefined) await page.screenshot({ path: join(shots, 'sign-in-wrong.png') });
+    await saveScreenshot(page, 'sign-in-wrong');
     await page.getByLabel('Password').fill('correct-horse');
     await page.keyboard.press('Enter');
     await isThere(page);
     assert.match(page.url(), /\/ui\/agents\?filter=state%3Dactive$/);
-    if (shots !== undefined) await page.screenshot({ path: join(shots, 'signed-in.png') });
+    await saveScreenshot(page, 'signed-in');
 
     await page.reload();
     await isThere(page);
@@ -70,7 +71,7 @@ async function isThere(page: Page): Promise<void> {
   await page.locator('main tbody tr').first().waitFor();
 }
 
-async function judgeLooks(page: Page, shots: string | undefined): Promise<void> {
+async function judgeLooks(page: Page): Promise<void> {
   const found: string[] = [];
   const size = page.viewportSize() ?? PHONE;
   for (const [look, colorScheme, viewport] of [
@@ -82,7 +83,7 @@ async function judgeLooks(page: Page, shots: string | undefined): Promise<void> 
     await page.setViewportSize(viewport);
     for (const complaint of [...(await judge(page, undefined)), ...(await measure(page))])
       found.push(`${look}: ${complaint}`);
-    if (shots !== undefined) await page.screenshot({ path: join(shots, `sign-in-${look}.png`) });
+    await saveScreenshot(page, `sign-in-${look}`);
   }
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize(size);

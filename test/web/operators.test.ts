@@ -1,13 +1,18 @@
-/** What operators can rely on: numbers add up and are those of the command line, every state says what it is, a thumb is enough. */
+/**
+ * What operators rely on: numbers agree with the CLI, every state is explained, and a phone is enough to act.
+ *
+ * @duration 60s
+ */
 import { strict as assert } from 'node:assert';
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { parseSize } from '../../src/base/text/size.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import type { WebCluster } from '../harness/web-cluster.js';
 import { judge, measure, visit } from './browser.js';
-import { type Case, PHONE, urlOf, type World } from './world.js';
+import { createWebTest, PHONE, saveScreenshot, urlOf } from './fixture.js';
+import { checkSignIn } from './sign-in.js';
+
+const test = createWebTest();
 
 /** A minute of its life has passed: tasks have failed, an agent does not answer. */
 const TROUBLED = { agents: 12, tasks: 80, eventsPerSecond: 50, stillAfterMs: 60_000, clusterName: 'dev' };
@@ -33,10 +38,9 @@ async function textsOf(page: Page, row: string): Promise<readonly string[]> {
     .allInnerTexts();
 }
 
-/** What the pages and the command line say of the same cluster. */
-async function checkNumbers({ browser, startStill }: World): Promise<void> {
-  const own = await startStill(TROUBLED);
-  const { page, complaints } = await visit(browser, urlOf(own));
+test('resource totals add up, and they and the task count match the CLI', async ({ web }) => {
+  const own = await web.startStill(TROUBLED);
+  const { page, complaints } = await visit(web.browser, urlOf(own));
   await page.getByRole('heading', { name: 'Resources' }).waitFor();
   const top = await mesoctl(['top', '--once', '--master', own.master.address]);
   assert.equal(top.status, 0, top.stderr);
@@ -52,7 +56,7 @@ async function checkNumbers({ browser, startStill }: World): Promise<void> {
   }
   await checkTasks(page, own);
   assert.deepEqual(complaints, []);
-}
+});
 
 /** Rows, folds of several as many, are all that the command line lists. */
 async function checkTasks(page: Page, own: WebCluster): Promise<void> {
@@ -71,10 +75,9 @@ async function checkTasks(page: Page, own: WebCluster): Promise<void> {
   assert.equal(times, 0, 'each age has its time');
 }
 
-/** From the first page to a task that failed, its cause, and how to launch it again. */
-async function findFailure({ browser, startStill }: World): Promise<void> {
-  const own = await startStill(TROUBLED);
-  const { page, complaints } = await visit(browser, urlOf(own));
+test('the overview links to a failed task, its cause and the command that launches it again', async ({ web }) => {
+  const own = await web.startStill(TROUBLED);
+  const { page, complaints } = await visit(web.browser, urlOf(own));
   await page.getByRole('table', { name: 'Tasks that failed' }).getByRole('link').first().click();
   await page.getByRole('heading', { level: 1, name: /failed: |could not be launched: / }).waitFor();
   await page.getByRole('img', { name: /^Memory from .* at most/ }).waitFor();
@@ -86,7 +89,7 @@ async function findFailure({ browser, startStill }: World): Promise<void> {
     .getByText(/^mesoctl task launch --detach/)
     .waitFor();
   assert.deepEqual(complaints, []);
-}
+});
 
 interface State {
   readonly path: string;
@@ -107,13 +110,12 @@ const EMPTY: readonly State[] = [
   { path: '/nowhere', says: /There is no such page/ },
 ];
 
-/** Nothing there, nothing known, nobody who answers: each says what it is, and what to do. `shots`: where pictures of them go. */
-async function checkStates({ browser, startStill }: World, shots: string | undefined): Promise<void> {
-  const own = await startStill({ agents: 0, tasks: 0, frameworks: 0 });
-  const { page, complaints } = await visit(browser, urlOf(own));
+test('empty, unknown and stale pages explain their state', async ({ web }) => {
+  const own = await web.startStill({ agents: 0, tasks: 0, frameworks: 0 });
+  const { page, complaints } = await visit(web.browser, urlOf(own));
   const look = async (name: string) => {
     complaints.push(...(await inspect(page)).map((found) => `${name}: ${found}`));
-    if (shots !== undefined) await page.screenshot({ path: join(shots, `state-${name}.png`) });
+    await saveScreenshot(page, `state-${name}`);
   };
   for (const { path, says } of EMPTY) {
     await page.goto(urlOf(own, path));
@@ -126,14 +128,13 @@ async function checkStates({ browser, startStill }: World, shots: string | undef
   await page.getByText('What you see is old').waitFor();
   await look('stale');
   assert.deepEqual(complaints, []);
-}
+});
 
 const HOSTILE = `<img src=x onerror=alert(1)>${'w'.repeat(200)}\u202egpj.exe`;
 
-/** Whoever may launch a task or start an agent writes on these pages. */
-async function checkHostileNames({ browser, startStill }: World): Promise<void> {
-  const own = await startStill(TROUBLED);
-  const { page, complaints } = await visit(browser, urlOf(own, '/tasks'));
+test('long names with markup and control characters are rendered as text', async ({ web }) => {
+  const own = await web.startStill(TROUBLED);
+  const { page, complaints } = await visit(web.browser, urlOf(own, '/tasks'));
   await page.locator('tr[data-key] a').first().waitFor();
   const time = Date.now() / 1000;
   const ids = { framework_id: { value: 'f?#%2F' }, task_id: { value: HOSTILE }, agent_id: { value: HOSTILE } };
@@ -158,14 +159,10 @@ async function checkHostileNames({ browser, startStill }: World): Promise<void> 
   await look();
   assert.equal(await page.locator('main img').count(), 0);
   assert.deepEqual(complaints, []);
-}
+});
 
-/**
- * All that an agent can be told is in a sheet at the lower edge; whatever is asked there is answered there. One that does not answer can be
- * told one thing only, which needs no sheet.
- */
-async function checkThumb({ browser, startStill }: World): Promise<void> {
-  const { page, complaints } = await visit(browser, urlOf(await startStill(TROUBLED), '/agents'), PHONE);
+test("an agent's actions work by touch, in a bottom sheet if there are several", async ({ web }) => {
+  const { page, complaints } = await visit(web.browser, urlOf(await web.startStill(TROUBLED), '/agents'), PHONE);
   const open = (state: string) => page.locator('tr[data-key]', { hasText: state }).getByRole('link').first().tap();
   const actions = page.getByRole('button', { name: 'Actions', exact: true });
   const askAndCancel = async (name: string) => {
@@ -183,10 +180,10 @@ async function checkThumb({ browser, startStill }: World): Promise<void> {
   assert.equal(await actions.count(), 0);
   await askAndCancel('Mark gone…');
   assert.deepEqual(complaints, []);
-}
+});
 
-async function checkKeys({ browser, startStill }: World): Promise<void> {
-  const { page, complaints } = await visit(browser, urlOf(await startStill(), '/tasks?filter=state%3Drunning'));
+test('keyboard shortcuts reach the tabs and the actions of a task', async ({ web }) => {
+  const { page, complaints } = await visit(web.browser, urlOf(await web.startStill(), '/tasks?filter=state%3Drunning'));
   await page.locator('tr[data-key] a').first().waitFor();
   await page.keyboard.press('j');
   await page.keyboard.press('.');
@@ -200,16 +197,6 @@ async function checkKeys({ browser, startStill }: World): Promise<void> {
   await page.keyboard.press('.');
   await page.locator('button:focus', { hasText: /^(Kill|Launch again)…/ }).waitFor();
   assert.deepEqual(complaints, []);
-}
+});
 
-export function operatorCases(shots: string | undefined): Readonly<Record<string, Case>> {
-  if (shots !== undefined) mkdirSync(shots, { recursive: true });
-  return {
-    'numbers add up, and are those of the command line': checkNumbers,
-    'a failed task and its cause are one click away': findFailure,
-    'what is empty, unknown or old says so': (world) => checkStates(world, shots),
-    'names that others chose are texts, however long': checkHostileNames,
-    'keys lead to tabs and to what can be done': checkKeys,
-    'a thumb is enough': checkThumb,
-  };
-}
+test('a master that requires credentials lets users sign in and out', ({ web }) => checkSignIn(web.browser));

@@ -1,15 +1,18 @@
-/** Apps and jobs on the pages of a master: from a cluster that has none to their changes, which services may refuse. */
+/** The pages of apps and jobs, from a cluster without services to changes that the services API rejects. */
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { FakeServices, fillServices } from '../harness/fake-services.js';
 import { startWebCluster } from '../harness/web-cluster.js';
-import { type Browser, until, visit } from './browser.js';
+import { until, visit } from './browser.js';
+import { createWebTest } from './fixture.js';
 
-export async function checkApps(browser: Browser): Promise<void> {
+const test = createWebTest();
+
+test('apps and jobs are listed, filtered and changed', async ({ web }) => {
   const cluster = await startWebCluster({ agents: 5, tasks: 20, clusterName: 'dev' });
   const services = await FakeServices.start();
   fillServices(services);
-  const { page, complaints, close } = await visit(browser, `http://127.0.0.1:${cluster.port}/ui/apps`);
+  const { page, complaints, close } = await visit(web.browser, `http://127.0.0.1:${cluster.port}/ui/apps`);
   try {
     await page.getByText('mesoctl master start --services').waitFor();
     cluster.master.servicesAt = services.address;
@@ -32,7 +35,7 @@ export async function checkApps(browser: Browser): Promise<void> {
     await cluster.close();
     await services.close();
   }
-}
+});
 
 /** `/shop/web` is being changed: another change is refused, unless it ends that one. */
 async function changeApp(page: Page, services: FakeServices): Promise<void> {

@@ -1,0 +1,81 @@
+/**
+ * Every page of the web UI is checked for accessibility, console errors and horizontal overflow in four display modes.
+ * `MESOCTL_SCREENSHOTS=DIR npm run test:system -- web` also saves a screenshot of each.
+ *
+ * @duration 120s
+ */
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { ROUTES } from '../../src/views/web/routes.js';
+import { FakeServices, fillServices } from '../harness/fake-services.js';
+import type { WebCluster } from '../harness/web-cluster.js';
+import { type Browser, judge, measure, until, type Visit, visit } from './browser.js';
+import { createWebTest, saveScreenshot, urlOf } from './fixture.js';
+
+const test = createWebTest();
+
+const SCREEN = { width: 1440, height: 900 };
+/** The modes are applied sequentially to one loaded page. `rules` limits the axe scan to what the mode can change. */
+const MODES = [
+  { mode: 'light', colorScheme: 'light', size: SCREEN, rules: undefined },
+  { mode: 'dark', colorScheme: 'dark', size: SCREEN, rules: ['color-contrast'] },
+  { mode: 'phone', colorScheme: 'light', size: { width: 360, height: 780 }, rules: undefined },
+  // This is the viewport of a 1280 x 1024 window at 400% zoom.
+  { mode: 'enlarged', colorScheme: 'light', size: { width: 320, height: 256 }, rules: ['scrollable-region-focusable'] },
+] as const;
+
+/** The highlight animation of a row that is removed may never report that it has finished. */
+const MAX_HIGHLIGHT_MS = 3_000;
+
+let services: FakeServices;
+
+beforeAll(async () => {
+  services = await FakeServices.start();
+  fillServices(services);
+});
+
+afterAll(() => services?.close());
+
+/** The address of a detail page is taken from a link in the corresponding list. */
+async function open(browser: Browser, cluster: WebCluster, path: string): Promise<Visit> {
+  if (!path.includes(':')) return visit(browser, urlOf(cluster, path));
+  // Jobs are listed on the page of apps.
+  const visited = await visit(browser, urlOf(cluster, path.slice(0, path.indexOf('/:')).replace('/jobs', '/apps')));
+  const { page } = visited;
+  const pattern = new RegExp(`^/ui${path.replaceAll(/:\w+/g, '[^/]+')}$`);
+  const links = page.locator('main a').filter({ visible: true });
+  // The rows arrive later than the content above them, which can have links too.
+  const href = await until(`a link to ${path}`, async () => {
+    const hrefs = await links.evaluateAll((all) => all.map((each) => each.getAttribute('href') ?? ''));
+    return hrefs.find((each) => pattern.test(each));
+  });
+  await page.goto(new URL(href, page.url()).href);
+  await page.waitForSelector('h1');
+  return visited;
+}
+
+/** A row that is highlighted when the mode changes keeps the highlight color of the previous mode until it fades. */
+async function waitUntilRendered(page: Page): Promise<void> {
+  await until('nothing is loading', async () => (await page.locator('main .sk').count()) === 0);
+  await page.evaluate(async (maxMs) => {
+    const animations = Promise.allSettled(document.getAnimations().map(({ finished }) => finished));
+    await Promise.race([animations, new Promise((resolve) => setTimeout(resolve, maxMs))]);
+  }, MAX_HIGHLIGHT_MS);
+}
+
+for (const { path } of ROUTES)
+  test(`the page ${path} is accessible and fits the screen in every display mode`, async ({ web }) => {
+    const cluster = await web.startLive();
+    cluster.master.servicesAt = services.address;
+    const { page, complaints } = await open(web.browser, cluster, path);
+    const name = path.replaceAll(/\/:?/g, '-').slice(1) || 'overview';
+    for (const { mode, colorScheme, size, rules } of MODES) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize(size);
+      await waitUntilRendered(page);
+      const problems = [...(await judge(page, rules)), ...(await measure(page))];
+      complaints.push(...problems.map((problem) => `${mode}: ${problem}`));
+      await saveScreenshot(page, `${name}-${mode}`);
+    }
+    expect([...new Set(complaints)]).toEqual([]);
+  });
