@@ -1,11 +1,10 @@
 /**
- * A secured cluster of machines with systemd and the Debian package: founded, upgraded over ssh by the script of the manual, and its masters rebooted one
- * after the other, all under tasks that must not notice.
+ * A secured cluster of systemd machines with the Debian package. It is bootstrapped, upgraded over ssh with the manual's
+ * script, and its masters are rebooted sequentially. Its tasks must keep running throughout.
  */
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { until } from '../harness/process.mjs';
-import type { Tier } from '../harness/tier.mjs';
 import { CLOCK, describeTicks } from './clock-task.js';
 import { Machines, PATIENT, scriptOfManual } from './machines.js';
 import type { Releases } from './make.js';
@@ -20,8 +19,8 @@ const MASTER_LIST = MASTERS.map((name) => `${name}:5050`).join(',');
 
 type Name = (typeof NODES)[number] | typeof DESK;
 
-export function addClusterCases(tier: Tier, scratch: string, releases: Releases): () => Promise<void> {
-  const machines = new Machines<Name>(tier, 'cluster', scratch);
+export function declareClusterTests(scratch: string, releases: Releases): void {
+  const machines = new Machines<Name>('cluster', scratch);
   /** The tasks that have to stay. */
   let tasks = '';
 
@@ -58,9 +57,12 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     return describeTicks(await at('a1').run('cat /srv/ticks'));
   }
 
-  machines.addCase('is founded as the manual has it', async () => {
+  machines.step("the manual's commands bootstrap the cluster", async () => {
     const first = await releases.first();
-    await machines.boot([...NODES, DESK], (name) => (name === DESK ? releases.newest() : first));
+    await machines.boot([...NODES, DESK], (name) => (name === DESK ? releases.newest() : first), [
+      'jq',
+      'openssh-server',
+    ]);
     await letDeskIn();
     // The first package does not bring that directory.
     for (const name of [...NODES, DESK] as const)
@@ -79,7 +81,7 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     return first.version;
   });
 
-  machines.addCase('agents join, and run tasks and an app', async () => {
+  machines.step('agents join and run tasks and an app', async () => {
     await joinAgent('a1');
     await launch('a1', `-d --name clock -- '${CLOCK}'`);
     await ask('app run sleeper -n 2 --timeout 4mins --cpus 0.1 --mem 32 -- sleep 86400');
@@ -89,7 +91,7 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     assert.equal(tasks.split('\n').length, 4);
   });
 
-  machines.addCase('the script of the manual upgrades it, and no task notices', () =>
+  machines.step("the manual's script upgrades the cluster without restarting a task", () =>
     unnoticed(async () => {
       const { version } = releases.newest();
       for (const name of NODES)
@@ -109,8 +111,8 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
     ['are rebooted', 'shutDown'],
     ['are killed with their machines', 'powerOff'],
   ] as const)
-    machines.addCase(
-      `the masters ${what} one after the other, each while it leads, and no task of another machine notices`,
+    machines.step(
+      `tasks on other machines keep running while the masters ${what} sequentially, each as the leader`,
       async () => {
         if (tasks.includes('beside')) await ask('task kill beside --yes');
         tasks = await runningTasks();
@@ -130,6 +132,4 @@ export function addClusterCases(tier: Tier, scratch: string, releases: Releases)
         });
       },
     );
-
-  return () => machines.end();
 }

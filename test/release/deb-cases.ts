@@ -1,11 +1,12 @@
-/** The life of the Debian package on a machine with systemd and nothing else: installed, run, upgraded under its tasks, rebooted, removed, purged. */
+/** The Debian package on a minimal machine with systemd: installed, upgraded while tasks run, rebooted, removed and purged. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { afterAll } from 'vitest';
 import { cleanEnvironment, startAgent } from '../harness/cluster.mjs';
 import { isAlive, mesoctlPath, sweep, until } from '../harness/process.mjs';
-import type { Tier } from '../harness/tier.mjs';
+import { createSteps } from '../harness/steps.js';
 import { CLOCK, describeTicks } from './clock-task.js';
 import type { Release, Releases } from './make.js';
 import { GUEST_IP, SystemGuest } from './system-guest.js';
@@ -16,7 +17,8 @@ const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
 /** Open, so that this machine can be an agent and ask it: commands take long in the guest. */
 const SETTINGS = `MESOS_IP=0.0.0.0\nMESOS_ADVERTISE_IP=${GUEST_IP}\nMESOS_INSECURE=true`;
 
-export function addDebCases(tier: Tier, scratch: string, releases: Releases): () => Promise<void> {
+export function declareDebTests(scratch: string, releases: Releases): void {
+  const declareStep = createSteps();
   const directory = join(scratch, 'guest');
   let booted: SystemGuest | undefined;
   let first: Release | undefined;
@@ -28,15 +30,16 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
   }
   const run = (script: string) => guest().run(script);
 
-  function add(name: string, act: () => Promise<string | undefined> | Promise<void>): void {
-    const actOrTell = () =>
-      act().catch(async (error: Error) => {
+  /** Declares a step whose failure includes the end of the guest's journal. */
+  function step(title: string, body: () => Promise<unknown>): void {
+    const withLogs = () =>
+      body().catch(async (error: Error) => {
         const log = await booted
           ?.run('journalctl -q -n 25 --no-pager -o cat -u "mesoctl-*" | cut -c1-300')
           .catch(() => '');
         throw new Error(`${error.message}\n${log ?? ''}`);
       });
-    tier.add(`guest: ${name}`, actOrTell, { deadlineMs: DEADLINE_MS });
+    declareStep(title, withLogs, { timeout: DEADLINE_MS });
   }
 
   async function ask(...args: readonly string[]): Promise<string> {
@@ -59,7 +62,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
       'find /sys/fs/cgroup/mesos -name cgroup.procs | xargs cat | while read -r pid; do grep -qsa of-tas[k] /proc/$pid/cmdline && echo $pid || true; done | sort -n | head -n 2',
     );
 
-  add('is installed on a bare Debian, and starts nothing', async () => {
+  step('installs on a minimal Debian and starts no daemon', async () => {
     mkdirSync(directory);
     first = await releases.first();
     await execa('sh', ['-c', 'apt-get download libatomic1 && mv libatomic1_*.deb libatomic1.deb'], { cwd: directory });
@@ -76,7 +79,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     return first.version;
   });
 
-  add('a wrong setting fails the start at once, and is not tried for ever', async () => {
+  step('an invalid setting fails the start, and systemd does not keep retrying', async () => {
     await run('cp /etc/default/mesoctl-agent /srv/settings; echo MESOS_PORT=none >>/etc/default/mesoctl-agent');
     await run('if systemctl start mesoctl-agent; then exit 1; fi');
     assert.equal(await run('systemctl show -P ActiveState mesoctl-agent'), 'failed');
@@ -84,7 +87,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     await run('cp /srv/settings /etc/default/mesoctl-agent');
   });
 
-  add('master and agent listen when systemctl returns; the master is not root', async () => {
+  step('master and agent listen when systemctl returns, and the master does not run as root', async () => {
     await run(`echo '${SETTINGS}' >>/etc/default/mesoctl-master; systemctl enable --now ${UNITS}`);
     await run(`bash -c ': </dev/tcp/127.0.0.1/5050 && : </dev/tcp/127.0.0.1/5051'`);
     assert.equal(await run('stat -c %U /proc/$(systemctl show -P MainPID mesoctl-master)'), 'mesoctl');
@@ -95,7 +98,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     return `exposure ${exposure} of 10`;
   });
 
-  add('tasks have their limits, and nothing of the protection of the agent', async () => {
+  step("tasks have their limits and do not inherit the agent's OOM score or file limit", async () => {
     const look = 'cat /proc/self/oom_score_adj; ulimit -Sn; grep NoNewPrivs /proc/self/status';
     assert.match(await run(`mesoctl task launch 2>/dev/null -- '${look}'`), /^0\n1024\nNoNewPrivs:\s0$/);
     assert.match(
@@ -106,17 +109,17 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     assert.match(await run('cat $(find /sys/fs/cgroup/mesos -name memory.max)'), /^67108864$/m);
   });
 
-  add('the hardened master keeps an app running', async () => {
+  step('the hardened master keeps an app running', async () => {
     await run('mesoctl app run sleeper --timeout 8mins --cpus 0.1 --mem 32 -- sleep 86400');
     await untilRunning('sleeper');
   });
 
   for (const [name, file, flags] of [
     ['an upgrade', 'newest', ''],
-    ['going back', 'first', '--allow-downgrades'],
-    ['the upgrade again', 'newest', ''],
+    ['a downgrade', 'first', '--allow-downgrades'],
+    ['a second upgrade', 'newest', ''],
   ] as const)
-    add(`tasks do not notice ${name}; settings stay`, async () => {
+    step(`tasks keep running and settings are preserved during ${name}`, async () => {
       const [pids, daemons] = [await pidsOfTasks(), await run(`systemctl show -P MainPID ${UNITS}`)];
       assert.match(pids, /^\d+/);
       await run(`: >/srv/ticks; apt-get install -y -o Dpkg::Options::=--force-confold ${flags} /srv/${file}.deb`);
@@ -137,7 +140,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
       return `${version}; ${describeTicks(await run('cat /srv/ticks'))}`;
     });
 
-  add('the units start at boot, and a task of another machine does not notice', async () => {
+  step('the units start at boot, and a task on another machine keeps running', async () => {
     outsider = await startAgent({
       master: `127.0.0.1:${guest().port}`,
       resources: 'cpus:1;mem:256;outside:1',
@@ -155,7 +158,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     await outsider.unregister();
   });
 
-  add('removing it ends tasks and daemons, and leaves settings and data', async () => {
+  step('removing the package stops tasks and daemons, and keeps settings and data', async () => {
     const ours = `grep -lsaE '^(/usr/lib/mesoctl|mesoctl-supervisor|sleep.86400)' /proc/[0-9]*/cmdline || true`;
     await ask('task', 'launch', '-d', '--', 'sleep', '86400');
     assert.notEqual(await run(ours), '');
@@ -164,7 +167,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     await run('test ! -e /usr/lib/mesoctl; test -s /etc/default/mesoctl-master; ls /var/lib/mesoctl/master/*');
   });
 
-  add('purging takes the settings, and names the data, which a new installation opens', async () => {
+  step('purging deletes the settings and names the remaining data, which a new installation opens', async () => {
     assert.match(await run('apt-get purge -y mesoctl'), /\/var\/lib\/mesoctl stays/);
     assert.equal(await run('find /etc /usr /lib/systemd -name "*mesoctl*"'), '');
     await run(
@@ -173,7 +176,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     await untilRunning('sleeper');
   });
 
-  add('a snapshot is restored as the manual has it', async () => {
+  step("the manual's commands restore a snapshot", async () => {
     const workDir = '/var/lib/mesoctl/master';
     await run('mesoctl master snapshot save /srv/snapshot');
     await run(`systemctl stop mesoctl-master; mv ${workDir} ${workDir}-old
@@ -183,7 +186,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     await untilRunning('sleeper');
   });
 
-  add('an installation starts what has failed, and not what was stopped', async () => {
+  step('reinstalling starts a failed unit but not a stopped one', async () => {
     await run(`systemctl stop mesoctl-master; cp /etc/default/mesoctl-agent /srv/settings
       echo MESOS_PORT=none >>/etc/default/mesoctl-agent; systemctl enable mesoctl-agent; systemctl restart mesoctl-agent || true
       cp /srv/settings /etc/default/mesoctl-agent`);
@@ -192,7 +195,7 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     assert.equal(await statesOfUnits('is-active'), 'inactive active');
   });
 
-  add('a secured cluster is founded as the manual has it', async () => {
+  step("the manual's commands bootstrap a secured cluster", async () => {
     await run('apt-get purge -y mesoctl; rm -r /var/lib/mesoctl; apt-get install -y /srv/newest.deb');
     await run(
       'mesoctl security init --out /root/cluster.pem; install -o mesoctl -m 600 /root/cluster.pem /etc/mesoctl/',
@@ -205,8 +208,8 @@ export function addDebCases(tier: Tier, scratch: string, releases: Releases): ()
     assert.equal(await run('mesoctl task launch 2>/dev/null -- echo hi'), 'hi');
   });
 
-  return async () => {
+  afterAll(async () => {
     await booted?.stop();
     if (outsider !== undefined) await sweep(outsider.scratchDir);
-  };
+  });
 }

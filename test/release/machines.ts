@@ -1,16 +1,17 @@
-/** Machines with systemd in a network of their own, and cases of which each begins where the one before has left them. */
+/** Machines with systemd in a private network, and test steps that each continue from the state of the previous one. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { afterAll } from 'vitest';
 import { Network } from '../failover/network.js';
 import { projectRoot } from '../harness/process.mjs';
-import type { Tier } from '../harness/tier.mjs';
+import { createSteps } from '../harness/steps.js';
 import { bareDebian } from './bare-debian.js';
 import type { Release } from './make.js';
 import { SystemContainer } from './system-container.js';
 
-export const PATIENT = { deadlineMs: 300_000, pollMs: 500 };
+/** Most probes start the CLI, so they are polled slowly. */
+export const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
 const DEADLINE_MS = 15 * 60_000;
 
 /** The one block of shell commands in a page of docs/ that has `words`. */
@@ -24,19 +25,16 @@ export function scriptOfManual(page: string, words: string): string {
 
 export class Machines<Name extends string> {
   readonly #machines = new Map<Name, SystemContainer>();
-  readonly #skip =
-    process.getuid?.() === 0 && spawnSync('mmdebstrap', ['--version']).status === 0
-      ? undefined
-      : 'needs root and mmdebstrap';
+  readonly #step = createSteps();
   #network: Network | undefined;
-  #isSound = true;
 
-  /** `title` comes before the names of the cases. */
+  /** Call it inside a `describe`, at whose end the machines stop. `title` names their network and their directory. */
   constructor(
-    readonly tier: Tier,
     readonly title: string,
     readonly scratch: string,
-  ) {}
+  ) {
+    afterAll(() => this.#stop());
+  }
 
   get network(): Network {
     assert.ok(this.#network !== undefined);
@@ -49,22 +47,22 @@ export class Machines<Name extends string> {
     return machine;
   }
 
-  addCase(name: string, act: () => Promise<string | undefined> | Promise<void>): void {
-    const actOrTell = async () => {
-      if (!this.#isSound) throw new Error('an earlier case failed');
-      this.#isSound = false;
-      const note = await act().catch(async (error: Error) => {
+  /** Declares a step whose failure includes the end of each machine's journal. */
+  step(title: string, body: () => Promise<unknown>): void {
+    const withLogs = () =>
+      body().catch(async (error: Error) => {
         throw new Error([error.message, ...(await this.#logs())].join('\n'));
       });
-      this.#isSound = true;
-      return note;
-    };
-    this.tier.add(`${this.title}: ${name}`, actOrTell, { deadlineMs: DEADLINE_MS, skip: this.#skip });
+    this.#step(title, withLogs, { timeout: DEADLINE_MS });
   }
 
-  /** They know each other by name. Each has the package of `releaseOf` at /srv/mesoctl.deb, and has not installed it. */
-  async boot(names: readonly Name[], releaseOf: (name: Name) => Release): Promise<void> {
-    const debian = await bareDebian(['jq', 'libatomic1', 'openssh-server']);
+  /** The machines resolve each other's names. Each has `packages` installed, and its release uninstalled at /srv/mesoctl.deb. */
+  async boot(
+    names: readonly Name[],
+    releaseOf: (name: Name) => Release,
+    packages: readonly string[] = [],
+  ): Promise<void> {
+    const debian = await bareDebian(['libatomic1', ...packages]);
     const network = Network.create(`mesoctl-${process.pid}-${this.title}`);
     this.#network = network;
     for (const name of names) network.add(name);
@@ -78,8 +76,7 @@ export class Machines<Name extends string> {
     }
   }
 
-  /** May be called again. */
-  async end(): Promise<void> {
+  async #stop(): Promise<void> {
     for (const machine of this.#machines.values()) await machine.powerOff();
     this.#network?.remove();
   }

@@ -1,8 +1,9 @@
-/** Releases for the cases: a quick one of this checkout, or real ones of clones. */
-import { readdirSync } from 'node:fs';
+/** Builds the releases under test: a quick one of this checkout, or real ones of fresh clones. */
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectRoot } from '../harness/process.mjs';
+import { copyCheckout } from '../other-node/copy-checkout.js';
 
 export class Release {
   constructor(readonly directory: string) {}
@@ -31,17 +32,24 @@ export interface Releases {
   newest(): Release;
 }
 
-/** In a process group of its own, which ends with this process: npm and the compilers would go on. */
-async function runMaker(program: string, args: readonly string[]): Promise<void> {
-  const maker = execa(program, args, { cwd: projectRoot, detached: true });
-  const end = () => maker.pid !== undefined && process.kill(-maker.pid, 'SIGTERM');
-  process.once('exit', end);
-  await maker.finally(() => process.off('exit', end));
+/**
+ * The build gets a TMPDIR next to `directory`. Its processes inherit that path, so `sweep` of the parent directory
+ * kills npm and the compilers of an interrupted build, and removes their files.
+ */
+async function runBuild(directory: string, program: string, args: readonly string[]): Promise<void> {
+  const TMPDIR = `${directory}.tmp`;
+  mkdirSync(TMPDIR);
+  await execa(program, args, { env: { TMPDIR } });
 }
 
-export async function releaseCheckout(out: string, flags: readonly string[]): Promise<Release> {
-  await runMaker(process.execPath, ['tools/release.mjs', '--out', out, ...flags]);
-  return new Release(out);
+/** Packages the current build of this checkout, with uncommitted changes, in a copy at `directory`. */
+export async function releaseCheckout(directory: string, flags: readonly string[]): Promise<Release> {
+  await git('clone', '--quiet', '--shared', '--no-checkout', projectRoot, directory);
+  await copyCheckout(directory);
+  // The test runner has built dist/ already. An empty build script keeps the release from building it again.
+  writeFileSync(join(directory, 'tools/build.mjs'), '');
+  await runBuild(directory, process.execPath, [join(directory, 'tools/release.mjs'), ...flags]);
+  return new Release(join(directory, 'release'));
 }
 
 /** As the manual has it, in a new clone at `directory`. `setting`: shell commands that come before. */
@@ -53,7 +61,7 @@ export async function releaseClone(
 ): Promise<Release> {
   const script = `${setting} && git clone -q --no-checkout "$1" "$2" && cd "$2" && git checkout -q "$3" && shift 3 &&
     npm ci --ignore-scripts --no-audit --no-fund && npm run release -- "$@"`;
-  await runMaker('sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
+  await runBuild(directory, 'sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
   return new Release(join(directory, 'release'));
 }
 

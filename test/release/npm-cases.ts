@@ -3,58 +3,48 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { beforeAll, test } from 'vitest';
 import { linksOf } from '../../tools/release/documents.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
-import type { Tier } from '../harness/tier.mjs';
+import { installNode } from '../other-node/install-node.js';
 import type { Release } from './make.js';
 
-const DEADLINE_MS = 300_000;
+/** The maintained versions of Node below the one that releases carry. */
+const OTHER_NODE_MAJORS = [22, 24];
 
-/** `node`: one that is new enough. */
-export function addNpmCases(
-  tier: Tier,
+/** `node` resolves with the path of a Node that is new enough for the package. */
+export function declareNpmTests(
   scratch: string,
   { release, node, architectures }: { release(): Release; node(): Promise<string>; architectures: readonly string[] },
 ): void {
-  const add = (name: string, act: () => Promise<string | undefined> | Promise<void>) =>
-    tier.add(`npm: ${name}`, act, { deadlineMs: DEADLINE_MS });
   const [prefix, path] = [join(scratch, 'prefix'), join(scratch, 'path')];
   const installed = join(prefix, 'lib/node_modules/mesoctl');
   const options = { env: cleanEnvironment({ PATH: path }), extendEnv: false };
   const mesoctl = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, options);
 
-  add('installs and runs a task without a compiler', async () => {
+  beforeAll(async () => {
     mkdirSync(path);
     symlinkSync(await node(), join(path, 'node'));
     for (const name of ['sh', 'echo']) symlinkSync(`/bin/${name}`, join(path, name));
     const npm = realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout);
-    const { NODE_EXTRA_CA_CERTS } = process.env;
     const install = [npm, 'install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', release().file('.tgz')];
-    await execa(join(path, 'node'), install, { ...options, env: { ...options.env, NODE_EXTRA_CA_CERTS } });
-    assert.equal((await mesoctl('dev', '--', 'echo', 'hi')).stdout, 'hi');
-    return (await mesoctl('--version')).stdout;
+    // The test runner removes NODE_EXTRA_CA_CERTS, so npm uses the system's CA store to verify a registry mirror.
+    await execa(join(path, 'node'), ['--use-system-ca', ...install], options);
   });
 
-  const others = process.env.MESOCTL_OTHER_NODES?.split(':') ?? [];
-  tier.add(
-    'npm: runs a task on other versions of Node',
-    async () => {
-      const versions: string[] = [];
-      for (const folder of others) {
-        const env = { ...options.env, PATH: `${join(folder, 'bin')}:${path}` };
-        const run = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, { ...options, env });
-        assert.equal((await run('dev', '--', 'echo', 'hi')).stdout, 'hi');
-        versions.push((await run('--version')).stdout.replace(/.* /, ''));
-      }
-      return versions.join(' ');
-    },
-    {
-      skip: others.length > 0 ? undefined : 'MESOCTL_OTHER_NODES names no FOLDER[:FOLDER...] with bin/node',
-      deadlineMs: DEADLINE_MS,
-    },
-  );
+  test('installs and runs a task without a compiler', async ({ annotate }) => {
+    assert.equal((await mesoctl('dev', '--', 'echo', 'hi')).stdout, 'hi');
+    await annotate((await mesoctl('--version')).stdout);
+  });
 
-  add('holds what runs, and every page that a page links to', async () => {
+  test.each(OTHER_NODE_MAJORS)('runs a task on Node %i', async (major) => {
+    const env = { ...options.env, PATH: `${await installNode(major)}:${path}` };
+    const run = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, { ...options, env });
+    assert.equal((await run('dev', '--', 'echo', 'hi')).stdout, 'hi');
+    assert.match((await run('--version')).stdout, new RegExp(`node-v${major}\\.`));
+  });
+
+  test('contains no sources or build files, and every page that a page links to', async ({ annotate }) => {
     const names = (readdirSync(installed, { recursive: true }) as string[]).filter(
       (name) => !name.startsWith('node_modules'),
     );
@@ -70,28 +60,26 @@ export function addNpmCases(
       links.filter((link) => !existsSync(join(installed, link))),
       [],
     );
-    return `${names.length} files and folders`;
+    await annotate(`${names.length} files and folders`);
   });
 
-  add('has the SDK, with its types', async () => {
+  test('contains the SDK and its types', async () => {
     const script = `console.log(typeof (await import('mesoctl/client')).OperatorClient)`;
     const cwd = dirname(dirname(installed));
     assert.equal((await execa(join(path, 'node'), ['--input-type=module', '-e', script], { cwd })).stdout, 'function');
     assert.match(readFileSync(join(installed, 'dist/client/index.d.ts'), 'utf8'), /OperatorClient/);
   });
 
-  tier.add(
-    'npm: tells a Node that is too old for its SQLite',
-    async () => {
-      const args = [join(installed, 'bin/mesoctl.js'), 'master', 'start', '--work-dir', join(scratch, 'unused')];
-      const ran = await execa(process.execPath, args, { reject: false });
-      assert.match(ran.stderr, /too old for it\nTry: Node 22\.14 or newer/);
-      assert.equal(ran.exitCode, 78);
-    },
-    { skip: process.versions.node.startsWith('20.') ? undefined : 'needs Node 20' },
-  );
+  test('reports that Node 20 is too old for its SQLite', async () => {
+    const node20 = process.versions.node.startsWith('20.') ? process.execPath : join(await installNode(20), 'node');
+    const args = [join(installed, 'bin/mesoctl.js'), 'master', 'start', '--work-dir', join(scratch, 'unused')];
+    const ran = await execa(node20, args, { reject: false });
+    assert.match(ran.stderr, /too old for it\nTry: Node 22\.14 or newer/);
+    assert.equal(ran.exitCode, 78);
+  });
 
-  add('is a client without SQLite and supervisors', async () => {
+  // This test deletes parts of the installation, so it comes last.
+  test('works as a client without SQLite and supervisors', async () => {
     for (const name of ['node_modules', 'dist/supervisor']) rmSync(join(installed, name), { recursive: true });
     const env = { ...options.env, HOME: join(scratch, 'laptop'), XDG_CONFIG_HOME: undefined };
     const client = `${join(prefix, 'bin/mesoctl')} task launch --master "$MESOS_MASTER" -- echo hi`;

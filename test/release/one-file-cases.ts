@@ -1,4 +1,4 @@
-/** The one file: where there is nothing else, where it cannot unpack itself, and with the processes that it has to start of itself. */
+/** The single executable: in an empty root directory, where it cannot unpack itself, and starting its own subprocesses. */
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -12,21 +12,17 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { test } from 'vitest';
 import { cleanEnvironment } from '../harness/cluster.mjs';
-import type { Tier } from '../harness/tier.mjs';
 import type { Release } from './make.js';
 
 const NOBODY = 65_534;
-const DEADLINE_MS = 300_000;
 
 async function librariesOf(program: string): Promise<readonly string[]> {
   return (await execa('ldd', [program])).stdout.match(/\/\S+(?= \(0x)/g) ?? [];
 }
 
-export function addOneFileCases(tier: Tier, scratch: string, release: () => Release): void {
-  const skip = process.getuid?.() === 0 ? undefined : 'needs root, for mounts and other users';
-  const add = (name: string, act: () => Promise<string | undefined> | Promise<void>) =>
-    tier.add(`one file: ${name}`, act, { skip, deadlineMs: DEADLINE_MS });
+export function declareSingleExecutableTests(scratch: string, release: () => Release): void {
   const file = () => release().file(`-linux-${process.arch}`);
   const run = (args: readonly string[], home = join(scratch, 'program')) =>
     execa(file(), args, { env: cleanEnvironment({ MESOCTL_PROGRAM_DIR: home }), extendEnv: false, reject: false });
@@ -38,7 +34,7 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     return execa('unshare', ['--mount', ...script], { reject: false, cwd: '/' });
   }
 
-  add('runs a task in a root directory that has libraries, echo and nothing else', async () => {
+  test('runs a task in a root directory that has only its libraries and echo', async ({ annotate }) => {
     const root = mkdtempSync(join(scratch, 'root-'));
     const libraries = new Set([...(await librariesOf(file())), ...(await librariesOf('/bin/echo'))]);
     for (const path of [...libraries, '/bin/echo']) cpSync(path, join(root, path), { dereference: true });
@@ -47,10 +43,10 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     const script = `mount --bind "$0" "$0" && mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" &&
       exec env -i PATH=/bin "$(command -v chroot)" "$0" /mesoctl dev -- echo hi`;
     assert.equal((await execa('unshare', ['--mount', 'sh', '-c', script, root])).stdout, 'hi');
-    return `${libraries.size} libraries`;
+    await annotate(`${libraries.size} libraries`);
   });
 
-  add('in a home that is mounted noexec it is a client, and says why it is no more', async () => {
+  test('works as a client in a noexec home, and explains why daemons cannot start there', async () => {
     const home = mkdtempSync(join(scratch, 'home-'));
     const mount = `mount -t tmpfs -o noexec,uid=${NOBODY} none ${home}`;
     const as = (...args: string[]) => runAs(NOBODY, mount, [`HOME=${home}`], args);
@@ -75,7 +71,7 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     assert.equal(mended.stdout, 'hi', mended.stderr);
   });
 
-  add('without a home, or room in it, it says so in one line', async () => {
+  test('reports a missing, unwritable or full home in one line', async () => {
     const small = mkdtempSync(join(scratch, 'small-'));
     for (const [uid, before, environment, why] of [
       [54_321, 'true', [], /this user has no home/],
@@ -89,14 +85,14 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     }
   });
 
-  add('four first starts may meet', async () => {
+  test('unpacks itself once when four first starts run concurrently', async () => {
     const home = join(scratch, 'a home with blanks');
     for (const { stdout, stderr } of await Promise.all([1, 2, 3, 4].map(() => run(['--version'], home))))
       assert.ok(stdout.startsWith(`mesoctl/${release().version}`), stderr);
     assert.equal(readdirSync(home).length, 1);
   });
 
-  add('fetches in a process of its own, and leaves --env-file to the command', async () => {
+  test('fetches URIs in a subprocess, and keeps Node from interpreting --env-file', async () => {
     const [data, variables] = [join(scratch, 'data.txt'), join(scratch, 'variables')];
     writeFileSync(data, 'fetched\n');
     chmodSync(data, 0o644);
@@ -113,13 +109,13 @@ export function addOneFileCases(tier: Tier, scratch: string, release: () => Rele
     assert.equal(stdout, 'fetched\npassed', stderr);
   });
 
-  add('is in lists of processes as it was typed, without a token', async () => {
+  test('appears in process lists as it was typed, with tokens hidden', async () => {
     const args = ['dev', '--local', '--', 'sh', '-c', 'tr -d \\\\0 </proc/$PPID/cmdline', '--token'];
     const { stdout, stderr } = await run([...args, 'mcj_secret']);
     assert.equal(stdout, [file(), ...args, '...'].join(' '), stderr);
   });
 
-  add('starts masters of itself, with flags for Node', async () => {
+  test('starts masters as subprocesses with Node options', async () => {
     const { exitCode, stdout, stderr } = await run(['emulate', '--ladder', '10', '--duration', '1secs']);
     assert.equal(exitCode, 0, stderr);
     assert.match(stdout, /HEAP/);

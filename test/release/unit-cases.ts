@@ -1,14 +1,13 @@
-/** The units on two machines, by the commands of docs/install.md and with the mistakes that are made on the way: from one machine to a secured cluster. */
+/** The systemd units on two machines. The steps follow docs/install.md, with typical mistakes, from one machine to a secured cluster. */
 import assert from 'node:assert/strict';
 import { until } from '../harness/process.mjs';
-import type { Tier } from '../harness/tier.mjs';
 import { Machines, PATIENT, scriptOfManual } from './machines.js';
 import type { Release } from './make.js';
 
 type Name = 'm1' | 'a1';
 
-export function addUnitCases(tier: Tier, scratch: string, release: () => Release): () => Promise<void> {
-  const machines = new Machines<Name>(tier, 'units', scratch);
+export function declareUnitTests(scratch: string, release: () => Release): void {
+  const machines = new Machines<Name>('units', scratch);
   const onMaster = (script: string) => machines.at('m1').run(script);
   const onAgent = (script: string) => machines.at('a1').run(script);
   const manual = (words: string) =>
@@ -42,13 +41,13 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     machines.network.setAddress('add', name);
   }
 
-  machines.addCase('the line of the README makes a cluster of one machine', async () => {
+  machines.step("the README's command creates a single-machine cluster", async () => {
     await machines.boot(['m1', 'a1'], release);
     await onMaster('cd /srv; apt install -y ./mesoctl.deb && systemctl enable --now mesoctl-master mesoctl-agent');
     await onMaster('mesoctl task launch -d --timeout 4mins --name kept -- "echo started >>/srv/starts; sleep 86400"');
   });
 
-  machines.addCase('a mistyped address fails the start, and can be taken back', async () => {
+  machines.step('a mistyped address fails the start, and the master starts again once it is corrected', async () => {
     await onMaster(`cp /etc/default/mesoctl-master /srv/settings
       printf '%s\\n' MESOS_IP=192.0.2.1 MESOS_IP_WAIT=1secs >>/etc/default/mesoctl-master
       if systemctl restart mesoctl-master; then exit 1; fi`);
@@ -58,13 +57,13 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     await untilKept();
   });
 
-  machines.addCase('settings that systemd cannot read fail the start', async () => {
+  machines.step('a settings file that systemd cannot parse fails the start', async () => {
     await onMaster(`printf 'MESOS_CLUSTER=f\\374r\\n' >>/etc/default/mesoctl-master
       if systemctl restart mesoctl-master; then exit 1; fi
       cp /srv/settings /etc/default/mesoctl-master; systemctl restart mesoctl-master`);
   });
 
-  machines.addCase('it grows by the commands of the manual, and keeps its task', async () => {
+  machines.step("the manual's commands secure the cluster and add an agent, and the task keeps running", async () => {
     const [ofMaster = '', ofAgent = ''] = manual('# on each agent').split('\n\n');
     const token = await onMaster(ofMaster);
     await onAgent('apt-get install -y /srv/mesoctl.deb; echo MESOS_RESOURCES=far:1 >>/etc/default/mesoctl-agent');
@@ -73,7 +72,7 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     await untilKept();
   });
 
-  machines.addCase('a backup is restored by the commands of the manual, and the agents follow', async () => {
+  machines.step("the manual's commands restore a backup, and the agents reconnect", async () => {
     await onMaster(`cd /srv\n${manual('snapshot save')}`);
     await onMaster(`cd /srv\n${manual('snapshot restore').replace('--name m1', '--name m1 --confirm m1')}`);
     await untilAgents('m1', 'a1');
@@ -81,7 +80,7 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     assert.equal(await onMaster('cat /srv/starts'), 'started');
   });
 
-  machines.addCase('an agent with tasks does not wait for a route to its masters', async () => {
+  machines.step('an agent with tasks restarts without a route to its masters', async () => {
     const launch =
       'mesoctl task launch -d --timeout 4mins --name far --resources "cpus:0.1;mem:32;far:1" -- sleep 86400';
     await onMaster(launch);
@@ -92,13 +91,13 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     await untilSaid('m1', 'mesoctl task list --no-header --columns state --filter name=far', 'RUNNING');
   });
 
-  machines.addCase('an agent whose address comes after the boot is known by it', async () => {
+  machines.step('an agent whose address appears after boot registers with that address', async () => {
     await bootBeforeAddress('a1', () => untilLogged('a1', 'there is no way to the masters"'));
     await untilSaid('a1', 'systemctl is-active mesoctl-agent', 'active');
     await untilAgents('m1', 'a1');
   });
 
-  machines.addCase('a master whose address comes long after the boot starts', async () => {
+  machines.step('a master starts when its address appears long after boot', async () => {
     await onMaster('echo MESOS_IP_WAIT=1secs >>/etc/default/mesoctl-master');
     await bootBeforeAddress('m1', () =>
       untilLogged('m1', `${machines.network.ipOf('m1')} is not an address of this machine, not after`),
@@ -106,21 +105,21 @@ export function addUnitCases(tier: Tier, scratch: string, release: () => Release
     await untilAgents('m1', 'a1');
   });
 
-  machines.addCase('an agent that is stopped while it waits to join is not started by an installation', async () => {
-    await onMaster('systemctl stop mesoctl-master');
-    await onAgent(
-      `systemctl stop mesoctl-agent; rm -r /var/lib/mesoctl/agent; systemctl start --no-block mesoctl-agent`,
-    );
-    // By then the shell of its unit has begun to wait.
-    await untilSaid(
-      'a1',
-      'test -d /var/lib/mesoctl/agent/checkpoint && systemctl show -P SubState mesoctl-agent',
-      'start-post',
-    );
-    await onAgent('systemctl stop mesoctl-agent; dpkg-reconfigure mesoctl');
-    assert.equal(await stateOf('a1', 'agent'), 'inactive');
-    await machines.end();
-  });
-
-  return () => machines.end();
+  machines.step(
+    'reinstalling the package does not start an agent that was stopped while it waited to join',
+    async () => {
+      await onMaster('systemctl stop mesoctl-master');
+      await onAgent(
+        `systemctl stop mesoctl-agent; rm -r /var/lib/mesoctl/agent; systemctl start --no-block mesoctl-agent`,
+      );
+      // By then the shell of its unit has begun to wait.
+      await untilSaid(
+        'a1',
+        'test -d /var/lib/mesoctl/agent/checkpoint && systemctl show -P SubState mesoctl-agent',
+        'start-post',
+      );
+      await onAgent('systemctl stop mesoctl-agent; dpkg-reconfigure mesoctl');
+      assert.equal(await stateOf('a1', 'agent'), 'inactive');
+    },
+  );
 }
