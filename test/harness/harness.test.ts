@@ -1,11 +1,10 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { describe, expect, it, vi } from 'vitest';
 import { plantIn } from './planted.js';
-import { isAlive, projectRoot, readReadyFile, StartedProcess, sweep, until } from './process.mjs';
+import { isAlive, readReadyFile, StartedProcess, sweep, until } from './process.mjs';
 
 function scratch(): string {
   return mkdtempSync(join(tmpdir(), 'mesoctl-harness-'));
@@ -67,36 +66,5 @@ describe('the harness', () => {
     } finally {
       other.kill('SIGKILL');
     }
-  });
-
-  it('counts the cases of a tier and fails when one fails or none ran', () => {
-    const tier = pathToFileURL(join(projectRoot, 'test/harness/tier.mjs')).href;
-    const run = (cases: string) => {
-      const program = `import { Tier } from '${tier}'; const tier = new Tier('t', undefined); ${cases} await tier.run();`;
-      const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
-        encoding: 'utf8',
-      });
-      return { last: stdout.trim().split('\n').at(-1), status };
-    };
-    const pass = "tier.add('a', async () => {});";
-    const fail = "tier.add('b', async () => { throw new Error('no'); });";
-    const skip = "tier.add('c', async () => {}, { skip: 'because' });";
-    const late = "tier.add('d', () => new Promise((resolve) => setTimeout(resolve, 500)), { deadlineMs: 20 });";
-    expect(run(pass + skip)).toEqual({ last: '1 passed, 0 failed, 1 skipped', status: 0 });
-    expect(run(pass + fail + late)).toEqual({ last: '1 passed, 2 failed, 0 skipped', status: 1 });
-    expect(run('')).toEqual({ last: '0 passed, 0 failed, 0 skipped', status: 1 });
-  });
-
-  it('ends what a tier has started when the tier is interrupted', () => {
-    const tier = pathToFileURL(join(projectRoot, 'test/harness/tier.mjs')).href;
-    const program = `import { Tier } from '${tier}'; const tier = new Tier('t', undefined);
-      tier.add('endless', () => { setTimeout(() => process.kill(process.pid, 'SIGINT')); return new Promise(() => undefined); });
-      await tier.run(async () => console.log('all ended'));`;
-    const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
-      encoding: 'utf8',
-      timeout: 60_000,
-    });
-    expect(stdout).toContain('interrupted by SIGINT: cleaning up\nall ended\n');
-    expect(status).toBe(130);
   });
 });

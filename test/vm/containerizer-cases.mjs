@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { diagnose } from '../../dist/test/vm/product.js';
-import { isAlive, StartedProcess, sweep, until } from '../harness/process.mjs';
+import { isAlive, StartedProcess, sweep } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestContainers, groupOf } from './guest-containers.mjs';
 
-const { check, checkEqual, SLOW_MS } = checks;
+const { check, checkEqual, SLOW_MS, until } = checks;
 
 /** An image of more layers than one overlay takes on an old kernel: busybox, and a file that each has changed. */
 function makeLayers(dir) {
@@ -25,12 +25,12 @@ function makeLayers(dir) {
   });
 }
 
-export function addContainerizerCases(tier) {
+export function addContainerizerCases(runner) {
   const containers = new GuestContainers();
   const launch = (...args) => containers.launch(...args);
   const endOf = (container) => containers.endOf(container);
   const destroy = (container) => containers.destroy(container);
-  const add = (name, run) => tier.add(`containerizer: ${name}`, run, { deadlineMs: 3 * SLOW_MS });
+  const add = (name, run) => runner.add(`containerizer: ${name}`, run, { deadlineMs: 3 * SLOW_MS });
 
   add('the doctor finds nothing missing but a disk with quotas', async () => {
     const { rows, reduced } = await diagnose();
@@ -58,10 +58,9 @@ export function addContainerizerCases(tier) {
 
   add('a cpu hog limited to 0.5 cpu gets 0.5, give or take ten percent', async () => {
     const hog = await launch(checks.HOGS.cpu, { limits: { cpus: 0.5 } });
-    const cpus = await checks.measureCpus(hog.cgroup);
-    check(cpus > 0.45 && cpus < 0.55, `the hog got ${cpus.toFixed(3)} cpus`);
+    const note = await checks.checkCpuLimit(hog.cgroup, 0.5);
     checkEqual((await destroy(hog)).waitStatus, 9, 'wait status');
-    return `${cpus.toFixed(3)} cpus`;
+    return note;
   });
 
   add('a memory hog is killed at its limit, its neighbour lives', async () => {
@@ -263,6 +262,7 @@ export function addContainerizerCases(tier) {
 
   add('containers of an agent killed with -9 are adopted, and their ends are true', async () => {
     const [lasting, brief] = await killAgent();
+    writeFileSync(join(containers.dir, 'exit'), '');
     await until('the brief one ends alone', () => !isAlive(brief.initPid), { deadlineMs: SLOW_MS });
     const recovered = await containers.open([lasting, brief]);
     const stateOf = ({ containerId }) => recovered.find((one) => one.containerId === containerId);

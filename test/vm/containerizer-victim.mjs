@@ -1,5 +1,6 @@
 // Launches a lasting and a brief container, or two lasting ones within another, prints their checkpoints, and waits to be killed.
 // Arguments: a directory, and the id of the container around them.
+import { exitWhenExists } from './guest-checks.mjs';
 import { groupOf, openContainerizer, specOf } from './guest-containers.mjs';
 
 const [dir, outerId] = process.argv.slice(2);
@@ -8,7 +9,7 @@ console.log(`launcher ${containerizer.launcherPid}`);
 await containerizer.recover([]);
 const processes = [];
 const within = outerId === undefined ? undefined : groupOf(96, outerId);
-for (const command of ['exec sleep 10000', within === undefined ? 'sleep 4; exit 7' : 'exec sleep 10000'])
+for (const command of ['exec sleep 10000', within === undefined ? exitWhenExists(`${dir}/exit`) : 'exec sleep 10000'])
   processes.push(await containerizer.launch(specOf(dir, command, { within }), () => Promise.resolve()));
 console.log(JSON.stringify(processes.map((one) => one.checkpoint)));
 setInterval(() => undefined, 1000);

@@ -1,16 +1,16 @@
 // Tasks on real daemons: what a framework is told of limits, verdicts and ends, and that tasks outlive their agent.
 import { randomUUID } from 'node:crypto';
-import { readlinkSync } from 'node:fs';
+import { readlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cgroupV2Controllers } from '../harness/cluster.mjs';
-import { isAlive, until } from '../harness/process.mjs';
+import { isAlive } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 
-const { check, checkEqual, SLOW_MS } = checks;
+const { check, checkEqual, SLOW_MS, until } = checks;
 
-export function addDaemonCases(tier, guest) {
-  const add = (name, run) => tier.add(`daemons: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
+export function addDaemonCases(runner, guest) {
+  const add = (name, run) => runner.add(`daemons: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
 
   add('the agent starts with its default isolation', async () => {
     for (const name of ['cpu', 'memory', 'pids']) check(cgroupV2Controllers().includes(name), `no ${name} controller`);
@@ -19,11 +19,9 @@ export function addDaemonCases(tier, guest) {
 
   add('a cpu hog limited to 0.5 cpu gets 0.5, give or take ten percent', async () => {
     const hog = await guest.launch(checks.HOGS.cpu, { limits: { cpus: 0.5 } });
-    const cpus = await checks.measureCpus(hog.cgroup);
-    check(cpus > 0.45 && cpus < 0.55, `the hog got ${cpus.toFixed(3)} cpus`);
-    check(checks.counter(hog.cgroup, 'cpu.stat', 'nr_throttled') > 0, 'the hog was never throttled');
+    const note = await checks.checkCpuLimit(hog.cgroup, 0.5);
     await guest.kill(hog);
-    return `${cpus.toFixed(3)} cpus`;
+    return note;
   });
 
   add('a memory hog is TASK_FAILED at its limit, with the numbers, while its neighbour lives', async () => {
@@ -80,9 +78,11 @@ export function addDaemonCases(tier, guest) {
 
   add("the agent's death and restart keep tasks; one that ended meanwhile is reported truly", async () => {
     const lasting = await guest.launch('exec sleep 10000');
-    const brief = await guest.launch('sleep 6; exit 7');
+    const gate = join(tmpdir(), `exit-${randomUUID()}`);
+    const brief = await guest.launch(checks.exitWhenExists(gate));
     const [agent] = guest.cluster.agents;
     await agent.kill();
+    writeFileSync(gate, '');
     await until('the brief task ends without an agent', () => !isAlive(brief.pid), guest.slow());
     check(isAlive(lasting.pid), 'the lasting task died with the agent');
     await agent.restart();

@@ -4,10 +4,10 @@ import { readFileSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { makeNvidiaTree, uuidOf } from '../../dist/test/vm/product.js';
 import { cleanEnvironment, startCluster } from '../harness/cluster.mjs';
-import { mesoctlPath, until } from '../harness/process.mjs';
+import { mesoctlPath } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 
-const { check, checkEqual, SLOW_MS } = checks;
+const { check, checkEqual, SLOW_MS, until } = checks;
 const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,cgroups/devices,namespaces/pid,namespaces/mnt,namespaces/cgroup,gpu/nvidia';
 const GPUS = 2;
@@ -20,7 +20,7 @@ function countPrograms() {
   return readFileSync('/proc/kallsyms', 'utf8').match(/\bbpf_prog_/g)?.length ?? 0;
 }
 
-export function addDevicesCases(tier) {
+export function addDevicesCases(runner) {
   let cluster;
 
   async function mesoctl(...args) {
@@ -29,7 +29,7 @@ export function addDevicesCases(tier) {
     return stdout.trim();
   }
 
-  const add = (name, test) => tier.add(`devices: ${name}`, test, { deadlineMs: 5 * SLOW_MS });
+  const add = (name, test) => runner.add(`devices: ${name}`, test, { deadlineMs: 5 * SLOW_MS });
 
   add('a task has the GPUs that it asked for, and the kernel refuses the others', async () => {
     execFileSync('mount', ['-t', 'tmpfs', 'none', '/proc/driver']);

@@ -1,16 +1,16 @@
 // What tasks take of the disk, and ports of the machine, on file systems that are made for it: the kernel refuses what is beyond the quota, and no quota
 // is left when its container has ended, or its agent was killed.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, statSync } from 'node:fs';
+import { mkdtempSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { ProjectQuotas } from '../../dist/test/vm/product.js';
-import { sweep, until } from '../harness/process.mjs';
+import { sweep } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { openContainerizer, specOf } from './guest-containers.mjs';
 import { mountDisk } from './guest-disk.mjs';
 
-const { check, checkEqual, MIB, SLOW_MS } = checks;
+const { check, checkEqual, MIB, SLOW_MS, until } = checks;
 const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts,namespaces/cgroup';
 const FIRST_PROJECT = 7000;
@@ -20,7 +20,7 @@ const DISK_MIB = 300;
 const FILL =
   'head -c 200000 /dev/zero >spare; dd if=/dev/zero of=x bs=64k count=320 2>/dev/null; was=$?; rm spare; echo "filled $was"';
 
-export function addDiskCases(tier) {
+export function addDiskCases(runner) {
   const opened = [];
   const dirs = [];
   const mounted = [];
@@ -60,7 +60,7 @@ export function addDiskCases(tier) {
     return { containerizer, launch };
   }
 
-  const add = (name, test, options) => tier.add(`disk: ${name}`, test, { deadlineMs: 3 * SLOW_MS, ...options });
+  const add = (name, test) => runner.add(`disk: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
 
   const isFull = ({ sandboxDir }) =>
     until('the disk is full', () => checks.read(sandboxDir, 'stdout') === 'filled 1', { deadlineMs: SLOW_MS });
@@ -97,12 +97,7 @@ export function addDiskCases(tier) {
   add('ext4 refuses what is beyond the quota, and keeps none', () =>
     checkQuotas(makeDisk('ext4', ['-O', 'quota,project']), 'nobody'),
   );
-  add('xfs refuses it root as well', () => checkQuotas(makeDisk('xfs')), {
-    skip:
-      existsSync('/usr/sbin/mkfs.xfs') || existsSync('/sbin/mkfs.xfs')
-        ? undefined
-        : 'needs mkfs.xfs (apt-get install xfsprogs)',
-  });
+  add('xfs refuses it root as well', () => checkQuotas(makeDisk('xfs')));
 
   add('who passes the quota as root, or is to be ended at it, is ended, and so it is by measuring', async () => {
     const disk = makeDisk('ext4', ['-O', 'quota,project']);

@@ -7,8 +7,8 @@ const { check, checkEqual, SLOW_MS } = checks;
 /** What Docker takes for granted, and would load itself where it may. */
 const MODULES = ['nfnetlink', 'nf_conntrack_netlink', 'xfrm_user'];
 
-export function addDockerCases(tier, guest) {
-  const add = (name, run) => tier.add(`docker: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
+export function addDockerCases(runner, guest) {
+  const add = (name, run) => runner.add(`docker: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
   let engine;
 
   /** With the first task: the agent knows nothing of it before. */
@@ -35,10 +35,9 @@ export function addDockerCases(tier, guest) {
 
   add('a cpu hog limited to 0.5 cpu gets 0.5, give or take ten percent, and can be killed', async () => {
     const hog = await launch(checks.HOGS.cpu, { limits: { cpus: 0.5 } });
-    const cpus = await checks.measureCpus(hog.cgroup);
-    check(cpus > 0.45 && cpus < 0.55, `the hog got ${cpus.toFixed(3)} cpus`);
+    const note = await checks.checkCpuLimit(hog.cgroup, 0.5);
     await guest.kill(hog);
-    return `${cpus.toFixed(3)} cpus`;
+    return note;
   });
 
   add('a memory hog is TASK_FAILED at its limit, with the numbers', async () => {

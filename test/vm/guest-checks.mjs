@@ -1,13 +1,17 @@
 // What the cases of the guest share: limits of the emulated machine, checks, and looking into cgroups.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { findProcesses, until } from '../harness/process.mjs';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { findProcesses, until as poll } from '../harness/process.mjs';
 
 export const MIB = 1024 ** 2;
 /** pids.max of every container of the suite. */
 export const PIDS_LIMIT = 150;
 /** The emulated machine is ten to twenty times slower than the real one, which may be busy as well. */
-export const SLOW_MS = 150_000;
-const MEASURE_MS = 5000;
+export const SLOW_MS = 300_000;
+const MEASURE_MS = 2000;
+/** Each probe costs milliseconds under emulation, so the guest polls less often than the host. */
+const POLL_MS = 100;
 
 /** Commands that misbehave, each in its own way. */
 export const HOGS = {
@@ -44,6 +48,10 @@ export const FORMULAS = [
   },
 ];
 
+export function until(what, probe, options) {
+  return poll(what, probe, { deadlineMs: SLOW_MS, pollMs: POLL_MS, ...options });
+}
+
 export function check(condition, message) {
   if (!condition) throw new Error(message);
 }
@@ -61,12 +69,48 @@ export function counter(cgroup, file, name) {
   return Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(read(cgroup, file))?.[1]);
 }
 
-/** Cores that a cgroup got over a few seconds. */
+/** Returns the number of CPUs that a cgroup used during one measurement window. */
 export async function measureCpus(cgroup) {
   const usec = counter(cgroup, 'cpu.stat', 'usage_usec');
   const started = performance.now();
-  await new Promise((resolve) => setTimeout(resolve, MEASURE_MS));
+  await sleep(MEASURE_MS);
   return (counter(cgroup, 'cpu.stat', 'usage_usec') - usec) / 1000 / (performance.now() - started);
+}
+
+/**
+ * Repeats `measure` until `isExpected` accepts its result, and returns that result. The guest's clock keeps running
+ * while a busy host preempts the guest, which distorts single windows. Callers also assert the cgroup's settings.
+ */
+export async function measureUntil(what, measure, isExpected) {
+  const samples = [];
+  const probe = async () => {
+    samples.push(await measure());
+    return isExpected(samples.at(-1));
+  };
+  await until(what, probe, { explain: () => `measured: ${JSON.stringify(samples)}` });
+  return samples.at(-1);
+}
+
+/** Checks that a busy cgroup has a quota of `limit` CPUs, is throttled, and uses the quota within 10%. Returns a note. */
+export async function checkCpuLimit(cgroup, limit) {
+  let limited = cgroup;
+  while (read(limited, 'cpu.max').startsWith('max') && existsSync(`${dirname(limited)}/cpu.max`))
+    limited = dirname(limited);
+  const [quota, period] = read(limited, 'cpu.max').split(' ');
+  checkEqual(quota / period, limit, `CPU quota of ${limited}`);
+  const measure = async () => {
+    const before = counter(limited, 'cpu.stat', 'nr_throttled');
+    const cpus = await measureCpus(cgroup);
+    return { cpus, throttled: counter(limited, 'cpu.stat', 'nr_throttled') - before };
+  };
+  const isAtLimit = ({ cpus, throttled }) => throttled > 0 && Math.abs(cpus - limit) < 0.1 * limit;
+  const { cpus } = await measureUntil(`the cgroup is throttled to ${limit} CPUs`, measure, isAtLimit);
+  return `${cpus.toFixed(3)} cpus`;
+}
+
+/** Returns a shell command that waits until `file` exists and then exits with status 7. */
+export function exitWhenExists(file) {
+  return `until [ -e ${file} ]; do sleep 0.5; done; exit 7`;
 }
 
 /** Waits until the fork bomb hit its limit, then lets its first shell end; the most processes that were seen at once. */

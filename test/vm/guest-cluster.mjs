@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { offered, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
 import { startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
-import { check, checkEqual, checkGone, PIDS_LIMIT, SLOW_MS } from './guest-checks.mjs';
+import { check, checkEqual, checkGone, PIDS_LIMIT, SLOW_MS, until } from './guest-checks.mjs';
 
 const AGENT_RESOURCES = 'cpus:4;mem:1200;disk:1000;ports:[31000-31100]';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLinuxContainerizer, createLogger, systemClock } from '../../dist/test/vm/product.js';
-import { sweep, until } from '../harness/process.mjs';
+import { sweep } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 
 /** A containerizer in a directory, with what terminated so far. `settings`: what is not as usual. */
@@ -86,7 +86,9 @@ export class GuestContainers {
   }
 
   endOf({ containerId }) {
-    return until('the container ends', () => this.#terminations.get(containerId), { deadlineMs: checks.SLOW_MS });
+    return checks.until('the container ends', () => this.#terminations.get(containerId), {
+      deadlineMs: checks.SLOW_MS,
+    });
   }
 
   async destroy(container) {

@@ -1,6 +1,7 @@
-// What only a machine with cgroup v2 controllers can show, in one boot: limits hold, the kernel's verdicts are reported
-// with their numbers, nothing outlives a task, everything outlives an agent. Run by run.mjs inside the guest.
-import { Tier } from '../harness/tier.mjs';
+// The cases that need cgroup v2 controllers: limits are enforced and reported with their values, no process outlives its
+// task, and tasks outlive their agent. guest.test.ts runs this program inside the guest.
+// Arguments: the names of the cases to run (default: all), or --list to print the names.
+import { CaseRunner } from './case-runner.mjs';
 import { addContainerizerCases } from './containerizer-cases.mjs';
 import { addDaemonCases } from './daemon-cases.mjs';
 import { addDevicesCases } from './devices-cases.mjs';
@@ -14,28 +15,29 @@ import { addPrivilegesCases } from './privileges-cases.mjs';
 import { addResizeCases } from './resize-cases.mjs';
 import { addUserNamespaceCases } from './user-namespace-cases.mjs';
 
-const tier = new Tier('guest');
-const guest = new GuestCluster();
-const closeContainerizer = addContainerizerCases(tier);
-const closePrivileges = addPrivilegesCases(tier);
-const closeUsers = addUserNamespaceCases(tier);
-const closeLimits = addLimitsCases(tier);
-const closeDisks = addDiskCases(tier);
-const closeResized = addResizeCases(tier);
-const closeDevices = addDevicesCases(tier);
-addDaemonCases(tier, guest);
-addLxcCases(tier, guest);
-const closeDocker = addDockerCases(tier, guest);
-const closeLending = addLendingCases(tier, guest);
-await tier.run(async () => {
-  await closeContainerizer();
-  await closePrivileges();
-  await closeUsers();
-  await closeLimits();
-  await closeDisks();
-  await closeResized();
-  await closeDevices();
-  await guest.close();
-  await closeLending();
-  await closeDocker();
-});
+const runner = new CaseRunner();
+// Each group is torn down before the next one starts, because even idle daemons are expensive under emulation.
+runner.addTeardown(addContainerizerCases(runner));
+runner.addTeardown(addPrivilegesCases(runner));
+runner.addTeardown(addUserNamespaceCases(runner));
+runner.addTeardown(addLimitsCases(runner));
+runner.addTeardown(addDiskCases(runner));
+runner.addTeardown(addResizeCases(runner));
+runner.addTeardown(addDevicesCases(runner));
+
+const cluster = new GuestCluster();
+addDaemonCases(runner, cluster);
+addLxcCases(runner, cluster);
+const closeDocker = addDockerCases(runner, cluster);
+runner.addTeardown(() => cluster.close());
+runner.addTeardown(closeDocker);
+
+runner.addTeardown(addLendingCases(runner));
+
+const args = process.argv.slice(2);
+if (args[0] === '--list') console.log(runner.names.join('\n'));
+else {
+  const teardownErrors = await runner.run(args.length > 0 ? args : undefined);
+  // A case that timed out can leave handles open, so the process exits explicitly.
+  process.stdout.write(`${teardownErrors.join('\n')}\n`, () => process.exit(teardownErrors.length > 0 ? 1 : 0));
+}

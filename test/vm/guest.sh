@@ -6,7 +6,7 @@
 #
 #   -t   give up after that long (default 900)     -m   memory of the guest (default 2048)
 #   -c   virtual cpus (default 2)                  -o   a directory that keeps what the command writes into it
-#   -v   print the guest's console afterwards      --setup   fetch and build what is needed, run nothing
+#   -v   print the guest's console afterwards      --setup   download the kernel and build the initramfs only
 #
 # The guest sees this machine's files read-only, below an overlay that forgets every change (except in DIR). Environment
 # and working directory are the caller's; TMPDIR is in memory. Standard output and error arrive separately and at once.
@@ -17,7 +17,7 @@ set -u -o pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/mesoctl-vm
 seconds=900 memory=2048 cpus=2 keep='' verbose='' setup=''
-boot_seconds=30 boot_attempts=3
+boot_seconds=120 boot_attempts=3
 kernel_modules=(virtio_pci 9pnet_virtio 9p overlay virtio_console)
 cpu_model=qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+rdseed
 
@@ -42,18 +42,14 @@ done
 
 # ---- what is needed ----------------------------------------------------------------------------------------------
 
-install_packages() {
-  local missing=() pair sudo=
+require_programs() {
+  local missing=() pair
   for pair in qemu-system-x86_64:qemu-system-x86 busybox:busybox-static cpio:cpio modprobe:kmod xz:xz-utils; do
     PATH=$PATH:/usr/sbin:/sbin command -v "${pair%:*}" >/dev/null || missing+=("${pair#*:}")
   done
   # The initramfs has no shared libraries.
   if command -v busybox >/dev/null && ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
-  [ ${#missing[@]} -gt 0 ] || return 0
-  [ "$(id -u)" = 0 ] || sudo='sudo -n'
-  say "installing ${missing[*]}"
-  { $sudo apt-get -q update && DEBIAN_FRONTEND=noninteractive $sudo apt-get -q -y --no-install-recommends install "${missing[@]}"; } \
-    >"$cache/apt.log" 2>&1 || { tail -n 5 "$cache/apt.log" >&2; fail "cannot install ${missing[*]} (log: $cache/apt.log)"; }
+  [ ${#missing[@]} -eq 0 ] || unable "programs are missing: apt-get install --no-install-recommends ${missing[*]}"
 }
 
 # Debian's generic kernel package, unpacked below the cache, never installed.
@@ -108,7 +104,7 @@ mkdir -p "$cache" || fail "cannot make $cache"
 cache=$(cd "$cache" && pwd -P)
 exec 9>"$cache/lock"
 flock -w 600 9 || fail "another guest has held $cache/lock for ten minutes"
-install_packages
+require_programs
 fetch_kernel
 build_initramfs
 exec 9>&-
@@ -141,11 +137,14 @@ printf '%s' "$keep" >"$job/share/keep"
 model=passthrough; [ "$(id -u)" = 0 ] || model=none
 # The emulated time stamp counter is the host's: telling its rate spares the guest measuring it, badly.
 tsc_khz=$(dmesg 2>/dev/null | sed -n 's/.*tsc: Detected \([0-9]*\)\.\([0-9][0-9][0-9]\) MHz.*/\1\2/p' | head -n 1)
+# Without norandmaps, QEMU would translate Node's code again at each start of Node.
 parameters="console=ttyS0 quiet loglevel=3 panic=-1 reboot=t ${tsc_khz:+tsc_early_khz=$tsc_khz tsc=reliable}
- cgroup_no_v1=all psi=1 mitigations=off nokaslr audit=0 apparmor=0 nowatchdog init_on_alloc=0 random.trust_cpu=on no_timer_check
+ cgroup_no_v1=all psi=1 mitigations=off nokaslr norandmaps audit=0 apparmor=0 nowatchdog init_on_alloc=0 random.trust_cpu=on no_timer_check
  cryptomgr.notests"
+# One host thread runs all virtual CPUs. With a thread for each, a virtual CPU spins while a busy host has preempted the
+# one that it waits for.
 machine=(
-  qemu-system-x86_64 -M q35 -accel tcg,thread=multi -cpu "$cpu_model" -smp "$cpus" -m "$memory"
+  qemu-system-x86_64 -M q35 -accel tcg,thread=single -cpu "$cpu_model" -smp "$cpus" -m "$memory"
   -nodefaults -no-user-config -display none -monitor none -no-reboot -serial "file:$job/console"
   -kernel "$cache/vmlinux" -initrd "$cache/initramfs" -append "${parameters//$'\n'/}"
   -fsdev "local,id=host,path=/,readonly=on,security_model=$model,multidevs=remap"

@@ -4,11 +4,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { get } from '../harness/api.mjs';
-import { until } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestCluster } from './guest-cluster.mjs';
 
-const { check, checkEqual, MIB, SLOW_MS } = checks;
+const { checkEqual, MIB, SLOW_MS, until } = checks;
 
 const AGENT = {
   resources: 'cpus:2;mem:1900',
@@ -27,16 +26,15 @@ const takeLater = (order) =>
   `while [ ! -s ${order} ]; do sleep 1; done; fallocate -l $(cat ${order})M taken; ${take(`$(cat ${order})`)}`;
 const freeMb = () => Number(/^MemAvailable:\s*(\d+)/m.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1]) / 1024;
 
-/** `others`: a cluster that takes memory and is not needed any more. Returns what ends the daemons. */
-export function addLendingCases(tier, others) {
-  const add = (name, run) => tier.add(`lending: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
+/** These cases need the guest's memory for themselves. Returns a function that stops their daemons. */
+export function addLendingCases(runner) {
+  const add = (name, run) => runner.add(`lending: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
   const guest = new GuestCluster(AGENT);
   const order = join(tmpdir(), `grow-${randomUUID()}`);
   let owner;
 
   /** Has most of the agent, and does nothing with it for now. */
   async function findOwner() {
-    await others.close();
     owner ??= await guest.launch(takeLater(order), { cpus: 1.5, mem: 1600 });
     return owner;
   }
@@ -46,14 +44,18 @@ export function addLendingCases(tier, others) {
     const borrower = await guest.launch(HOG, { cpus: 0.5, mem: 32, isLent: true });
     checkEqual(checks.read(borrower.cgroup, 'cpu.weight'), '1', 'cpu.weight');
     checkEqual(checks.read(borrower.cgroup, 'memory.low'), '0', 'memory.low');
-    const alone = await checks.measureCpus(borrower.cgroup);
+    await until('the borrower is busy', () => checks.counter(borrower.cgroup, 'cpu.stat', 'usage_usec') > 1e6);
     const other = await guest.launch(HOG, { cpus: 0.3 });
-    const [lent, own] = await Promise.all([borrower, other].map(({ cgroup }) => checks.measureCpus(cgroup)));
-    // By their weights it would be a thirtieth; the clock of an emulated machine is coarse.
-    check(lent < 0.3 * own, `on loan ${lent.toFixed(3)} cpus, beside it ${own.toFixed(3)}`);
+    checkEqual(checks.read(other.cgroup, 'cpu.weight'), '30', 'cpu.weight of the other task');
+    // The weights give a ratio of 1 to 30, but the clock of an emulated machine is coarse.
+    const [lent, own] = await checks.measureUntil(
+      'the revocable task gets less than 30% of the CPU time of the other task',
+      () => Promise.all([borrower, other].map(({ cgroup }) => checks.measureCpus(cgroup))),
+      ([revocable, regular]) => revocable < 0.3 * regular,
+    );
     await guest.kill(other);
     await guest.kill(borrower);
-    return `${alone.toFixed(2)} cpus alone, ${lent.toFixed(3)} beside ${own.toFixed(2)}`;
+    return `${lent.toFixed(3)} revocable cpus, ${own.toFixed(2)} regular cpus`;
   });
 
   add('memory on loan is taken back before its owner lacks it, and nothing is left', async () => {

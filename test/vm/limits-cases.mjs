@@ -2,18 +2,17 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestContainers, groupOf } from './guest-containers.mjs';
 import { mountDisk } from './guest-disk.mjs';
 
-const { check, checkEqual, MIB, SLOW_MS } = checks;
+const { check, checkEqual, MIB, SLOW_MS, until } = checks;
 const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,cgroups/cpuset,cgroups/io,cgroups/hugetlb,namespaces/pid,namespaces/mnt';
 const WRITTEN_MB = 6;
 const PAGES = 8;
 
-export function addLimitsCases(tier) {
+export function addLimitsCases(runner) {
   let disk;
   const containers = new GuestContainers((dir) => {
     disk = mountDisk(dir);
@@ -28,7 +27,7 @@ export function addLimitsCases(tier) {
     };
   });
   const run = (...args) => containers.run(...args);
-  const add = (name, test) => tier.add(`limits: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
+  const add = (name, test) => runner.add(`limits: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
 
   add('a container runs on the cpus that are left to it, and so does what is in another', async () => {
     const show = 'sed -n "s/^Cpus_allowed_list:\\s*//p" /proc/self/status; taskset -c 0 true 2>/dev/null || echo held';
@@ -39,12 +38,13 @@ export function addLimitsCases(tier) {
   add('a container writes no faster than it may, and what it wrote is counted', async () => {
     await containers.ready();
     const write = `dd if=/dev/zero of=${disk}/file bs=1M count=${WRITTEN_MB} oflag=direct 2>/dev/null`;
-    const container = await containers.launch(`${write}; echo written; sleep 10000`, { mem: 64 });
-    const startedMs = performance.now();
-    await until('it has written', () => checks.read(container.checkpoint.sandboxDir, 'stdout') !== '', {
-      deadlineMs: SLOW_MS,
-    });
-    const seconds = (performance.now() - startedMs) / 1000;
+    // The container reads the clock itself, so a delay of this process cannot shorten the measured time.
+    const timed = `read -r start _ </proc/uptime; ${write}; read -r end _ </proc/uptime; echo $start $end`;
+    const container = await containers.launch(`${timed}; sleep 10000`, { mem: 64 });
+    const printed = () => checks.read(container.checkpoint.sandboxDir, 'stdout');
+    await until('the container has written the file', () => printed() !== '');
+    const [start, end] = printed().split(' ');
+    const seconds = end - start;
     const { blkio_statistics: told } = await containers.containerizer.usage(container.containerId);
     const bytes = told?.throttling?.[0]?.io_service_bytes?.find(({ op }) => op === 'WRITE')?.value ?? 0;
     await containers.destroy(container);

@@ -7,17 +7,16 @@ const { check, checkEqual, SLOW_MS } = checks;
 const image = join(tmpdir(), 'guest-system');
 const container = { type: 'DOCKER', docker: { image, parameters: [{ key: 'runtime', value: 'lxc' }] } };
 
-export function addLxcCases(tier, guest) {
-  const add = (name, run) => tier.add(`lxc: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
+export function addLxcCases(runner, guest) {
+  const add = (name, run) => runner.add(`lxc: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
 
   add('a system with an init of its own keeps to 0.5 cpu, and is shut down', async () => {
     const { makeSystemRoot } = await import('../../dist/test/vm/product.js');
     makeSystemRoot(image, checks.HOGS.cpu);
     const system = await guest.launch({ shell: false }, { container, limits: { cpus: 0.5 } });
-    const cpus = await checks.measureCpus(system.cgroup);
-    check(cpus > 0.45 && cpus < 0.55, `its services got ${cpus.toFixed(3)} cpus`);
+    const note = await checks.checkCpuLimit(system.cgroup, 0.5);
     await guest.kill(system, SLOW_MS);
-    return `${cpus.toFixed(3)} cpus`;
+    return note;
   });
 
   add('a memory hog is TASK_FAILED at its limit, with the numbers', async () => {

@@ -13,7 +13,7 @@ const PROFILE = {
   syscalls: [{ names: ['mkdir', 'mkdirat'], action: 'SCMP_ACT_ERRNO' }],
 };
 
-export function addPrivilegesCases(tier) {
+export function addPrivilegesCases(runner) {
   const containers = new GuestContainers((dir) => {
     mkdirSync(join(dir, 'profiles'));
     writeFileSync(join(dir, 'profiles/no-mkdir'), JSON.stringify(PROFILE));
@@ -25,7 +25,7 @@ export function addPrivilegesCases(tier) {
     };
   });
   const run = (command, linux, options) => containers.run(command, { ...options, linux });
-  const add = (name, test) => tier.add(`privileges: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
+  const add = (name, test) => runner.add(`privileges: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
 
   add(
     'root does what it asked for, and neither changes the machine nor makes the calls that a profile refuses',

@@ -1,4 +1,4 @@
-/** What the cases in the guest use of the product without a daemon; run.mjs compiles it. */
+/** The TypeScript modules that the cases in the guest import. guest.test.ts bundles them. */
 export { systemClock } from '../../src/base/system/clock.js';
 export { createLogger } from '../../src/base/system/logger.js';
 export { ProjectQuotas } from '../../src/runtime/disk/project-quotas.js';

@@ -1,23 +1,23 @@
 // Containers that are resized while they run: what they get more they can use, less than they use they never get, and nobody dies of it.
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isAlive, until } from '../harness/process.mjs';
+import { isAlive } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestContainers, groupOf } from './guest-containers.mjs';
 
-const { check, checkEqual, MIB, SLOW_MS } = checks;
+const { check, checkEqual, MIB, SLOW_MS, until } = checks;
 
 /** Takes some 60 MB, says so, and keeps them. */
 const HOLDER = 'held=$(head -c 60000000 /dev/zero | tr "\\0" x); echo full > full; while :; do sleep 1; done';
 
-export function addResizeCases(tier) {
+export function addResizeCases(runner) {
   const containers = new GuestContainers();
   const launch = (...args) => containers.launch(...args);
   const isFull = ({ checkpoint }) =>
     until('it holds its memory', () => existsSync(join(checkpoint.sandboxDir, 'full')), { deadlineMs: SLOW_MS });
   const limitOf = (cgroup) => Number(checks.read(cgroup, 'memory.max')) / MIB;
   const sizeOf = (memMb, cpus = 0.1) => ({ requests: { cpus, memMb, diskMb: 0 }, limits: {} });
-  const add = (name, run) => tier.add(`resize: ${name}`, run, { deadlineMs: 3 * SLOW_MS });
+  const add = (name, run) => runner.add(`resize: ${name}`, run, { deadlineMs: 3 * SLOW_MS });
 
   add('a container uses the memory and the cpus that it got while it ran', async () => {
     const script = 'until [ -e go ]; do sleep 0.1; done; head -c 90000000 /dev/zero | tail > /dev/null';

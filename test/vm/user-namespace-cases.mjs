@@ -11,7 +11,7 @@ const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts,namespaces/cgroup,namespaces/user';
 const NOBODY = 1_879_048_192;
 
-export function addUserNamespaceCases(tier) {
+export function addUserNamespaceCases(runner) {
   let disk;
   const containers = new GuestContainers((dir) => {
     chmodSync(dir, 0o755);
@@ -19,7 +19,7 @@ export function addUserNamespaceCases(tier) {
     disk = mountDisk(dir);
     return { cgroupsRoot: 'mesos-users', isolation: ISOLATION.split(',') };
   });
-  const add = (name, test) => tier.add(`users: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
+  const add = (name, test) => runner.add(`users: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
 
   add('root neither reads nor writes what is for root, and what it leaves is for nobody', async () => {
     const dir = await containers.ready();
