@@ -2,14 +2,16 @@
  * What keeps an agent from starting, and how it says so: flags, isolation that this machine lacks, work directories that
  * are in use, foreign, newer or damaged.
  */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import Sqlite from 'better-sqlite3';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import {
+  type Cluster,
   cgroupV2Controllers,
+  cleanEnvironment,
   type Daemon,
   startAgent,
   startCluster,
@@ -17,7 +19,7 @@ import {
   testIsolation,
 } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, sweep, until } from '../harness/process.mjs';
-import { agentOf, isRoot } from './agent-fixture.js';
+import { CommandHost } from './cli-process.js';
 
 /** Nobody listens there: these agents only start. */
 const MASTER = '127.0.0.1:1';
@@ -28,10 +30,20 @@ function disk(source: Json): string {
   return JSON.stringify([{ name: 'disk', type: 'SCALAR', scalar: { value: 1 }, disk: { source } }]);
 }
 
+const commands = new CommandHost();
+afterAll(commands.stop);
+
 describe('an agent that cannot start', () => {
   let scratchDir: string;
   let starts: number;
   let running: Daemon | undefined;
+  /** An agent that has started and stopped. Tests damage copies of its checkpoint. */
+  let stopped: Daemon;
+  beforeAll(async () => {
+    stopped = await startAgent({ master: MASTER });
+    await stopped.stop();
+  });
+  afterAll(() => stopped && sweep(stopped.scratchDir));
   beforeEach(() => {
     scratchDir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
     starts = 0;
@@ -48,19 +60,21 @@ describe('an agent that cannot start', () => {
     return value === undefined ? [] : ['--isolation', value];
   };
 
-  /** Starts an agent that is expected to end by itself. */
+  const joinArgs = (args: readonly string[]) => [
+    ...['agent', 'join', MASTER, '--port', '0', '--work-dir', workDir()],
+    ...['--cgroups-root', `${basename(scratchDir)}-agent`],
+    ...args,
+  ];
+
+  /** Starts an agent that is expected to exit by itself. */
   async function refusal(...args: string[]): Promise<{ code: number | null; text: string }> {
     starts += 1;
     const started = new StartedProcess({
       name: 'agent',
       logPath: join(scratchDir, `refused-${starts}.log`),
       command: process.execPath,
-      args: [
-        mesoctlPath,
-        ...['agent', 'join', MASTER, '--port', '0', '--work-dir', workDir()],
-        ...['--cgroups-root', `${scratchDir.slice(scratchDir.lastIndexOf('/') + 1)}-agent`],
-        ...args,
-      ],
+      args: [mesoctlPath, ...joinArgs(args)],
+      env: cleanEnvironment(),
     });
     const late = setTimeout(() => started.signal('SIGKILL'), START_DEADLINE_MS);
     const { code } = await started.exited;
@@ -92,7 +106,9 @@ describe('an agent that cannot start', () => {
     ['--cgroups-root', '../escape', /--cgroups-root/],
     ['--no-such-flag', 'x', /no-such-flag/],
   ])('refuses %s "%s" with the name of the flag', async (flag, value, message) => {
-    const { code, text } = await refusal(...(flag === '--isolation' ? [] : isolation()), flag, value);
+    const { status: code, stderr: text } = await commands.run(
+      joinArgs([...(flag === '--isolation' ? [] : isolation()), flag, value]),
+    );
     expect(text).toMatch(message);
     expect(text).not.toMatch(/^\s+at .*\.js:\d+/m);
     expect([1, 2]).toContain(code);
@@ -107,8 +123,7 @@ describe('an agent that cannot start', () => {
     expect(readdirSync(scratchDir).filter((name) => name.endsWith('.json'))).toEqual([]);
   });
 
-  it('refuses a work directory that another agent uses, and leaves that one alone', async (context) => {
-    if (!isRoot) context.skip('needs root');
+  it('refuses a work directory that another agent uses, and leaves that one alone', async () => {
     running = await startAgent({ master: MASTER, scratchDir, name: 'agent' });
     const { code, text } = await refusal(...isolation());
     expect(code).toBe(1);
@@ -119,7 +134,7 @@ describe('an agent that cannot start', () => {
   });
 
   it('refuses the work directory of a newer version, untouched', async () => {
-    const file = await checkpointOf();
+    const file = copyCheckpoint();
     const database = new Sqlite(file);
     database.pragma('user_version = 99');
     database.close();
@@ -132,8 +147,7 @@ describe('an agent that cannot start', () => {
   });
 
   it('refuses a database that is not the checkpoint of an agent', async () => {
-    mkdirSync(join(workDir(), 'checkpoint'), { recursive: true });
-    const file = await checkpointOf();
+    const file = copyCheckpoint();
     rmSync(file);
     const foreign = new Sqlite(file);
     foreign.exec('CREATE TABLE other (x); INSERT INTO other VALUES (1)');
@@ -150,7 +164,7 @@ describe('an agent that cannot start', () => {
     ['garbage', Buffer.from('this is no database, and long enough to look like one at first. '.repeat(200))],
     ['a header and nothing else', Buffer.from('SQLite format 3\0')],
   ])('refuses a checkpoint that is %s', async (_what, bytes) => {
-    const file = await checkpointOf();
+    const file = copyCheckpoint();
     for (const name of readdirSync(join(file, '..'))) rmSync(join(file, '..', name), { recursive: true });
     writeFileSync(file, bytes);
     const { code, text } = await refusal(...isolation());
@@ -166,67 +180,69 @@ describe('an agent that cannot start', () => {
     expect(text).toContain(workDir());
   });
 
-  it('is told by a master of another cluster what to do, and stays out of it', async () => {
-    const [first, second] = [await startMaster(), await startMaster()];
-    try {
-      running = await startAgent({ master: first.address, scratchDir, name: 'agent' });
-      await until('it is registered', () => running?.log().includes('"registered"'));
-      await running.stop();
-      running = await startAgent({ master: second.address, scratchDir, name: 'agent' });
-      await until('it is refused', () => running?.log().includes('belongs to cluster'), {
-        explain: () => running?.log() ?? '',
-      });
-      expect(running.log()).toContain('--work-dir');
-      expect(JSON.parse((await get(`${second.url}/state`)).text).slaves).toEqual([]);
-    } finally {
-      for (const master of [first, second]) {
-        await master.stop();
-        await sweep(master.scratchDir);
-      }
-    }
-  });
-
-  /** The checkpoint file of an agent that was here and stopped. */
-  async function checkpointOf(): Promise<string> {
-    running = await startAgent({ master: MASTER, scratchDir, name: 'agent' });
-    await running.stop();
+  /** Copies the checkpoint of the stopped agent to the work directory, and returns the path of its database. */
+  function copyCheckpoint(): string {
     const directory = join(workDir(), 'checkpoint');
+    cpSync(join(stopped.workDir, 'checkpoint'), directory, { recursive: true });
     const file = readdirSync(directory).find((name) => /\.(db|sqlite3?)$/.test(name));
     if (file === undefined) throw new Error(`no checkpoint in ${readdirSync(directory).join(' ')}`);
     return join(directory, file);
   }
 });
 
-describe('an agent at the address of another', () => {
-  it('ends and says whose it is, and the other stays', { timeout: 120_000 }, async () => {
-    const cluster = await startCluster({ agents: 1 });
+describe('with a registered agent', () => {
+  let cluster: Cluster;
+  let otherMaster: Daemon;
+  let first: Daemon;
+  beforeAll(async () => {
+    [cluster, otherMaster] = await Promise.all([startCluster({ agents: 0 }), startMaster()]);
+    first = await cluster.addAgent();
+    await until('the agent is registered', () => first.log().includes('"registered"'));
+  });
+  afterAll(async () => {
+    await cluster?.stop();
+    await otherMaster?.stop();
+    if (otherMaster !== undefined) await sweep(otherMaster.scratchDir);
+  });
+
+  it('a second agent at its address exits and names the owner, which stays active', async () => {
+    const ask = async () => {
+      const { text } = await postJson(`${cluster.master.url}/api/v1`, { type: 'GET_AGENTS' });
+      return JSON.parse(text).get_agents.agents ?? [];
+    };
+    const [known] = await until('the agent is registered', async () => {
+      const agents = await ask();
+      return agents.length > 0 && agents;
+    });
+    const { scratchDir } = cluster;
+    const place = ['--work-dir', join(scratchDir, 'second'), '--cgroups-root', `${basename(scratchDir)}-second`];
+    const second = new StartedProcess({
+      name: 'second',
+      logPath: join(scratchDir, 'second.log'),
+      command: process.execPath,
+      args: [
+        ...[mesoctlPath, 'agent', 'join', cluster.master.address, '--port', '0', ...place],
+        ...['--advertise-port', String(first.port)],
+      ],
+      env: cleanEnvironment(),
+    });
+    expect((await second.exited).code).toBe(1);
+    const { id } = known.agent_info;
+    expect(second.log()).toContain(`agent ${id.value} (127.0.0.1) is connected and has the address ${first.address}`);
+    expect(await ask()).toMatchObject([{ active: true, agent_info: { id } }]);
+  });
+
+  it('a master of another cluster rejects it, and the agent logs what to do', async () => {
+    await first.stop();
+    const moved = await startAgent({ master: otherMaster.address, scratchDir: cluster.scratchDir, name: first.name });
     try {
-      const first = agentOf(cluster);
-      const ask = async () => {
-        const { text } = await postJson(`${cluster.master.url}/api/v1`, { type: 'GET_AGENTS' });
-        return JSON.parse(text).get_agents.agents ?? [];
-      };
-      const [known] = await until('the agent is registered', async () => {
-        const agents = await ask();
-        return agents.length > 0 && agents;
+      await until('the agent is rejected', () => moved.log().includes('belongs to cluster'), {
+        explain: () => moved.log(),
       });
-      const { scratchDir } = cluster;
-      const place = ['--work-dir', join(scratchDir, 'second'), '--cgroups-root', `${basename(scratchDir)}-second`];
-      const second = new StartedProcess({
-        name: 'second',
-        logPath: join(scratchDir, 'second.log'),
-        command: process.execPath,
-        args: [
-          ...[mesoctlPath, 'agent', 'join', cluster.master.address, '--port', '0', ...place],
-          ...['--advertise-port', String(first.port)],
-        ],
-      });
-      expect((await second.exited).code).toBe(1);
-      const { id } = known.agent_info;
-      expect(second.log()).toContain(`agent ${id.value} (127.0.0.1) is connected and has the address ${first.address}`);
-      expect(await ask()).toMatchObject([{ active: true, agent_info: { id } }]);
+      expect(moved.log()).toContain('--work-dir');
+      expect(JSON.parse((await get(`${otherMaster.url}/state`)).text).slaves).toEqual([]);
     } finally {
-      await cluster.stop();
+      await moved.kill();
     }
   });
 });

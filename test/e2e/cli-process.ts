@@ -83,8 +83,10 @@ export interface CommandHostOptions {
  * Runs commands of the built command line in one long-lived process (command-host.mjs). Starting Node and loading the program
  * costs about ten times as much CPU as a typical command, so tables of cases should use this class.
  *
- * Commands may run concurrently. Their stdin is empty. Use `CliRun` for daemons and for tests of signals, pipes, stdin or live
- * output. The process starts with the first command; call `stop` in `afterAll`.
+ * Commands may run concurrently. They share loaded modules, and their stdin is empty. Use `CliRun` for daemons and for tests of
+ * signals, pipes, stdin, live output or modules that fail to load.
+ *
+ * The process starts with the first command; call `stop` in `afterAll`.
  */
 export class CommandHost {
   readonly #options: CommandHostOptions;

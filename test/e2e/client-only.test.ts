@@ -8,6 +8,7 @@ import { cleanEnvironment } from '../harness/cluster.mjs';
 import { projectRoot, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
+import { CommandHost } from './cli-process.js';
 
 type Words = readonly string[];
 interface Result {
@@ -44,10 +45,19 @@ function run([command = '', ...args]: Words): Promise<Result> {
   });
 }
 
-const onLaptop = (...args: Words) => run([...LAPTOP, program, ...args]);
+const laptop = new CommandHost({ root, node: LAPTOP, cwd: home, env });
+const onLaptop = (...args: Words) => laptop.run(args);
+
+/** Runs a command that must succeed in a process of its own, with text on its stdin. */
+async function mustInOwnProcess(...args: Words): Promise<string> {
+  return expectSuccess(args, await run([...LAPTOP, program, ...args]));
+}
 
 async function must(...args: Words): Promise<string> {
-  const { status, stderr, stdout } = await onLaptop(...args);
+  return expectSuccess(args, await onLaptop(...args));
+}
+
+function expectSuccess(args: Words, { status, stderr, stdout }: Result): string {
   expect({ args, status, stderr }).toEqual({ args, status: 0, stderr: expect.not.stringContaining('Warning: ') });
   return stdout;
 }
@@ -58,7 +68,10 @@ beforeAll(() => {
     cpSync(join(projectRoot, name), join(root, name), { recursive: true, filter: (path) => !leftOut.includes(path) });
 });
 afterEach(endAllPrograms);
-afterAll(() => rmSync(home, { recursive: true, force: true }));
+afterAll(async () => {
+  await laptop.stop();
+  rmSync(home, { recursive: true, force: true });
+});
 
 it('loads all of every command, but for those that run daemons or look at their machine', async () => {
   const { stdout, stderr } = await run([...LAPTOP, join(projectRoot, 'test/e2e/load-commands.mjs'), root]);
@@ -78,7 +91,7 @@ it('loads all of every command, but for those that run daemons or look at their 
 
 it('needs no cluster for help, completion, a simulation and an authority', async () => {
   expect(await must('--help')).toContain('task');
-  expect(await must('completion', 'zsh')).toContain('__complete');
+  expect(await mustInOwnProcess('completion', 'zsh')).toContain('__complete');
   expect(JSON.parse(await must('simulate', '--agents', '5', '--duration', '1m', '--json'))).toHaveProperty(
     'waiting_seconds',
   );
@@ -89,13 +102,13 @@ describe('with a secured cluster', () => {
   let cluster: SecuredCluster;
 
   beforeAll(async () => {
-    cluster = await SecuredCluster.start({ masterArgs: ['--services'] });
+    cluster = await SecuredCluster.start({ masterArgs: ['--services', '--allocation-interval', '100ms'] });
     await cluster.administer({ type: 'SET_USER', set_user: { create: true, name: 'ann', level: 'ADMIN' } });
     const { created_token } = await cluster.administer({ type: 'CREATE_TOKEN', create_token: { user: 'ann' } });
     writeFileSync(join(home, 'token'), created_token?.secret ?? '', { mode: 0o600 });
     const login = ['login', cluster.addresses, '--context', 'lab', '--token-file', 'token'];
     const [, ca = ''] = /--ca ([0-9A-F]{64})/.exec((await onLaptop(...login)).stderr) ?? [];
-    await Promise.all([must(...login, '--ca', ca), must(...login, '--ca', ca)]);
+    await Promise.all([mustInOwnProcess(...login, '--ca', ca), mustInOwnProcess(...login, '--ca', ca)]);
   });
   afterAll(() => cluster?.stop());
 
@@ -114,15 +127,15 @@ describe('with a secured cluster', () => {
   it('launches a task that stays, looks into it and kills it', async () => {
     await must('task', 'launch', '--detach', '--name', 'stays', '--', 'sh', '-c', 'echo up; exec sleep 1000');
     const [id = ''] = /^stays\S*/m.exec(await must('task', 'list', '-o', 'name')) ?? [];
-    await until('its output', async () => (await must('task', 'logs', id)) === 'up\n');
-    expect(await must('task', 'exec', id, '--', 'echo', 'inside')).toBe('inside\n');
+    await until('its output', async () => (await must('task', 'logs', id)) === 'up\n', { pollMs: 100 });
+    expect(await mustInOwnProcess('task', 'exec', id, '--', 'echo', 'inside')).toBe('inside\n');
     await must('task', 'get', id, 'stdout', '-o', 'copied');
     expect(readFileSync(join(home, 'copied'), 'utf8')).toBe('up\n');
     await must('task', 'kill', id);
   });
 
   it('runs an app and a job', async () => {
-    await until('services answer', async () => (await onLaptop('app', 'list')).status === 0);
+    await until('services answer', async () => (await onLaptop('app', 'list')).status === 0, { pollMs: 100 });
     await must('app', 'run', 'web', '--', 'sleep', '1000');
     expect(await must('app', 'list')).toContain('web');
     await must('app', 'delete', 'web', '--yes');
@@ -131,7 +144,7 @@ describe('with a secured cluster', () => {
 
   it('lists, and uses the store', async () => {
     await Promise.all(['agent', 'master', 'quota', 'user'].map((noun) => must(noun, 'list')));
-    await must('store', 'set', 'mine', 'key');
+    await mustInOwnProcess('store', 'set', 'mine', 'key');
     expect(await must('store', 'show', 'mine', 'key')).toContain('from stdin');
   });
 
@@ -174,7 +187,7 @@ describe('what needs more than a client has', () => {
   );
 
   it('master start does not ask for Linux', async () => {
-    expectRefusal(await onLaptop('master', 'start', '--work-dir', workDir), 78, /needs SQLite/);
+    expectRefusal(await onLaptop(...MASTER), 78, /needs SQLite/);
   });
 
   it('doctor says the same', async () => {
@@ -207,12 +220,6 @@ describe('what needs more than a client has', () => {
     it('says that it was not built', async () => {
       install((path) => !path.endsWith('.node'));
       expectRefusal(await run([...LINUX, program, ...MASTER]), 78, /is not built for linux.*\nTry: npm rebuild/);
-    });
-
-    it.skipIf(!canMount)('says that programs may not run where it lies (needs root)', async () => {
-      install();
-      const noexec = mounting('mount --bind "$0" "$0" && mount -o remount,bind,noexec "$0"');
-      expectRefusal(await run([...noexec, ...LINUX, program, ...MASTER]), 78, /\(noexec\)\nTry: install mesoctl where/);
     });
   });
 });

@@ -13,10 +13,10 @@ import { type OperatorCluster, startOperatorCluster } from './operator-fixture.j
 let lab: OperatorCluster;
 let home: string;
 let nobody: string;
-const run = (...args: string[]): Promise<CliResult> => mesoctl(args, { XDG_CONFIG_HOME: home });
+const run = (...args: string[]): Promise<CliResult> => lab.commands.run(args, { XDG_CONFIG_HOME: home });
 
 beforeAll(async () => {
-  lab = await startOperatorCluster();
+  lab = await startOperatorCluster({ agents: 1 });
   home = mkdtempSync(join(tmpdir(), 'mesoctl-home-'));
   const [port] = await freePorts(1);
   nobody = `127.0.0.1:${port}`;
@@ -25,7 +25,7 @@ beforeAll(async () => {
 }, 120_000);
 afterEach(endAllPrograms);
 afterAll(async () => {
-  await lab.stop();
+  await lab?.stop();
   rmSync(home, { recursive: true, force: true });
 });
 
@@ -35,12 +35,13 @@ describe('a context', () => {
     expect(await ids(run('task', 'list', '-o', 'name'))).toEqual(['web.1']);
     expect(await ids(run('-c', 'audit', 'task', 'list', '-o', 'name'))).toEqual(['web.1']);
     const env = { XDG_CONFIG_HOME: home, MESOCTL_CONTEXT: 'none' };
-    expect(await mesoctl(['task', 'list'], env)).toMatchObject({ status: 3, stdout: '' });
+    expect(await lab.commands.run(['task', 'list'], env)).toMatchObject({ status: 3, stdout: '' });
   });
 
   it('is offered to who types -c', async () => {
-    expect((await run('__complete', 'fish', 'task', 'list', '-c', 'a')).stdout).toContain('audit');
-    expect((await run('__complete', 'fish', 'context', 'use', '')).stdout).toMatch(/prod[\s\S]*audit/);
+    const complete = (...words: string[]) => mesoctl(['__complete', 'fish', ...words], { XDG_CONFIG_HOME: home });
+    expect((await complete('task', 'list', '-c', 'a')).stdout).toContain('audit');
+    expect((await complete('context', 'use', '')).stdout).toMatch(/prod[\s\S]*audit/);
   });
 
   it('is not what sh -c means', async () => {
@@ -119,7 +120,9 @@ describe('context test', () => {
 
 it('loses no change of several commands at once', async () => {
   const names = Array.from({ length: 8 }, (_, i) => `at-once-${i}`);
-  const results = await Promise.all(names.map((name) => run('context', 'add', name, '--master', nobody)));
+  const results = await Promise.all(
+    names.map((name) => mesoctl(['context', 'add', name, '--master', nobody], { XDG_CONFIG_HOME: home })),
+  );
   expect(results.map(({ status }) => status)).toEqual(names.map(() => 0));
   expect((await run('context', 'list', '-o', 'name')).stdout.split('\n')).toEqual(expect.arrayContaining(names));
 });

@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { CliRun } from './cli-process.js';
 
 describe('logs of daemons', () => {
@@ -16,9 +16,10 @@ describe('logs of daemons', () => {
     writeFileSync(log, 'one\ntwo\nthree\n');
     const args = ['--external-log-file', log];
     cluster = await startCluster({ agents: 1, master: { args }, agent: { args } });
-  }, 60_000);
+    await untilAgentsActive(cluster);
+  });
   afterAll(async () => {
-    await cluster.stop();
+    await cluster?.stop();
     rmSync(here, { recursive: true, force: true });
   });
   const start = (...args: string[]) => new CliRun([...args, '--master', cluster.master.address]);
@@ -42,35 +43,17 @@ describe('logs of daemons', () => {
     expect(await start('master', 'logs').done).toMatchObject({ status: 0, stdout: 'of the master\n', stderr: '' });
   });
 
-  it.each(['agent', 'master'])(
-    'are followed while the %s is restarted',
-    async (noun) => {
-      const daemon = noun === 'master' ? cluster.master : cluster.agents[0];
-      writeFileSync(log, 'before\n');
-      const run = start(noun, 'logs', ...(noun === 'master' ? [] : ['S0']), '-f');
-      await run.shows('stdout', 'before\n');
-      await daemon?.kill();
-      await run.shows('stderr', 'waiting for it');
-      appendFileSync(log, 'after\n');
-      await daemon?.restart();
-      await run.shows('stdout', 'after\n');
-      run.child.kill('SIGINT');
-      expect(await run.done).toMatchObject({ status: 130, stdout: 'before\nafter\n' });
-    },
-    60_000,
-  );
-
-  it('say where they are when no file is shown', async () => {
-    const silent = await startCluster();
-    try {
-      for (const [noun, ...args] of [['agent', 'S0'], ['master']]) {
-        const run = new CliRun([noun ?? '', 'logs', ...args, '--master', silent.master.address]);
-        const { status, stderr } = await run.done;
-        expect(status).toBe(3);
-        expect(stderr).toMatch(new RegExp(`shows no log.*\nTry: on \\S+: journalctl -u mesoctl-${noun} `));
-      }
-    } finally {
-      await silent.stop();
-    }
-  }, 60_000);
+  it.each(['agent', 'master'])('are followed while the %s is restarted', async (noun) => {
+    const daemon = noun === 'master' ? cluster.master : cluster.agents[0];
+    writeFileSync(log, 'before\n');
+    const run = start(noun, 'logs', ...(noun === 'master' ? [] : ['S0']), '-f');
+    await run.shows('stdout', 'before\n');
+    await daemon?.kill();
+    await run.shows('stderr', 'waiting for it');
+    appendFileSync(log, 'after\n');
+    await daemon?.restart();
+    await run.shows('stdout', 'after\n');
+    run.child.kill('SIGINT');
+    expect(await run.done).toMatchObject({ status: 130, stdout: 'before\nafter\n' });
+  });
 });

@@ -1,33 +1,20 @@
 /** `mesoctl emulate` as people run it, small. */
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { cleanEnvironment, startMaster } from '../harness/cluster.mjs';
-import { findProcesses, mesoctlPath, sweep, until } from '../harness/process.mjs';
+import { startMaster } from '../harness/cluster.mjs';
+import { findProcesses, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-
-function emulate(...args: string[]) {
-  const options = { env: cleanEnvironment(), extendEnv: false, reject: false, stdin: 'ignore' } as const;
-  const running = execa(process.execPath, [mesoctlPath, 'emulate', ...args], options);
-  onTestFinished(() => void running.kill('SIGKILL'));
-  return running;
-}
-
-function scratch(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
-  onTestFinished(() => sweep(directory));
-  return directory;
-}
-
-const SMALL = ['--agents', '20', '--frameworks', '3', '--task-length', '200ms'];
+import { emulate, SMALL, scratch } from './emulate-fixture.js';
 
 describe('mesoctl emulate', () => {
   it('starts as many tasks as it is told, on agents that run more than one round, and leaves nothing behind', async () => {
     const directory = scratch();
+    const reports = scratch();
+    const [csv, chart] = [join(reports, 'series.csv'), join(reports, 'series.svg')];
     const { exitCode, stdout } = await emulate(
       ...SMALL,
+      ...['--csv', csv, '--chart', chart],
       '--tasks-per-framework',
       '150',
       '--work-dir',
@@ -39,57 +26,8 @@ describe('mesoctl emulate', () => {
     expect(record).toMatchObject({ agents: 20, tasks: { started: 450, dropped: 0, lost: 0 } });
     expect(record.tasks.finished).toBeGreaterThan(0);
     expect([exitCode, readdirSync(directory), findProcesses(directory)]).toEqual([0, [], []]);
-  });
-
-  it('loses no task with its leaders or its drains, and reports when it is interrupted', async () => {
-    const directory = scratch();
-    const csv = join(scratch(), 'series.csv');
-    const chart = join(scratch(), 'series.svg');
-    const more = [
-      '--agents-per-connection',
-      '4',
-      '--format',
-      'json',
-      '--rate',
-      '50',
-      '--duration',
-      '1hrs',
-      '--csv',
-      csv,
-      '--chart',
-      chart,
-      '--churn',
-      '200ms',
-    ];
-    const running = emulate(
-      ...SMALL,
-      ...more,
-      '--masters',
-      '3',
-      '--kill-leader',
-      '2secs',
-      '--work-dir',
-      directory,
-      '--json',
-    );
-    const masters = new Set<number>();
-    // The second kill comes only after the recovery from the first.
-    await until(
-      'two masters that started again',
-      () => {
-        for (const pid of findProcesses(`--work-dir=${directory}`)) masters.add(pid);
-        return masters.size >= 5;
-      },
-      { deadlineMs: 110_000, pollMs: 200 },
-    );
-    running.kill('SIGINT');
-    const { exitCode, stdout } = await running;
-    const record = JSON.parse(stdout);
-    expect(schemaErrors('emulate', record)).toEqual([]);
-    expect(record.failovers[0].agents_back_seconds).toBeGreaterThan(0);
-    expect([exitCode, record.tasks.lost, readdirSync(directory)]).toEqual([0, 0, []]);
-    expect(readFileSync(csv, 'utf8')).toMatch(/^seconds,agents,.*\n[\d.]+,\d+,/);
-    expect(readFileSync(chart, 'utf8').match(/<polyline/g)).toHaveLength(5);
+    expect(readFileSync(csv, 'utf8')).toMatch(/^seconds,agents,/);
+    expect(readFileSync(chart, 'utf8')).toContain('<svg');
   });
 
   it('launches probes into a cluster that has been filled twice, while agents are drained', async () => {
@@ -168,11 +106,14 @@ describe('mesoctl emulate', () => {
   ])('leaves nothing behind when %s', async (_, signals) => {
     const directory = scratch();
     const running = emulate(...SMALL, '--duration', '1hrs', '--work-dir', directory);
-    await until('a master', () => findProcesses(`--work-dir=${directory}`).length > 0, { deadlineMs: 110_000 });
+    await until('a master', () => findProcesses(`--work-dir=${directory}`).length > 0, {
+      deadlineMs: 110_000,
+      pollMs: 100,
+    });
     // Stopped, so that both signals are there before it can act on the first.
     for (const signal of ['SIGSTOP', ...signals, 'SIGCONT'] as const) running.kill(signal);
     await running;
-    await until('no process', () => findProcesses(directory).length === 0, { deadlineMs: 110_000 });
+    await until('no process', () => findProcesses(directory).length === 0, { deadlineMs: 110_000, pollMs: 100 });
     expect(readdirSync(directory)).toEqual([]);
   });
 

@@ -1,17 +1,26 @@
 // `framework show --calls` by the built command: a scheduler on a real stream makes mistakes that the master answers with 202, and
 // some that it refuses, and reads back what became of each.
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { accountName } from '../../src/base/system/account.js';
 import { type Json, postJson, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { mesoctl } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: Cluster;
 let scheduler: TestScheduler;
 beforeAll(async () => {
   cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:2;mem:512' } });
-  scheduler = await TestScheduler.subscribe(cluster.master.url, { user: 'root', name: 'clumsy', failover_timeout: 60 });
+  scheduler = await TestScheduler.subscribe(cluster.master.url, {
+    user: accountName(),
+    name: 'clumsy',
+    failover_timeout: 60,
+  });
 }, 120_000);
 afterAll(async () => {
   scheduler?.close();
@@ -19,7 +28,7 @@ afterAll(async () => {
 });
 
 const show = (...args: string[]) =>
-  mesoctl(['framework', 'show', 'clumsy', '--calls', ...args], { MESOCTL_MASTER: cluster.master.address });
+  commands.run(['framework', 'show', 'clumsy', '--calls', ...args], { MESOCTL_MASTER: cluster.master.address });
 
 async function calls(): Promise<readonly Json[]> {
   const { status, stdout, stderr } = await show('--json');
@@ -80,9 +89,13 @@ it('fits 80 columns, and has a line for each call with -o wide', async () => {
 
 it('begins anew with another leader, and says so', async () => {
   await cluster.master.restart();
-  const text = await until('the master leads', async () => {
-    const { status, stdout } = await show();
-    return status === 0 && stdout;
-  });
+  const text = await until(
+    'the master leads',
+    async () => {
+      const { status, stdout } = await show();
+      return status === 0 && stdout;
+    },
+    { pollMs: 100 },
+  );
   expect(text).toMatch(/^clumsy: no calls since .*\nThe leader changed then: earlier calls are not known\.\n$/);
 });

@@ -1,16 +1,21 @@
 /** `mesoctl maintenance` by the built command against a real master and agent: a window, an answer, a machine down and up again. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { accountName } from '../../src/base/system/account.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { type CliResult, mesoctl } from './cli-process.js';
+import { type CliResult, CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: Cluster;
 let shop: TestScheduler;
 
 const run = (...words: string[]): Promise<CliResult> =>
-  mesoctl(['maintenance', ...words], { MESOCTL_MASTER: cluster.master.address });
+  commands.run(['maintenance', ...words], { MESOCTL_MASTER: cluster.master.address });
 const json = async (...words: string[]) => {
   const { status, stdout, stderr } = await run(...words, '--json', '-q');
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -24,7 +29,7 @@ beforeAll(async () => {
     agent: { resources: 'cpus:4;mem:2048', args: ['--hostname', 'node-1.example'] },
   });
   shop = await TestScheduler.subscribe(cluster.master.url, {
-    user: 'root',
+    user: accountName(),
     name: 'shop',
     roles: ['web'],
     capabilities: [{ type: 'MULTI_ROLE' }],
@@ -36,8 +41,8 @@ beforeAll(async () => {
   await shop.launch(offer, [task], { refuse_seconds: 600 });
 }, 120_000);
 afterAll(async () => {
-  shop.close();
-  await cluster.stop();
+  shop?.close();
+  await cluster?.stop();
 });
 
 describe('mesoctl maintenance', () => {

@@ -2,14 +2,17 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
 import { FakeMasters, memberOf } from '../unit/commands/support/fake-masters.js';
 import { applyAll, batch, configurationOf, data, LogFixture } from '../unit/raft/log-fixture.js';
-import { CliRun } from './cli-process.js';
+import { CliRun, CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let masters: FakeMasters;
 let scratch: string;
@@ -24,7 +27,7 @@ afterEach(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-const run = (...args: string[]) => new CliRun(args, { MESOCTL_MASTER: masters.address }).done;
+const run = (...args: string[]) => commands.run(args, { MESOCTL_MASTER: masters.address });
 
 describe('master list', () => {
   it('is a table that fits 80 columns, JSON by its schema, YAML and names', async () => {

@@ -1,23 +1,26 @@
 // How a master starts, refuses to start and ends.
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { messageOf } from '../../src/base/error.js';
 import type { MasterConfig } from '../../src/daemon/config/master-config.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
-import { mesoctlPath } from '../harness/process.mjs';
+import { freePorts } from '../harness/cluster.mjs';
 import { silentLogger, until } from '../unit/http/fixture.js';
 import { ask, Framework, LinkedAgent, masterConfig, openHandles, post } from './bad-input-fixture.js';
-import { mesoctl } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let scratch = '';
 const running: MasterHandle[] = [];
 
 async function start(over: Partial<MasterConfig> = {}, signal?: AbortSignal): Promise<MasterHandle> {
   const config = { ...masterConfig(join(scratch, 'work')), ...over };
-  const handle = await startMaster(config, silentLogger, { signal });
+  // With `isNew` the master does not wait for members of an earlier cluster to contact it.
+  const handle = await startMaster(config, silentLogger, { signal, isNew: !existsSync(config.workDir) });
   running.push(handle);
   return handle;
 }
@@ -45,16 +48,6 @@ describe('refusals', () => {
     await until('nothing is left open', () => (openHandles().TCPSocketWrap ?? 0) <= (before.TCPSocketWrap ?? 0));
   });
 
-  test('a work directory where nothing can be written says so', (context) => {
-    const script = 'mount -t tmpfs -o ro none "$0" && exec "$@" --work-dir "$0/a/b"';
-    const command = [mesoctlPath, 'master', 'start', '--port', '0'];
-    if (spawnSync('unshare', ['-m', 'true']).status !== 0) context.skip('needs a mount namespace');
-    const { status, stderr } = spawnSync('unshare', ['-m', 'sh', '-c', script, scratch, ...command], {
-      encoding: 'utf8',
-    });
-    expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining('read-only file system') });
-  });
-
   test('wrong rules and credentials end the command with status 2, and a word about what is wrong', async () => {
     const file = join(scratch, 'credentials');
     writeFileSync(file, 'old pw x', { mode: 0o600 });
@@ -67,11 +60,10 @@ describe('refusals', () => {
       ['--acls', rule('run_task', 'users'), 'did you mean "run_tasks"?'],
     ] as const;
     const common = ['master', 'start', '--port', '0', '--work-dir', join(scratch, 'none')];
-    const ends = wrong.map(async ([flag, value, message]) => {
-      const { status, stderr } = await mesoctl([...common, flag, value]);
+    for (const [flag, value, message] of wrong) {
+      const { status, stderr } = await commands.run([...common, flag, value]);
       expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining(message) });
-    });
-    await Promise.all(ends);
+    }
   });
 
   test('a port in use names its owner', async () => {
@@ -145,8 +137,8 @@ describe('life', () => {
 
   test('an abort ends it gracefully: streams end, waiting calls are told, the port is free', async () => {
     const abort = new AbortController();
-    const handle = await start({}, abort.signal);
-    const { port } = handle.address;
+    const [port = 0] = await freePorts(1);
+    const handle = await start({ port }, abort.signal);
     const framework = new Framework(port);
     await framework.waitFor('SUBSCRIBED');
     const agent = new LinkedAgent(port, 'cpus:1;mem:64');

@@ -1,72 +1,24 @@
 /** `mesoctl migrate check` against servers: a Mesos that answers as one, a cluster of ours, and what is neither; and a cluster that is started as it says. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DRIVERS } from '../../src/cli/migrate/framework-uses.js';
-import { freePorts, startCluster } from '../harness/cluster.mjs';
-import {
-  agent,
-  cluster,
-  clusterOf10,
-  clusterOf111,
-  framework,
-  type OldCluster,
-  OldMesos,
-  task,
-} from '../harness/old-mesos.js';
-import { mesoctlPath, sweep, until } from '../harness/process.mjs';
+import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
+import { agent, cluster, clusterOf10, clusterOf111, framework, task } from '../harness/old-mesos.js';
+import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { mesoctl } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
+import { type Command, makeScratch, paste, startOld } from './migrate-fixture.js';
 
-const ends: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
-});
-
-async function startOld(old: OldCluster): Promise<OldMesos> {
-  const mesos = await OldMesos.start(old);
-  ends.push(() => mesos.close());
-  return mesos;
-}
+const host = new CommandHost();
+afterAll(host.stop);
 
 async function serve(listener: RequestListener): Promise<string> {
   const server: Server = createServer(listener);
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
-  ends.push(() => server.close());
+  onTestFinished(() => void server.close());
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
-
-interface Command {
-  readonly starts: 'master' | 'agent';
-  readonly command: string;
-}
-
-/** As somebody does who pastes it. `workDir`: where a machine of its own would have one. Ends with the test, an agent with its tasks. */
-function paste({ command, starts }: Command, workDir?: string): void {
-  const daemon = spawn('sh', ['-c', `mesoctl() { exec "$NODE" "$PROGRAM" "$@"; }; ${command}`], {
-    env: { PATH: process.env.PATH, NODE: process.execPath, PROGRAM: mesoctlPath, MESOS_WORK_DIR: workDir },
-    stdio: 'ignore',
-  });
-  const ended = once(daemon, 'exit');
-  ends.push(async () => {
-    daemon.kill(starts === 'agent' ? 'SIGUSR1' : 'SIGTERM');
-    await ended;
-  });
-}
-
-/** Goes with all that runs in it. */
-function makeScratch(): string {
-  const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-moved-'));
-  ends.push(async () => {
-    await sweep(scratch);
-    rmSync(scratch, { recursive: true, force: true });
-  });
-  return scratch;
 }
 
 describe('migrate check', () => {
@@ -85,7 +37,7 @@ describe('migrate check', () => {
     });
     const mesos = await startOld(old);
     const { master } = mesos;
-    const { status, stdout, stderr } = await mesoctl(['migrate', 'check', master, '--json']);
+    const { status, stdout, stderr } = await host.run(['migrate', 'check', master, '--json']);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     const { commands } = JSON.parse(stdout);
     expect(commands.map(({ starts }: Command) => starts)).toEqual(['master', 'agent']);
@@ -93,62 +45,48 @@ describe('migrate check', () => {
 
     for (const command of commands) paste(command);
     const env = { MESOCTL_MASTER: master };
-    await until('the agent is there', async () => (await mesoctl(['agent', 'list', '-o', 'name'], env)).stdout !== '', {
-      deadlineMs: 60_000,
-    });
-    const shown = await mesoctl(['agent', 'list', '--json'], env);
-    expect(JSON.parse(shown.stdout)).toMatchObject([{ attributes: { rack: "b'2" } }]);
-    expect((await mesoctl(['task', 'launch', '--mem', '32', '--', 'exit 3'], env)).status).toBe(3);
-  }, 120_000);
-
-  it('prints a line for each of several masters, which find each other', async () => {
-    const scratch = makeScratch();
-    const mesos = await startOld(cluster('1.9.0', [], { agents: [], flags: { quorum: '2' } }));
-    const others = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-    const masters = [mesos.master, ...others].join();
-    const { status, stdout } = await mesoctl(['migrate', 'check', masters, '--json']);
-    expect(status).toBe(0);
-    const { commands } = JSON.parse(stdout);
-    expect(commands).toHaveLength(3);
-    await mesos.close();
-    for (const [at, command] of commands.entries()) paste(command, join(scratch, `master-${at}`));
-    const names = await until(
-      'three masters are one cluster',
-      async () => {
-        const list = await mesoctl(['master', 'list', '--json'], { MESOCTL_MASTER: masters });
-        const members: { name: string; state: string }[] = list.status === 0 ? JSON.parse(list.stdout) : [];
-        return members.length === 3 && members.every(({ state }) => /leader|connected/i.test(state)) && members;
+    await until(
+      'the agent is there',
+      async () => (await host.run(['agent', 'list', '-o', 'name'], env)).stdout !== '',
+      {
+        pollMs: 200,
       },
-      { deadlineMs: 60_000 },
     );
-    expect(names.map(({ name }) => name).sort()).toEqual(['m1', 'm2', 'm3']);
-  }, 120_000);
+    const shown = await host.run(['agent', 'list', '--json'], env);
+    expect(JSON.parse(shown.stdout)).toMatchObject([{ attributes: { rack: "b'2" } }]);
+    expect((await host.run(['task', 'launch', '--mem', '32', '--', 'exit 3'], env)).status).toBe(3);
+  });
 
   it('asks for documents and nothing else, and says no by its exit status', async () => {
     const mesos = await startOld(clusterOf111());
-    const { status, stdout } = await mesoctl(['migrate', 'check', `http://${mesos.master}/`]);
+    const { status, stdout } = await host.run(['migrate', 'check', `http://${mesos.master}/`]);
     expect(status).toBe(6);
     expect(stdout).toContain('Mesos 1.11.0 at ');
     expect(stdout).not.toContain('hunter2');
     expect(mesos.asked.sort()).toEqual(['flags', 'quota', 'slaves', 'state', 'weights'].map((name) => `GET /${name}`));
   });
+});
 
-  it('takes a cluster of ours for one', async () => {
-    const ours = await startCluster({ agents: 2, master: { args: ['--offer-timeout', '5mins'] } });
-    ends.push(() => ours.stop());
-    const { status, stdout, stderr } = await mesoctl(['migrate', 'check', ours.master.address, '--json']);
+describe('migrate check of a mesoctl cluster', () => {
+  let ours: Cluster;
+  beforeAll(async () => {
+    ours = await startCluster({ agents: 2, master: { args: ['--offer-timeout', '5mins'] } });
+    await untilAgentsActive(ours);
+  });
+  afterAll(() => ours?.stop());
+
+  it('reads it like a Mesos cluster', async () => {
+    const { status, stdout, stderr } = await host.run(['migrate', 'check', ours.master.address, '--json']);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     const document = JSON.parse(stdout);
     expect(schemaErrors('migrate-check', document)).toEqual([]);
     expect(document).toMatchObject({ works: true, agents: 2, agents_read: 2 });
     expect(document.commands[0].command).toContain('--offer-timeout 5mins');
-    const wrong = await mesoctl(['migrate', 'check', ours.agents[0]?.address ?? '']);
+    const wrong = await host.run(['migrate', 'check', ours.agents[0]?.address ?? '']);
     expect(wrong).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('is an agent of Mesos') });
-  }, 60_000);
+  });
 
   it('is right about the drivers of frameworks and executors', async () => {
-    const ours = await startCluster({ agents: 1 });
-    ends.push(() => ours.stop());
     const isTaken = async (url: string, message: string) => {
       const headers = { 'Libprocess-From': 'driver(1)@127.0.0.1:1' };
       return (await fetch(`${url}/mesos.internal.${message}`, { method: 'POST', headers })).status === 202;
@@ -157,7 +95,7 @@ describe('migrate check', () => {
       await isTaken(`${ours.master.url}/master`, 'RegisterFrameworkMessage'),
       await isTaken(`${ours.agents[0]?.url}/slave(1)`, 'RegisterExecutorMessage'),
     ]).toEqual([DRIVERS.libmesos.verdict === 'works', true]);
-  }, 60_000);
+  });
 });
 
 describe('what is no master of Mesos', () => {
@@ -176,7 +114,7 @@ describe('what is no master of Mesos', () => {
       [strict, 4, 'curl -u USER'],
       [cut, 5, 'was cut off'],
     ] as const) {
-      const result = await mesoctl(['migrate', 'check', address]);
+      const result = await host.run(['migrate', 'check', address]);
       expect({ ...result, elapsedMs: 0 }).toEqual({
         status,
         stdout: '',
@@ -184,7 +122,7 @@ describe('what is no master of Mesos', () => {
         elapsedMs: 0,
       });
     }
-  }, 60_000);
+  });
 
   it('may be a master that does not lead: its answer leads on', async () => {
     const mesos = await startOld(clusterOf10());
@@ -192,7 +130,7 @@ describe('what is no master of Mesos', () => {
       if (request.url === '/flags') return void response.end(JSON.stringify({ flags: clusterOf10().flags }));
       response.writeHead(307, { Location: `//${mesos.master}${request.url}` }).end();
     });
-    const { status, stdout } = await mesoctl(['migrate', 'check', follower]);
+    const { status, stdout } = await host.run(['migrate', 'check', follower]);
     expect(status).toBe(0);
     expect(stdout).toContain('(2 frameworks)');
     expect(stdout).not.toContain('hunter2');

@@ -105,6 +105,12 @@ describe('at an address that drops packets', () => {
   });
 });
 
+it('task launch gives up on an address that drops packets', async () => {
+  const { status, stderr } = await commands.run(['--json', 'task', 'launch', '--master', holeAddress, '--', 'true']);
+  expect(status).toBe(5);
+  expect(JSON.parse(stderr)).toMatchObject({ error: { code: 'NO_MASTER', exit: 5 } });
+});
+
 it('with --json the error is one object on stderr', async () => {
   const { status, stdout, stderr } = await mesoctl(['--json', '--master', '127.0.0.1:1', 'task', 'list']);
   expect({ status, stdout }).toEqual({ status: 5, stdout: '' });

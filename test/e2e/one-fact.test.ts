@@ -1,10 +1,15 @@
 /** One fact is one number, wherever it stands: the command line, the snapshot of `top`, the metrics, a page of the web UI. */
+
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { accountName } from '../../src/base/system/account.js';
 import { TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { connectTab } from '../harness/tab-link.js';
-import { mesoctl } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: Cluster;
 let scheduler: TestScheduler;
@@ -32,7 +37,7 @@ async function scraped(url: string): Promise<Readonly<Record<string, number>>> {
 }
 
 async function json<T>(...args: readonly string[]): Promise<T> {
-  const { status, stdout } = await mesoctl([...args, '--json', '--master', cluster.master.address]);
+  const { status, stdout } = await commands.run([...args, '--json', '--master', cluster.master.address]);
   expect(status).toBe(0);
   return JSON.parse(stdout) as T;
 }
@@ -40,7 +45,7 @@ async function json<T>(...args: readonly string[]): Promise<T> {
 beforeAll(async () => {
   cluster = await startCluster({ agents: 1 });
   scheduler = await TestScheduler.subscribe(cluster.master.url, {
-    user: 'root',
+    user: accountName(),
     name: 'shop',
     roles: ['web'],
     failover_timeout: 600,
@@ -83,7 +88,7 @@ describe('one fact', () => {
     const tasks = await json<readonly { readonly state: string }[]>('task', 'list');
     expect(tasks.map(({ state }) => state).sort()).toEqual(['TASK_FAILED', 'TASK_RUNNING', 'TASK_RUNNING']);
 
-    const { stdout } = await mesoctl(['top', '--once', '--master', cluster.master.address]);
+    const { stdout } = await commands.run(['top', '--once', '--master', cluster.master.address]);
     expect(stdout).toMatch(/^CPU +0\.5 +\d+%/m);
     expect(stdout).toMatch(/^MEM +64M +\d+%/m);
     expect(stdout).toMatch(/^AGENTS +1 {2}active 1$/m);

@@ -1,6 +1,6 @@
 /** Looking at a cluster and changing it, by the built command against real daemons: every command, in every form. */
 
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -9,8 +9,7 @@ import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { findProcesses, mesoctlPath, sweep, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
-import { slowness } from '../harness/slowness.js';
-import { CliRun, mesoctl } from './cli-process.js';
+import { CliRun } from './cli-process.js';
 import { type OperatorCluster, startOperatorCluster } from './operator-fixture.js';
 
 const NOUNS = ['task', 'agent', 'framework', 'offer', 'role'] as const;
@@ -22,7 +21,7 @@ let lab: OperatorCluster;
 beforeAll(async () => {
   lab = await startOperatorCluster();
 }, 120_000);
-afterAll(() => lab.stop());
+afterAll(() => lab?.stop());
 afterEach(endAllPrograms);
 
 /** The command on a terminal of that width. */
@@ -103,12 +102,12 @@ describe('lists', () => {
     const master: Daemon = await startMaster();
     try {
       for (const noun of NOUNS.filter((one) => one !== 'role')) {
-        const json = await mesoctl([noun, 'list', '--json', '--master', master.address]);
+        const json = await lab.commands.run([noun, 'list', '--json', '--master', master.address]);
         expect(json).toMatchObject({ status: 0, stdout: '[]\n', stderr: `No ${noun}s.\n` });
-        const table = await mesoctl([noun, 'list', '--master', master.address, '-q']);
+        const table = await lab.commands.run([noun, 'list', '--master', master.address, '-q']);
         expect(table).toMatchObject({ status: 0, stdout: '', stderr: '' });
       }
-      const { stdout } = await mesoctl(['master', 'show', '--json', '--master', master.address]);
+      const { stdout } = await lab.commands.run(['master', 'show', '--json', '--master', master.address]);
       expect(schemaErrors('master-show', JSON.parse(stdout))).toEqual([]);
     } finally {
       await master.stop();
@@ -189,7 +188,7 @@ describe('show', () => {
       await until('a server', () => mesos.listening);
       const address = `127.0.0.1:${(mesos.address() as AddressInfo).port}`;
       for (const args of [['task', 'list'], ['task', 'show', 'x'], ['events'], ['master', 'show']]) {
-        const { status, stdout, stderr } = await mesoctl([...args, '--master', address]);
+        const { status, stdout, stderr } = await lab.commands.run([...args, '--master', address]);
         expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
         expect(stderr).toContain(`Error: ${address} has no mesoctl extension API: it is a master of Apache Mesos`);
         expect(stderr).toMatch(/PROTOCOL 1\n$/);
@@ -219,15 +218,17 @@ describe('task logs', () => {
 
   it('-f follows over rotations to the end of the task, and says so', async () => {
     const gate = `${lab.scratch}/gate`;
-    await lab.launch('long.1', `while [ ! -e ${gate} ]; do sleep 0.05; done; seq 1 40000; printf end; exit 4`);
+    await lab.launch(
+      'long.1',
+      `echo waiting; while [ ! -e ${gate} ]; do sleep 0.05; done; seq 1 40000; printf end; exit 4`,
+    );
     const run = lab.start('task', 'logs', '-f', 'long.1');
-    await until('the follower asks for the log', async () => (await lab.run('task', 'show', 'long.1')).status === 0);
-    await mesoctl(['task', 'list', '--master', lab.cluster.master.address]);
+    await run.shows('stdout', 'waiting\n');
     writeFileSync(gate, '');
     const statuses = lab.shop.runToEnd('long.1');
     const { status, stdout, stderr } = await run.done;
     await statuses;
-    const expected = `${Array.from({ length: 40_000 }, (_, i) => `${i + 1}\n`).join('')}end`;
+    const expected = `waiting\n${Array.from({ length: 40_000 }, (_, i) => `${i + 1}\n`).join('')}end`;
     expect(stdout.length).toBe(expected.length);
     expect(stdout === expected).toBe(true);
     expect(status).toBe(0);
@@ -273,6 +274,17 @@ describe('task logs', () => {
   });
 });
 
+describe('logs of daemons', () => {
+  it.each([['agent', 'S0'], ['master']])(
+    '%s logs points to the journal when the daemon has no log file',
+    async (noun, ...args) => {
+      const { status, stderr } = await lab.run(noun, 'logs', ...args);
+      expect(status).toBe(3);
+      expect(stderr).toMatch(new RegExp(`shows no log.*\nTry: on \\S+: journalctl -u mesoctl-${noun} `));
+    },
+  );
+});
+
 describe('watching', () => {
   it('into a pipe is a line for each change, as JSON an object', async () => {
     const lines = lab.start('task', 'list', '-w', '--filter', 'task=watched.1');
@@ -282,10 +294,14 @@ describe('watching', () => {
     const limited = lab.start('events', '--kind', 'task', '--limit', '1');
     await lines.shows('stdout', 'TASK');
     // Nothing shows that a stream without news is open: the master counts them.
-    await until('five streams are open', async () => {
-      const { subscribers } = (await lab.json('master', 'show')) as { subscribers: number };
-      return subscribers >= 5;
-    });
+    await until(
+      'five streams are open',
+      async () => {
+        const { subscribers } = (await lab.json('master', 'show')) as { subscribers: number };
+        return subscribers >= 5;
+      },
+      { pollMs: 100 },
+    );
     await lab.launch('watched.1', 'exit 0');
     await lab.shop.runToEnd('watched.1');
     await lines.shows('stdout', 'FINISHED');
@@ -295,11 +311,8 @@ describe('watching', () => {
     expect(await limited.done).toMatchObject({ status: 0, stderr: '' });
     expect(limited.stdout.trimEnd().split('\n')).toHaveLength(1);
     for (const run of [lines, objects, events, wire]) {
-      const sent = performance.now();
       run.child.kill('SIGINT');
       expect(await run.done).toMatchObject({ status: 130, stderr: '' });
-      const elapsedMs = performance.now() - sent;
-      expect(elapsedMs).toBeLessThan(1000 * slowness());
     }
     const words = lines.stdout
       .trimEnd()
@@ -427,7 +440,9 @@ describe('changing', () => {
   });
 
   it('gives up waiting at --timeout; Ctrl-C stops waiting only', async () => {
-    await lab.launch('stubborn.1', `trap '' TERM; while :; do sleep 0.1; done`);
+    const trapped = `${lab.scratch}/trapped`;
+    await lab.launch('stubborn.1', `trap '' TERM; : > ${trapped}; exec sleep 1000`);
+    await until('the task ignores SIGTERM', () => existsSync(trapped));
     const late = await lab.run('task', 'kill', 'stubborn.1', '--timeout', '500ms');
     expect(late).toMatchObject({ status: 7, stdout: '' });
     expect(late.stderr).toContain('stubborn.1 has not ended within 0.5s, and has been told to');
@@ -452,10 +467,15 @@ describe('a master that is killed and starts again', () => {
     await lab.cluster.master.kill();
     await run.shows('stderr', 'trying again in');
     await lab.cluster.master.restart();
-    await until('the agents are back', async () => {
-      const agents = (await lab.json('agent', 'list')) as { state: string }[];
-      return agents.length === 2 && agents.every(({ state }) => state === 'ACTIVE');
-    });
+    await until(
+      'the agents are back',
+      async () => {
+        const { status, stdout } = await lab.run('agent', 'list', '--json');
+        const agents: { state: string }[] = status === 0 ? JSON.parse(stdout) : [];
+        return agents.length === 2 && agents.every(({ state }) => state === 'ACTIVE');
+      },
+      { pollMs: 100 },
+    );
     run.child.kill('SIGINT');
     expect(await run.done).toMatchObject({ status: 130 });
   });

@@ -2,13 +2,15 @@
  * A cluster with something to look at: two agents, two frameworks with living schedulers, tasks that run, that failed, that
  * wait, and an offer that is held.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { accountName } from '../../src/base/system/account.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { type CliResult, CliRun } from './cli-process.js';
+import { type CliResult, CliRun, CommandHost } from './cli-process.js';
 
 export interface OperatorCluster {
   readonly cluster: Cluster;
@@ -18,7 +20,10 @@ export interface OperatorCluster {
   readonly jobs: TestScheduler;
   /** For files of tasks. */
   readonly scratch: string;
+  /** Runs every command of `run` and `json`. */
+  readonly commands: CommandHost;
   run(...args: string[]): Promise<CliResult>;
+  /** Starts a command in a process of its own. */
   start(...args: string[]): CliRun;
   json(...args: string[]): Promise<unknown>;
   /** Launches a shell command as a task of `shop` and waits until it runs. */
@@ -28,18 +33,19 @@ export interface OperatorCluster {
 
 const AGENT = { resources: 'cpus:4;mem:2048;disk:2048;ports:[31000-31099]' };
 
-export async function startOperatorCluster(): Promise<OperatorCluster> {
+export async function startOperatorCluster({ agents = 2 } = {}): Promise<OperatorCluster> {
   const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-operator-'));
   const cluster = await startCluster({
-    agents: 2,
-    master: { args: ['--cluster', 'lab'] },
+    agents,
+    master: { args: ['--cluster', 'lab', '--allocation-interval', '100ms'] },
     agent: { ...AGENT, args: ['--attributes', 'rack:b2', '--max-log-size', '64KB', '--max-log-files', '50'] },
   });
   const env = { MESOCTL_MASTER: cluster.master.address };
   const start = (...args: string[]) => new CliRun(args, env);
-  const run = (...args: string[]) => start(...args).done;
+  const commands = new CommandHost();
+  const run = (...args: string[]) => commands.run(args, env);
   const shop = await TestScheduler.subscribe(cluster.master.url, {
-    user: 'root',
+    user: accountName(),
     name: 'shop',
     roles: ['web'],
     failover_timeout: 60,
@@ -82,13 +88,13 @@ export async function startOperatorCluster(): Promise<OperatorCluster> {
   await shop.runToEnd('bad.1');
   await rest();
   const jobs = await TestScheduler.subscribe(cluster.master.url, {
-    user: 'root',
+    user: accountName(),
     name: 'jobs',
     roles: ['batch'],
     failover_timeout: 60,
     capabilities: [{ type: 'MULTI_ROLE' }],
   });
-  await until('an offer of each agent', () => jobs.offers().length >= 2);
+  await until('an offer of each agent', () => jobs.offers().length >= agents);
   const [, ...others] = jobs.offers();
   await jobs.call({ type: 'SUPPRESS' });
   await jobs.call({ type: 'DECLINE', decline: { offer_ids: others.map(({ id }) => id) } });
@@ -97,6 +103,7 @@ export async function startOperatorCluster(): Promise<OperatorCluster> {
     shop,
     jobs,
     scratch,
+    commands,
     run,
     start,
     json: async (...args) => JSON.parse((await run(...args, '--json')).stdout),
@@ -108,6 +115,7 @@ export async function startOperatorCluster(): Promise<OperatorCluster> {
     stop: async () => {
       shop.close();
       jobs.close();
+      await commands.stop();
       await cluster.stop();
       rmSync(scratch, { recursive: true, force: true });
     },

@@ -1,16 +1,21 @@
 /** `mesoctl quota` by the built command against a real master: what it prints, its JSON, its errors. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { accountName } from '../../src/base/system/account.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { type CliResult, mesoctl } from './cli-process.js';
+import { type CliResult, CommandHost } from './cli-process.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: Cluster;
 let web: TestScheduler;
 
 const quota = (...words: string[]): Promise<CliResult> =>
-  mesoctl(['quota', ...words], { MESOCTL_MASTER: cluster.master.address });
+  commands.run(['quota', ...words], { MESOCTL_MASTER: cluster.master.address });
 const out = async (...words: string[]): Promise<string> => {
   const { status, stdout, stderr } = await quota(...words);
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -24,7 +29,7 @@ beforeAll(async () => {
     agent: { resources: 'cpus:4;mem:2048' },
   });
   web = await TestScheduler.subscribe(cluster.master.url, {
-    user: 'root',
+    user: accountName(),
     name: 'web',
     roles: ['eng/web'],
     capabilities: [{ type: 'MULTI_ROLE' }],
@@ -37,8 +42,8 @@ beforeAll(async () => {
   await web.call({ type: 'SUPPRESS' });
 }, 120_000);
 afterAll(async () => {
-  web.close();
-  await cluster.stop();
+  web?.close();
+  await cluster?.stop();
 });
 
 describe('mesoctl quota', () => {

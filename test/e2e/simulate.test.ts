@@ -3,11 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun, mesoctl } from './cli-process.js';
+import { CliRun, CommandHost, mesoctl } from './cli-process.js';
 
 const SMALL = ['simulate', '--agents', '10', '--frameworks', '2', '--duration', '10m'];
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let scratch: string;
 beforeAll(() => {
@@ -17,7 +20,7 @@ afterAll(() => rmSync(scratch, { recursive: true }));
 
 describe('mesoctl simulate', () => {
   it('prints the same bytes twice, and they are as documented', async () => {
-    const first = await mesoctl([...SMALL, '--json']);
+    const first = await commands.run([...SMALL, '--json']);
     expect(first).toMatchObject({ status: 0, stderr: '' });
     expect(schemaErrors('simulate', JSON.parse(first.stdout))).toEqual([]);
     expect((await mesoctl([...SMALL, '--json'])).stdout).toBe(first.stdout);
@@ -38,13 +41,13 @@ describe('mesoctl simulate', () => {
   it('says what is wrong, with the exit status of it', async () => {
     const file = join(scratch, 'wrong.yaml');
     writeFileSync(file, 'agents:\n  - resources: cpus:2\nframeworks:\n  - name: a\n    task: x\n');
-    const wrong = await mesoctl(['simulate', file]);
+    const wrong = await commands.run(['simulate', file]);
     expect(wrong).toMatchObject({ status: 2, stdout: '' });
     expect(wrong.stderr).toContain('wrong.yaml line 4: frameworks[0]: there is no field "task" here');
-    const absent = await mesoctl(['simulate', join(scratch, 'none.yaml'), '--json']);
+    const absent = await commands.run(['simulate', join(scratch, 'none.yaml'), '--json']);
     expect(absent).toMatchObject({ status: 3, stdout: '' });
     expect(schemaErrors('error', JSON.parse(absent.stderr))).toEqual([]);
-    const nobody = await mesoctl(['simulate', '--master', '127.0.0.1:1']);
+    const nobody = await commands.run(['simulate', '--master', '127.0.0.1:1']);
     expect(nobody.status).toBe(5);
   });
 });
@@ -53,19 +56,20 @@ describe('mesoctl simulate --master', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startCluster({ agents: 2, agent: { resources: 'cpus:3;mem:1024;disk:1024' } });
+    await untilAgentsActive(cluster);
   });
-  afterAll(() => cluster.stop());
+  afterAll(() => cluster?.stop());
 
   it('takes the agents of the cluster and leaves it alone', async () => {
     const { address } = cluster.master;
-    const { status, stdout } = await mesoctl(['simulate', '--master', address, '--duration', '10m', '--json']);
+    const { status, stdout } = await commands.run(['simulate', '--master', address, '--duration', '10m', '--json']);
     expect(status).toBe(0);
     const cpus = { name: 'cpus', total: 6 };
     expect(JSON.parse(stdout)).toMatchObject({
       agents: 2,
       resources: expect.arrayContaining([expect.objectContaining(cpus)]),
     });
-    const { stdout: frameworks } = await mesoctl(['framework', 'list', '--master', address, '--json']);
+    const { stdout: frameworks } = await commands.run(['framework', 'list', '--master', address, '--json']);
     expect(JSON.parse(frameworks)).toEqual([]);
   });
 });

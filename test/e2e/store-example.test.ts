@@ -1,6 +1,8 @@
 // The framework in docs/frameworks.md that keeps its state in the masters, as it stands there: of two one schedules, and the other goes on when it is killed.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { transform } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { Store } from '../../src/client/store.js';
@@ -8,8 +10,7 @@ import { type Cluster, cleanEnvironment, startCluster } from '../harness/cluster
 import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
 
 let cluster: Cluster;
-/** Inside the package: it imports `mesoctl/client`. */
-const directory = mkdtempSync(join(projectRoot, 'dist/mesoctl-example-'));
+const directory = mkdtempSync(join(tmpdir(), 'mesoctl-example-'));
 const running: StartedProcess[] = [];
 beforeAll(async () => {
   cluster = await startCluster({ agents: 0 });
@@ -25,7 +26,7 @@ function start(name: string, program: string): StartedProcess {
     name,
     logPath: join(directory, `${name}.log`),
     command: process.execPath,
-    args: ['--import', 'tsx', program],
+    args: [program],
     cwd: projectRoot,
     env: cleanEnvironment({ MESOS_MASTER: cluster.master.address }),
   });
@@ -36,8 +37,11 @@ function start(name: string, program: string): StartedProcess {
 test('one of two schedules, and the other goes on with the same framework when it is killed', async () => {
   const page = readFileSync(join(projectRoot, 'docs/frameworks.md'), 'utf8');
   const code = page.split('```').find((part) => part.startsWith('ts\n') && part.includes('store.lease('));
-  const program = join(directory, 'mine.ts');
-  writeFileSync(program, code?.slice('ts\n'.length) ?? '');
+  const program = join(directory, 'mine.mjs');
+  writeFileSync(program, (await transform(code?.slice('ts\n'.length) ?? '', { loader: 'ts' })).code);
+  // The example imports `mesoctl/client`.
+  mkdirSync(join(directory, 'node_modules'));
+  symlinkSync(projectRoot, join(directory, 'node_modules/mesoctl'));
   const store = new Store({ masters: cluster.master.address, namespace: 'mine' });
   const client = new OperatorClient({ masters: cluster.master.address });
   const explain = () => `${running.map((each) => each.log()).join('\n')}\n${cluster.logs()}`;

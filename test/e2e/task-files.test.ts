@@ -6,7 +6,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { mesoctlPath } from '../harness/process.mjs';
+import { accountName } from '../../src/base/system/account.js';
+import { mesoctlPath, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { mesoctl } from './cli-process.js';
 import { type OperatorCluster, startOperatorCluster } from './operator-fixture.js';
@@ -23,14 +24,14 @@ head -c 48000000 /dev/urandom > ../big; sha256sum data.bin ../big > ../sum; echo
 let lab: OperatorCluster;
 let here: string;
 beforeAll(async () => {
-  lab = await startOperatorCluster();
+  lab = await startOperatorCluster({ agents: 1 });
   here = mkdtempSync(join(tmpdir(), 'mesoctl-files-'));
   await lab.launch('files.1', MAKE);
-  for (let ready = ''; ready !== 'ready\n'; )
-    ready = (await lab.run('task', 'get', 'files.1', 'ready', '-o', '-')).stdout;
+  const isReady = async () => (await lab.run('task', 'get', 'files.1', 'ready', '-o', '-')).stdout === 'ready\n';
+  await until('the task has written its files', isReady, { pollMs: 200 });
 }, 120_000);
 afterAll(async () => {
-  await lab.stop();
+  await lab?.stop();
   rmSync(here, { recursive: true, force: true });
 });
 
@@ -41,8 +42,8 @@ describe('task files', () => {
     const { status, stdout } = await lab.run('task', 'files', 'files.1', 'out');
     expect(status).toBe(0);
     expect(stdout).toMatch(/^MODE +USER +SIZE +AGE +PATH\n/);
-    expect(stdout).toMatch(/\n-rw-r--r-- +root +2\.9M +\S+ +out\/data\.bin\n/);
-    expect(stdout).toMatch(/\ndrwxr-xr-x +root +- +\S+ +out\/deep\/\n/);
+    expect(stdout).toMatch(new RegExp(`\\n-rw-r--r-- +${accountName()} +2\\.9M +\\S+ +out/data\\.bin\\n`));
+    expect(stdout).toMatch(new RegExp(`\\ndrwxr-xr-x +${accountName()} +- +\\S+ +out/deep/\\n`));
     expect(stdout).not.toContain('\u001b');
     const all = (await lab.json('task', 'files', 'files.1', '-r')) as { path: string; kind: string }[];
     expect(schemaErrors('task-files', all)).toEqual([]);

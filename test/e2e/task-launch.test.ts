@@ -5,23 +5,28 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { postJson } from '../harness/api.mjs';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
 import { disk, ROLE, volume } from './volume-fixture.js';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: Cluster;
 
 beforeAll(async () => {
-  const args = ['--cgroups-root', `mesoctl-launch-${process.pid}`];
   cluster = await startCluster({
     agents: 1,
-    agent: { resources: 'cpus:2;cpus(web):1;mem:1024;disk:1024;ports:[31000-31009];licences:1', args },
+    agent: { resources: 'cpus:2;cpus(web):1;mem:1024;disk:1024;ports:[31000-31009];licences:1' },
+    master: { args: ['--allocation-interval', '100ms'] },
   });
+  await untilAgentsActive(cluster);
 });
 afterAll(() => cluster?.stop());
 
-const launch = (...args: string[]) => mesoctl(['task', 'launch', ...args], { MESOCTL_MASTER: cluster.master.address });
+const launch = (...args: string[]) =>
+  commands.run(['task', 'launch', ...args], { MESOCTL_MASTER: cluster.master.address });
 
 it('takes resources of every kind out of an offer', async () => {
   const resources = 'cpus(web):1;mem:64;ports:[31003-31004];licences:1';
@@ -45,7 +50,7 @@ it('takes resources of every kind out of an offer', async () => {
     stderr: expect.stringMatching(/ports:\[31004-31004\].*Other tasks have port 31004/),
   });
   const kill = ['task', 'kill', taskId, '--master', cluster.master.address];
-  expect(await mesoctl(kill)).toMatchObject({ status: 0 });
+  expect(await commands.run(kill)).toMatchObject({ status: 0 });
 });
 
 it('mounts a persistent volume that is named by its id', async () => {
@@ -90,8 +95,10 @@ it('leaves several instances running, and says how to end them', async () => {
   const { stdout, stderr } = await launch(...words, '--', 'sleep 1000');
   expect(stdout).toMatch(/^pair\.1\.\w{8}\npair\.2\.\w{8}\n$/);
   const [end = ''] = /framework teardown \S+/.exec(stderr) ?? [];
-  expect(await mesoctl([...end.split(' '), '--yes', '--master', cluster.master.address])).toMatchObject({ status: 0 });
-  const list = await mesoctl(['task', 'list', '--master', cluster.master.address]);
+  expect(await commands.run([...end.split(' '), '--yes', '--master', cluster.master.address])).toMatchObject({
+    status: 0,
+  });
+  const list = await commands.run(['task', 'list', '--master', cluster.master.address]);
   expect(list.stdout.match(/pair\S* .*KILLED/g)).toHaveLength(2);
   expect(await launch(...words, '-it', '--', 'sh')).toMatchObject({
     status: 2,

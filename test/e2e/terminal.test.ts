@@ -1,21 +1,25 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
-import { projectRoot, until } from '../harness/process.mjs';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { compileProgram } from '../harness/compiled.js';
+import { findProcesses, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
 afterEach(endAllPrograms);
 
-const program = join(projectRoot, 'test/e2e/terminal-program.ts');
+let program: string;
+beforeAll(async () => {
+  program = await compileProgram(import.meta.url, 'terminal-program');
+});
+
 const DONE = /--- after\n([\s\S]*?)\n--- end/;
 
 /** A shell that runs the program between two readings of the terminal's settings. */
 async function startUnderShell(): Promise<PtyProgram> {
   const script = [
     'stty -g > /dev/tty; echo --- before; stty -g',
-    `${process.execPath} --import tsx ${program}; echo "--- status $?"`,
+    `${process.execPath} ${program}; echo "--- status $?"`,
     'echo --- after; stty -g; echo --- end; read -r last',
   ].join('\n');
   const shell = new PtyProgram({ command: 'bash', args: ['-c', script] });
@@ -47,13 +51,10 @@ async function expectRestored(shell: PtyProgram): Promise<string> {
   return text;
 }
 
-/** The program itself: the child of the shell. */
-function childOf(pid: number): number {
-  return Number(
-    execFileSync('pgrep', ['-P', String(pid), 'node'], { encoding: 'utf8' })
-      .trim()
-      .split('\n')[0],
-  );
+/** Returns the pid of the program that the shell has started. */
+function childOf(shellPid: number): number {
+  const isChild = (pid: number) => readFileSync(`/proc/${pid}/status`, 'utf8').includes(`\nPPid:\t${shellPid}\n`);
+  return findProcesses(program).find(isChild) ?? expect.fail('the shell has no child');
 }
 
 describe('withTerminal', () => {
@@ -100,7 +101,7 @@ describe('withTerminal', () => {
   it('lends the terminal to the shell on Ctrl-Z and takes it again', async () => {
     const shell = new PtyProgram({ command: 'bash', args: ['--norc', '--noprofile', '-i'], env: { PS1: 'prompt> ' } });
     await shell.waitForText('prompt>');
-    shell.type(`stty -g; ${process.execPath} --import tsx ${program}; echo status $?\r`);
+    shell.type(`stty -g; ${process.execPath} ${program}; echo status $?\r`);
     await shell.waitForText('ready');
     shell.type('\u001a');
     await shell.waitForText('Stopped');
@@ -118,7 +119,7 @@ describe('withTerminal', () => {
   });
 
   it('comes back by itself where nobody could continue it', async () => {
-    const alone = new PtyProgram({ command: process.execPath, args: ['--import', 'tsx', program] });
+    const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('ready');
     alone.type('\u001a');
     await alone.waitForText('resumed');
@@ -137,7 +138,7 @@ describe('withTerminal', () => {
   });
 
   it('ends in order when the terminal is gone', async () => {
-    const alone = new PtyProgram({ command: process.execPath, args: ['--import', 'tsx', program] });
+    const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('ready');
     alone.hangUp();
     // A second SIGHUP may meet it on its way out; an abort (signal 6) would be Node failing to set the terminal back.
@@ -148,7 +149,7 @@ describe('withTerminal', () => {
     const flooded = join(mkdtempSync(join(tmpdir(), 'mesoctl-terminal-')), 'flooded');
     const alone = new PtyProgram({
       command: process.execPath,
-      args: ['--import', 'tsx', program],
+      args: [program],
       env: { FLOODED: flooded },
     });
     try {
@@ -165,7 +166,7 @@ describe('withTerminal', () => {
   });
 
   it('says its new size at once', async () => {
-    const alone = new PtyProgram({ command: process.execPath, args: ['--import', 'tsx', program] });
+    const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('80x24');
     alone.resize(101, 33);
     await alone.waitForText('101x33');

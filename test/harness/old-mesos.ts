@@ -465,10 +465,11 @@ export class OldMesos {
     ];
   }
 
-  static async start(cluster: OldCluster): Promise<OldMesos> {
+  /** `masterPort`: for tests that later start a real master on the same port. */
+  static async start(cluster: OldCluster, masterPort = 0): Promise<OldMesos> {
     const old = new OldMesos(cluster);
-    for (const server of old.#servers)
-      await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
+    for (const [index, server] of old.#servers.entries())
+      await new Promise<void>((resolve) => void server.listen(index === 0 ? masterPort : 0, '127.0.0.1', resolve));
     return old;
   }
 

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Framework } from '../e2e/agent-fixture.js';
 import { type Cluster, cleanEnvironment, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
-import { Framework, isRoot } from './agent-fixture.js';
 
 const under = (umask: string) => ['sh', '-c', `umask ${umask} && exec "$@"`, 'sh'];
 /** By its path, so through all directories above it. */
@@ -22,7 +22,7 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-describe.skipIf(!isRoot)('tasks of other users (needs root)', () => {
+describe('tasks of other users', () => {
   it.each(['077', '000'])('reach their sandboxes, and not the checkpoint, under umask %s', async (umask) => {
     cluster = await startCluster({ agents: 0 });
     chmodSync(cluster.scratchDir, 0o755);
@@ -39,8 +39,4 @@ describe.skipIf(!isRoot)('tasks of other users (needs root)', () => {
   it('reach their sandboxes in mesoctl dev', () => {
     expect(dev('--user', 'nobody', '--', 'sh', '-c', USE_SANDBOX)).toMatchObject({ status: 0, stdout: '0022\n' });
   });
-});
-
-it('the command of dev --local keeps the umask of whoever started it', () => {
-  expect(dev('--local', '--', 'sh', '-c', 'umask')).toMatchObject({ status: 0, stdout: '0077\n' });
 });

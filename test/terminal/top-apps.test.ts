@@ -1,9 +1,9 @@
 /** `mesoctl top` with real services: an app appears, is scaled, leads to the log of an instance, and is deleted. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
-import { mesoctl } from './cli-process.js';
 
 let cluster: Cluster;
 

@@ -1,0 +1,24 @@
+/** `mesoctl dev --fault` injects faults while a scheduler runs against the cluster. */
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { startDev } from '../e2e/dev-fixture.js';
+
+const schedulerPath = fileURLToPath(new URL('./faulted-scheduler.mjs', import.meta.url));
+
+it('lets a scheduler meet a new leader, a lost agent and offers that are taken back', async () => {
+  const faults = ['--agents', '2', '--fault', 'rescind@1s,leader@3s,agent@6s'];
+  const dev = startDev([...faults, '--local', '--', process.execPath, schedulerPath]);
+  const { status, stderr, stdout } = await dev.done;
+  expect(status, `${stdout}\n${stderr}`).toBe(0);
+  const inOrder = (...heard: readonly string[]) => new RegExp(heard.join('\\n(.*\\n)*'));
+  expect(stdout).toMatch(inOrder('RESCIND', 'DISCONNECTED', 'SUBSCRIBED', 'TASK_UNREACHABLE', 'TASK_RUNNING'));
+  // Whether it ran before the first fault is the machine's affair.
+  expect(stdout).toMatch(inOrder('TASK_RUNNING', 'TASK_UNREACHABLE'));
+  for (const line of [
+    'all offers were rescinded',
+    'the leading master is killed',
+    'a new master leads',
+    'is killed; its tasks',
+  ])
+    expect(stderr).toMatch(new RegExp(`^mesoctl: after \\d.*: .*${line}`, 'm'));
+});
