@@ -3,11 +3,16 @@
  * Debian or npm; test/interop has Prometheus answer every query.
  */
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { ThresholdsMode } from '@grafana/schema';
-import ts from 'typescript';
+import type TypeScript from 'typescript';
 import { expect, it } from 'vitest';
 
+// An `import` would first scan the compiler's nine megabytes for named exports.
+const ts = createRequire(import.meta.url)('typescript') as typeof TypeScript;
+/** Parsed declaration files, shared by both compilations. */
+const declarations = new Map<string, TypeScript.SourceFile | undefined>();
 const json = readFileSync(new URL('../../monitoring/dashboard.json', import.meta.url), 'utf8');
 
 /** What the compiler objects to when `text` is to be a dashboard. */
@@ -19,6 +24,7 @@ function problemsOf(text: string): readonly string[] {
   const options = {
     module: ts.ModuleKind.NodeNext,
     target: ts.ScriptTarget.ES2022,
+    lib: ['lib.es5.d.ts'],
     strict: true,
     noEmit: true,
     skipLibCheck: true,
@@ -26,9 +32,13 @@ function problemsOf(text: string): readonly string[] {
   };
   const host = ts.createCompilerHost(options);
   const read = host.getSourceFile.bind(host);
-  host.getSourceFile = (name, ...rest) =>
-    name === path ? ts.createSourceFile(name, code, ts.ScriptTarget.ES2022) : read(name, ...rest);
-  const diagnostics = ts.getPreEmitDiagnostics(ts.createProgram([path], options, host));
+  const source = ts.createSourceFile(path, code, ts.ScriptTarget.ES2022);
+  host.getSourceFile = (name, ...rest) => {
+    if (name === path) return source;
+    if (!declarations.has(name)) declarations.set(name, read(name, ...rest));
+    return declarations.get(name);
+  };
+  const diagnostics = ts.getPreEmitDiagnostics(ts.createProgram([path], options, host), source);
   return diagnostics.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'));
 }
 

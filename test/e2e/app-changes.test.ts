@@ -1,9 +1,14 @@
-/** `app set`, `app history` and `app exec`, on an app that runs. */
+/** Commands that change a running app: `app set`, `history`, `exec`, and the control of a rollout. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { mesoctl } from './cli-process.js';
-import { type ServicesCluster, startServicesCluster } from './services-fixture.js';
+import { CliRun, CommandHost } from './cli-process.js';
+import { type ServicesCluster, startServicesCluster, waitForScheduler } from './services-fixture.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 let cluster: ServicesCluster;
 
@@ -11,12 +16,12 @@ const app = (...args: string[]) => mesoctl(['app', ...args], { MESOCTL_MASTER: c
 
 beforeAll(async () => {
   cluster = await startServicesCluster();
-  await until('services answer', async () => (await app('list')).status === 0, { explain: () => cluster.logs() });
+  await waitForScheduler(cluster.master);
 });
 
 afterAll(() => cluster?.stop());
 
-test('what is set is in the next instance, and in the history with its message', async () => {
+test.concurrent('what is set is in the next instance, and in the history with its message', async () => {
   const small = ['--cpus', '0.01', '--mem', '32'];
   const started = await app('run', 'shop/web', ...small, '-e', 'OLD=1', '-m', 'first', '--', 'sleep', '1000');
   expect(started.status, started.stderr).toBe(0);
@@ -28,7 +33,10 @@ test('what is set is in the next instance, and in the history with its message',
   const set = await app('set', 'web', '-e', 'MODE=fast', '-e', 'OLD-', '-m', 'größer,\n100% 速い', '--json');
   expect(set.status, set.stderr).toBe(0);
   expect(schemaErrors('app-change', JSON.parse(set.stdout))).toEqual([]);
-  expect(await app('exec', 'web', '--', 'echo "$MODE/$OLD"; exit 4')).toMatchObject({ status: 4, stdout: 'fast/\n' });
+  const exec = new CliRun(['app', 'exec', 'web', '--', 'echo "$MODE/$OLD"; exit 4'], {
+    MESOCTL_MASTER: cluster.master.address,
+  });
+  expect(await exec.done).toMatchObject({ status: 4, stdout: 'fast/\n' });
 
   const history = JSON.parse((await app('history', 'web', '--json')).stdout);
   expect(schemaErrors('app-history', history)).toEqual([]);
@@ -39,9 +47,41 @@ test('what is set is in the next instance, and in the history with its message',
   expect((await app('history', 'web')).stdout).toMatch(/^VERSION +AGE +BY +CHANGE +MESSAGE\n\S+ +\S+ +- +env -OLD /);
 });
 
-test('exec says where the command belongs', async () => {
+test.concurrent('exec says where the command belongs', async () => {
   expect(await app('exec', 'web', 'ls')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('mesoctl app exec web -- ls'),
   });
+});
+
+test.concurrent('a canary rollout waits until it is promoted or aborted, and a failed rollout is rolled back', async () => {
+  const deploy = async (command: string, rollout: string) => {
+    const text = `id: careful\ncmd: ${command}\ninstances: 2\ncpus: 0.1\nrollout: {${rollout}}\n`;
+    const path = join(cluster.scratchDir, 'careful.yaml');
+    writeFileSync(path, text);
+    return app('deploy', path);
+  };
+  const step = async (...args: readonly string[]) => {
+    const { status, stderr } = await app(...args, 'careful');
+    return `${status} ${stderr.replaceAll(/\((\d+ms|[\d.]+s)\)/g, '(TIME)')}`;
+  };
+  const canary = 'canary: 1, min_healthy: 0s';
+  const awaits =
+    'careful: 1 new instance is ready beside the old ones. Go on: mesoctl app promote careful. Back: mesoctl app abort careful\n';
+  expect((await deploy('sleep 1000', canary)).status).toBe(0);
+  expect(await deploy('sleep 2000', canary)).toMatchObject({ status: 0, stderr: expect.stringContaining(awaits) });
+  expect(await step('promote')).toBe('0 careful: 2 of 2 ready (TIME)\n');
+  expect(await step('promote')).toContain('6 Error: /careful has no rollout to promote');
+  expect(await deploy('sleep 3000', canary)).toMatchObject({ status: 0, stderr: expect.stringContaining(awaits) });
+  expect(await step('pause')).toContain('0 careful: the change is paused. Go on: mesoctl app resume careful.');
+  expect(await step('resume')).toBe(`0 ${awaits}`);
+  expect(await step('abort')).toBe('0 careful: 2 of 2 ready (TIME)\n');
+  const failed = await deploy('exit 7', 'on_failure: rollback, deadline: 3s');
+  expect(failed.stderr).toContain(
+    'careful: the change failed, and the old version is back: nothing new was ready within 3s.',
+  );
+  expect(failed.status).toBe(1);
+  const { stdout } = await app('show', 'careful', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ ready: 2, rollout: 'returned' });
+  expect(await step('delete')).toBe('0 careful is deleted, 2 instances ended.\n');
 });

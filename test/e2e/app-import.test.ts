@@ -4,10 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type FakeMarathon, startFakeMarathon } from '../harness/fake-marathon.js';
-import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { mesoctl } from './cli-process.js';
-import { ask, running, type ServicesCluster, startServicesCluster } from './services-fixture.js';
+import { CommandHost } from './cli-process.js';
+import { ask, running, type ServicesCluster, startServicesCluster, waitForScheduler } from './services-fixture.js';
 
 interface Item {
   readonly kind: string;
@@ -17,6 +16,10 @@ interface Item {
   readonly text: string;
   readonly notes: readonly string[];
 }
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 let api: string;
 let cluster: ServicesCluster;
@@ -30,7 +33,7 @@ beforeAll(async () => {
   cluster = await startServicesCluster();
   [api = ''] = cluster.apis;
   env = { MESOCTL_MASTER: cluster.master.address };
-  await until('services answer', async () => (await mesoctl(['app', 'list'], env)).status === 0);
+  await waitForScheduler(cluster.master);
 });
 
 afterAll(async () => {

@@ -2,8 +2,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AppReport } from '../../src/services/http/reports.js';
 import { until } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
-import { ask, running, type ServicesCluster, SLEEP, startServicesCluster } from './services-fixture.js';
+import { CommandHost } from './cli-process.js';
+import { API_POLL, ask, running, type ServicesCluster, SLEEP, startServicesCluster } from './services-fixture.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 let cluster: ServicesCluster;
 
@@ -22,7 +26,7 @@ test('why says what is missing', async () => {
   const [agent] = JSON.parse((await run('agent', 'list', '--json')).stdout);
   const planned = await run('maintenance', 'schedule', agent.id, '--start', 'in 9m');
   expect(planned.status, planned.stderr).toBe(0);
-  // The scheduler asks for the schedule each 15 s. Waiting for that by the command would take a processor.
+  // The scheduler reads the maintenance schedule every 15 s.
   await until(
     'a replacement waits',
     async () => {
@@ -31,10 +35,14 @@ test('why says what is missing', async () => {
     },
     { deadlineMs: 60_000, pollMs: 250 },
   );
-  const told = await until('why knows of the offer', async () => {
-    const { stdout } = await run('why', 'app', 'web');
-    return stdout.includes('go into maintenance') ? stdout : undefined;
-  });
+  const told = await until(
+    'why knows of the offer',
+    async () => {
+      const { stdout } = await run('why', 'app', 'web');
+      return stdout.includes('go into maintenance') ? stdout : undefined;
+    },
+    API_POLL,
+  );
   expect(told).toMatch(
     /^1 instance of web waits for an agent\. Maintenance from .* on ends 1 instance, replaced or not\. /,
   );

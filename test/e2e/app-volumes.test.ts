@@ -7,7 +7,7 @@ import type { AppReport } from '../../src/services/http/reports.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { mesoctl } from './cli-process.js';
-import { ask, type ServicesCluster, servicesPid, startServicesCluster } from './services-fixture.js';
+import { API_POLL, ask, killServices, type ServicesCluster, startServicesCluster } from './services-fixture.js';
 
 const DB = {
   id: '/db',
@@ -55,11 +55,13 @@ test('a volume is made where it can be, outlasts tasks and the scheduler, and is
   mkdirSync(dirname(volumesOf(broken)), { recursive: true });
   writeFileSync(volumesOf(broken), '');
   await ask(api, '/v2/apps', DB);
-  const failed = await until('a CREATE that has failed', async () =>
-    (await report()).reservations?.find(({ reason }) => reason),
+  const failed = await until(
+    'a CREATE that has failed',
+    async () => (await report()).reservations?.find(({ reason }) => reason),
+    API_POLL,
   );
   expect(failed.reason).toContain('cannot be created');
-  await until('its reservation is freed', async () => !(await hasReservations()));
+  await until('its reservation is freed', async () => !(await hasReservations()), API_POLL);
 
   const agent = await cluster.addAgent();
   const written = (count: number) =>
@@ -74,10 +76,8 @@ test('a volume is made where it can be, outlasts tasks and the scheduler, and is
   await written(2);
 
   await ask(api, '/v2/apps/db?force=true', { instances: 0 }, 'PUT');
-  await until('its volume is spare', async () => (await report()).instances?.length === 0);
-  const scheduler = await until('the process of services', () => servicesPid(master));
-  process.kill(scheduler, 'SIGKILL');
-  await until('another process', () => ![undefined, scheduler].includes(servicesPid(master)));
+  await until('its volume is spare', async () => (await report()).instances?.length === 0, API_POLL);
+  await killServices(master);
   await ask(api, '/v2/apps/db?force=true', { instances: 1, env: { VERSION: '2' } }, 'PUT');
   await written(3);
   expect(dataOn(agent)).toEqual({ [volume]: [1, 2, 3].map((task) => `${instance}._app.${task}`) });
@@ -95,5 +95,6 @@ test('a volume is made where it can be, outlasts tasks and the scheduler, and is
   await until(
     'neither volume nor reservation',
     async () => Object.keys(dataOn(agent)).length === 0 && !(await hasReservations()),
+    API_POLL,
   );
 }, 180_000);

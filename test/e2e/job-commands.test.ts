@@ -1,25 +1,31 @@
 /** Jobs from the command line: once and now, by the clock, and what is told of their runs. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Run } from '../../src/services/jobs/protocol.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun, mesoctl } from './cli-process.js';
-import { servicesPid } from './services-fixture.js';
+import { CliRun, CommandHost } from './cli-process.js';
+import { API_POLL, ask, killServices, lastApiOf, waitForScheduler } from './services-fixture.js';
 
+const commands = new CommandHost({ env: { TZ: 'UTC' } });
+const mesoctl = commands.run;
+afterAll(commands.stop);
+
+let api: string;
 let cluster: Cluster;
 let directory: string;
 let env: Record<string, string>;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'mesoctl-jobs-'));
+  // Under a root master, jobs run as nobody and must be able to see files here.
+  chmodSync(directory, 0o755);
   cluster = await startCluster({ agents: 1, master: { args: ['--services'] } });
   env = { MESOCTL_MASTER: cluster.master.address, TZ: 'UTC' };
-  await until('services answer', async () => (await mesoctl(['job', 'list'], env)).status === 0, {
-    explain: () => cluster.logs(),
-  });
+  api = await waitForScheduler(cluster.master);
 });
 
 afterAll(async () => {
@@ -59,17 +65,28 @@ test('a program that is not there is told in a sentence', async () => {
   });
 });
 
-test('a run goes on when nobody watches', async () => {
-  const run = new CliRun(['job', 'run', 'slow', '--', 'echo begun; sleep 2; echo ended'], env);
+test('a run continues after the command is interrupted', async () => {
+  const gate = join(directory, 'gate');
+  const run = new CliRun(
+    ['job', 'run', 'slow', '--', `echo begun; until [ -e ${gate} ]; do sleep 0.1; done; echo ended`],
+    env,
+  );
   await run.shows('stdout', 'begun');
   run.child.kill('SIGINT');
   const { status, stderr } = await run.done;
   expect(stderr).toContain('slow goes on without you. See: mesoctl job show slow');
   expect(status).toBe(130);
-  await until('it has ended well', async () => {
-    const [report] = JSON.parse((await job('list', '--json')).stdout).filter(({ id }: { id: string }) => id === 'slow');
-    return report.last_run.state === 'succeeded';
-  });
+  writeFileSync(gate, '');
+  await until(
+    'the run succeeds',
+    async () => {
+      const { runs } = (await (await ask(api, '/mesoctl/v1/jobs/slow')).json()) as { readonly runs: readonly Run[] };
+      return runs[0]?.state === 'succeeded';
+    },
+    API_POLL,
+  );
+  const listed = JSON.parse((await job('list', '--json')).stdout).find(({ id }: { id: string }) => id === 'slow');
+  expect(listed.last_run.state).toBe('succeeded');
   expect((await job('logs', 'slow')).stdout).toBe('begun\nended\n');
 });
 
@@ -142,10 +159,9 @@ test('files hold jobs beside apps', async () => {
 test('a run is followed to its end when another process takes over, at another port', async () => {
   const run = new CliRun(['job', 'run', 'watched', '--', 'echo begun; sleep 1000'], env);
   await run.shows('stdout', 'begun\n');
-  process.kill(await until('the process of services', () => servicesPid(cluster.master)), 'SIGKILL');
-  await until('the next one has stopped it', async () => (await job('stop', 'watched')).status === 0, {
-    pollMs: 500,
-    explain: () => cluster.logs(),
-  });
+  await killServices(cluster.master);
+  await until('the new process listens', () => lastApiOf(cluster.master) !== api, { explain: () => cluster.logs() });
+  api = await waitForScheduler(cluster.master);
+  expect(await job('stop', 'watched')).toMatchObject({ status: 0 });
   expect((await run.done).status).toBe(143);
 });

@@ -3,6 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { type Cluster, type Daemon, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
+/** The interval for polling the HTTP API, in ms. A shorter one costs more CPU time than the work that is awaited. */
+export const API_POLL = { pollMs: 100 };
+
 export interface ServicesCluster extends Cluster {
   /** Of the API beside each master, in their order. */
   readonly apis: readonly string[];
@@ -50,6 +53,28 @@ export function servicesPid({ pid }: Pick<Daemon, 'pid'>): number | undefined {
     .find((each) => parentOf(each) === pid && textOf(each, 'cmdline').startsWith('mesoctl-services'));
 }
 
+export function waitForServicesPid(master: Pick<Daemon, 'pid'>): Promise<number> {
+  return until('the services process runs', () => servicesPid(master), API_POLL);
+}
+
+/** Kills the services process of a master and waits until the master has started another. */
+export async function killServices(master: Pick<Daemon, 'pid'>): Promise<void> {
+  const killed = await waitForServicesPid(master);
+  process.kill(killed, 'SIGKILL');
+  await until('another services process runs', () => ![undefined, killed].includes(servicesPid(master)), API_POLL);
+}
+
+/** Resolves with the API URL that `mesoctl services start` logs. */
+export function apiOfCommand(run: { readonly stderr: string }): Promise<string> {
+  const find = () => /"url":"([^"]+)","msg":"services are ready"/.exec(run.stderr)?.[1];
+  return until('services are ready', find, { explain: () => run.stderr });
+}
+
+/** The status and the start of the body with which the API rejects the role "hr" when masters have `--roles web`. */
+export function unlistedRoleError(id: string): string {
+  return `422 {"message":"${id} has role hr, which the masters do not list: give it one of *, web, or add hr to --roles of all masters"`;
+}
+
 function parentOf(pid: number): number | undefined {
   const stat = textOf(pid, 'stat');
   return stat === '' ? undefined : Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
@@ -82,27 +107,42 @@ export async function ask(
   body?: unknown,
   method = body === undefined ? 'GET' : 'POST',
 ): Promise<Response> {
-  return until(`${method} ${api}${path}`, async () => {
-    const response = await fetch(`${api}${path}`, {
-      method,
-      ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-      // These must not be sent twice for being slow: the second one would be refused.
-      signal: AbortSignal.timeout(method === 'POST' || method === 'DELETE' ? 40_000 : 5_000),
-    }).catch(() => undefined);
-    if (response === undefined || response.status >= 500) return undefined;
-    if (response.ok) return response;
-    throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`);
-  });
+  return until(
+    `${method} ${api}${path}`,
+    async () => {
+      const response = await fetch(`${api}${path}`, {
+        method,
+        ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
+        // These must not be sent twice for being slow: the second one would be refused.
+        signal: AbortSignal.timeout(method === 'POST' || method === 'DELETE' ? 40_000 : 5_000),
+      }).catch(() => undefined);
+      if (response === undefined || response.status >= 500) return undefined;
+      if (response.ok) return response;
+      throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`);
+    },
+    API_POLL,
+  );
+}
+
+/** Resolves when the services process of the master schedules, so that commands can use it. */
+export async function waitForScheduler(master: Daemon): Promise<string> {
+  const api = await apiBeside(master);
+  await (await ask(api, '/v2/apps')).arrayBuffer();
+  return api;
 }
 
 export const SLEEP = { cmd: 'sleep 1000', cpus: 0.01, mem: 32 };
 
 /** Resolves when `count` of its tasks run, and nothing is being deployed. */
 export function running(api: string, id: string, count: number): Promise<SeenApp> {
-  return until(`${count} tasks of ${id}`, async () => {
-    const { app } = (await (await ask(api, `/v2/apps${id}`)).json()) as { readonly app: SeenApp };
-    return app.tasksRunning === count && app.deployments.length === 0 ? app : undefined;
-  });
+  return until(
+    `${count} tasks of ${id}`,
+    async () => {
+      const { app } = (await (await ask(api, `/v2/apps${id}`)).json()) as { readonly app: SeenApp };
+      return app.tasksRunning === count && app.deployments.length === 0 ? app : undefined;
+    },
+    API_POLL,
+  );
 }
 
 /** What must not change when somebody else schedules: a task that was started again has another id. */

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { SchedulerClient } from '../../src/client/scheduler-client.js';
 import { Store, type StoreEvent } from '../../src/client/store.js';
-import { Emulator, scalar } from '../bench/emulator.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
+import { StoreFlood } from './store-flood.js';
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -106,17 +106,17 @@ describe('leases', () => {
     const dying = new AbortController();
     const key = { namespace: 'dying', name: 'leader' };
     const client = new OperatorClient({ masters: cluster.master.address });
-    // Taken, and never renewed.
+    const requestedMs = performance.now();
+    // This lease is never renewed.
     const { lease: old } = await client.callExtension({
       type: 'LEASE_TAKE',
       lease_take: { ...key, holder: 'a', ttl_ms: 2_000 },
     });
-    const takenMs = performance.now();
     const others = ['b', 'c'].map((holder) =>
       open('dying').lease('leader', { ...options, holder, signal: dying.signal }),
     );
     const next = await Promise.race(others);
-    expect(performance.now() - takenMs).toBeGreaterThanOrEqual(1_999);
+    expect(performance.now() - requestedMs).toBeGreaterThanOrEqual(1_999);
     expect(Number(next.id.split('/')[2])).toBeGreaterThan(Number(old?.token));
     const changes = [{ key: 'state', value: Buffer.from('old') }];
     const late = { namespace: 'dying', changes, lease: `dying/leader/${old?.token}` };
@@ -195,36 +195,9 @@ test('plain calls in JSON', async () => {
   client.close();
 });
 
-// Whether they are admitted more slowly is for test/bench/store.ts to measure.
-test('who writes too fast gets 429, and 1,000 agents are admitted meanwhile', async () => {
-  const agents = 1_000;
-  const master = cluster.master.address;
-  const emulator = new Emulator({ master, agents, agentsPerConnection: 50, resources: [scalar('cpus', 1)] });
-  // Each counts as 256 KiB and is sent in no time, so a busy machine is too fast as well.
-  const changes = Array.from({ length: 1_024 }, (_, at) => ({ key: `${at}`, delete: true }));
-  const body = JSON.stringify({ type: 'STORE_WRITE', store_write: { namespace: 'flood', changes } });
-  const answers = new Set<string>();
-  const write = async () => {
-    const headers = { 'Content-Type': 'application/json' };
-    const response = await fetch(`http://${master}/api/mesoctl/v1`, { method: 'POST', headers, body });
-    await response.arrayBuffer();
-    answers.add(`${response.status} ${response.headers.get('retry-after')}`);
-  };
-  const floodUntil = (what: string, holds: () => boolean) =>
-    until(
-      what,
-      async () => {
-        await Promise.all(Array.from({ length: 150 }, write));
-        return holds();
-      },
-      { deadlineMs: 100_000 },
-    );
-  try {
-    await floodUntil('a write is refused', () => answers.has('429 1'));
-    emulator.start();
-    await floodUntil('all agents are admitted', () => emulator.registered === agents);
-  } finally {
-    emulator.close();
-  }
-  expect([...answers].sort()).toEqual(['200 null', '429 1']);
-}, 240_000);
+// test/cluster/store-flood.test.ts also registers agents during the flood.
+test('a client that writes too fast gets 429 with Retry-After', async () => {
+  const flood = new StoreFlood(cluster.master.address);
+  await flood.until('a write is rejected', () => flood.responses.has('429 1'));
+  expect([...flood.responses].sort()).toEqual(['200 null', '429 1']);
+});

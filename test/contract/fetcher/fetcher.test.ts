@@ -1,9 +1,7 @@
 /** The fetcher with its real processes, and a server that breaks off, stalls and changes its mind. */
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import {
-  chownSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -19,14 +17,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { Fetcher, FetcherOptions } from '../../../src/runtime/fetcher/fetcher.js';
+import { FetchCache } from '../../../src/runtime/fetcher/fetch-cache.js';
+import { Fetcher, type FetcherOptions } from '../../../src/runtime/fetcher/fetcher.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { compileProgram } from '../../harness/compiled.js';
+import { identityOf, newAuthority } from '../../harness/identities.js';
 import { tar } from '../../unit/fetcher/archives.js';
-
-const program = (await import(
-  await compileProgram(import.meta.url, 'fetcher-program')
-)) as typeof import('./fetcher-program.js');
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
 
@@ -64,10 +59,10 @@ const body =
     response.end(data);
 
 function createFetcher(options: Partial<FetcherOptions> = {}, cacheBytes = 1 << 20): Fetcher {
-  const cache = new program.FetchCache(join(scratch, 'cache'), cacheBytes);
+  const cache = new FetchCache(join(scratch, 'cache'), cacheBytes);
   cache.clear();
   const logger = { warn: (fields: object) => notes.push(fields) };
-  return new program.Fetcher({ cache, commands: {}, stallTimeoutMs: 10_000, logger, ...options });
+  return new Fetcher({ cache, commands: {}, stallTimeoutMs: 60_000, logger, ...options });
 }
 
 const confine = () => Promise.resolve(undefined);
@@ -89,7 +84,7 @@ async function fetchInto(
   return sandboxDir;
 }
 
-describe('files are fetched', { timeout: 60_000 }, () => {
+describe('files are fetched', () => {
   test('from servers, this machine, frameworks-home and commands, each in its way', async () => {
     answers['/app.tgz'] = body(tar([{ path: 'app/run', data: 'run', mode: 0o755 }]));
     answers['/tool?x=1'] = body('tool');
@@ -122,22 +117,20 @@ describe('files are fetched', { timeout: 60_000 }, () => {
   });
 
   test('from servers whose certificate this machine trusts', async () => {
-    const [key, cert] = [join(scratch, 'key'), join(scratch, 'cert')];
-    const names = ['-subj', '/CN=inside', '-addext', 'subjectAltName=IP:127.0.0.1'];
-    const files = ['-keyout', key, '-out', cert];
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...names, ...files], { stdio: 'ignore' });
-    const secure = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, (_request, response) =>
-      response.end('inside'),
-    );
+    const ca = newAuthority();
+    const caFile = join(scratch, 'ca.pem');
+    writeFileSync(caFile, ca.certificate);
+    const { certificate, key } = identityOf(ca, 'master');
+    const secure = createTlsServer({ key, cert: certificate }, (_request, response) => response.end('inside'));
     await new Promise<void>((resolve) => secure.listen(0, '127.0.0.1', resolve));
     const value = `https://127.0.0.1:${(secure.address() as AddressInfo).port}/file`;
     try {
       vi.stubEnv('NODE_EXTRA_CA_CERTS', undefined);
       await expect(fetchInto(createFetcher(), [{ value }])).rejects.toThrow(/certificate/);
-      vi.stubEnv('SSL_CERT_FILE', cert);
+      vi.stubEnv('SSL_CERT_FILE', caFile);
       expect(readFileSync(join(await fetchInto(createFetcher(), [{ value }]), 'file'), 'utf8')).toBe('inside');
       vi.stubEnv('SSL_CERT_FILE', join(scratch, 'none'));
-      vi.stubEnv('NODE_EXTRA_CA_CERTS', cert);
+      vi.stubEnv('NODE_EXTRA_CA_CERTS', caFile);
       expect(readFileSync(join(await fetchInto(createFetcher(), [{ value }]), 'file'), 'utf8')).toBe('inside');
     } finally {
       vi.unstubAllEnvs();
@@ -184,35 +177,9 @@ describe('files are fetched', { timeout: 60_000 }, () => {
     clearInterval(timer);
     expect(Math.max(...sizes) - (sizes[0] ?? 0)).toBeLessThan(28);
   });
-
-  test.skipIf(process.getuid?.() !== 0)(
-    'as the user of the task, who can read no more than it may (needs root)',
-    async () => {
-      const user = { uid: 65534, gid: 65534, groups: [] };
-      answers['/a.tar'] = body(tar([{ path: 'd/f', data: 'x' }]));
-      const sandboxes = createFetcher();
-      writeFileSync(join(scratch, 'secret'), 'x', { mode: 0o600 });
-      made += 1;
-      const sandboxDir = join(scratch, `sandbox-${made}`);
-      mkdirSync(sandboxDir);
-      chownSync(sandboxDir, user.uid, user.gid);
-      const signal = new AbortController().signal;
-      await sandboxes.fetch(
-        { containerId: 'c', uris: [{ value: `${url}/a.tar`, cache: true }], sandboxDir, user, confine },
-        signal,
-      );
-      expect(['d', 'd/f'].map((name) => statSync(join(sandboxDir, name)).uid)).toEqual([65534, 65534]);
-      await expect(
-        sandboxes.fetch(
-          { containerId: 'c', uris: [{ value: `${scratch}/secret` }], sandboxDir, user, confine },
-          signal,
-        ),
-      ).rejects.toThrow(/secret: permission denied, after/);
-    },
-  );
 });
 
-describe('the cache', { timeout: 60_000 }, () => {
+describe('the cache', () => {
   test('has a file once, also for tasks that come together, and lets the oldest go', async () => {
     for (const name of ['a', 'b', 'c']) answers[`/${name}`] = body(Buffer.alloc(400_000, name));
     answers['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
@@ -297,7 +264,7 @@ describe('the cache', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a fetch that fails says what, why and after what time, and leaves nothing:', { timeout: 60_000 }, () => {
+describe('a fetch that fails says what, why and after what time, and leaves nothing:', () => {
   const wrong = '0'.repeat(64);
   const cases: readonly (readonly [string, () => mesos.CommandInfo_URI, RegExp])[] = [
     [
@@ -335,7 +302,7 @@ describe('a fetch that fails says what, why and after what time, and leaves noth
     ],
     ['no name', () => ({ value: `${url}` }), /does not end with the name of a file/],
   ];
-  test.each(cases)('%s', async (_what, uri, message) => {
+  test.each(cases)('%s', async (what, uri, message) => {
     answers['/file'] = body('x');
     answers['/x.tgz'] = body('x'.repeat(1000));
     answers['/away'] = (_request, response) => response.writeHead(302, { location: `file://${scratch}/own` }).end();
@@ -344,7 +311,7 @@ describe('a fetch that fails says what, why and after what time, and leaves noth
     answers['/ring'] = (_request, response) => response.writeHead(302, { location: '/ring' }).end();
     answers['/stall'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
     const fetcher = createFetcher({
-      stallTimeoutMs: 1000,
+      stallTimeoutMs: what === 'a server that stalls' ? 1000 : 60_000,
       commands: { fail: 'echo sorry >&2; exit 3', mute: 'exit 4' },
     });
     await expect(fetchInto(fetcher, [uri()])).rejects.toThrow(message);

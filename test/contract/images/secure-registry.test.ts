@@ -1,10 +1,10 @@
 /** Registries that speak TLS: whose certificate counts, and where they cannot lead. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { collect, FakeRegistry, type TlsFiles } from '../../unit/images/fake-registry.js';
+import { identityOf, newAuthority } from '../../harness/identities.js';
+import { collect, FakeRegistry } from '../../unit/images/fake-registry.js';
 
 const { signal } = new AbortController();
 let scratch: string;
@@ -21,16 +21,14 @@ afterEach(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-function makeCertificate(name: string): TlsFiles {
-  const [key, cert] = [join(scratch, `${name}.key`), join(scratch, name)];
-  const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1'];
-  const files = ['-keyout', key, '-out', cert];
-  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, ...files], { stdio: 'ignore' });
-  return { key: readFileSync(key), cert: readFileSync(cert) };
-}
-
-async function startSecure(name: string): Promise<FakeRegistry> {
-  const registry = await FakeRegistry.start(makeCertificate(name));
+async function startSecure({
+  certificate,
+  key,
+}: {
+  readonly certificate: string;
+  readonly key: string;
+}): Promise<FakeRegistry> {
+  const registry = await FakeRegistry.start({ key: Buffer.from(key), cert: Buffer.from(certificate) });
   secure.push(registry);
   return registry;
 }
@@ -39,7 +37,10 @@ async function startSecure(name: string): Promise<FakeRegistry> {
 test('a secure registry is trusted by its certificate, and leads to secure places only', async () => {
   vi.stubEnv('NODE_EXTRA_CA_CERTS', undefined);
   vi.stubEnv('SSL_CERT_FILE', join(scratch, 'known'));
-  const [known, unknown] = [await startSecure('known'), await startSecure('unknown')];
+  const ca = newAuthority();
+  writeFileSync(join(scratch, 'known'), ca.certificate);
+  const known = await startSecure(identityOf(ca, 'master'));
+  const unknown = await startSecure(identityOf(newAuthority(), 'master'));
   const { config, digest, layers } = known.putImage('web', 'latest');
   const from = ({ name }: FakeRegistry) => open.open('web', { defaultRegistry: `https://${name}` });
 
@@ -49,7 +50,7 @@ test('a secure registry is trusted by its certificate, and leads to secure place
   expect(await collect(source.openLayer(found.layers[0] ?? { diffId: '' }, signal))).toEqual(layers[0]?.bytes);
 
   await expect(from(unknown).resolve(signal)).rejects.toMatchObject({
-    message: `cannot be had: this machine does not trust the certificate of ${unknown.name} (DEPTH_ZERO_SELF_SIGNED_CERT)`,
+    message: `cannot be had: this machine does not trust the certificate of ${unknown.name} (UNABLE_TO_VERIFY_LEAF_SIGNATURE)`,
     remedy: expect.stringContaining('update-ca-certificates'),
   });
   await expect(from(open).resolve(signal)).rejects.toMatchObject({

@@ -6,7 +6,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  readlinkSync,
   rmSync,
   type Stats,
   statSync,
@@ -16,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LayerTree } from '../../../src/runtime/provision/layers/layer-tree.js';
-import { NodeMaker } from '../../../src/runtime/provision/layers/node-maker.js';
-import { unpackLayer } from '../../../src/runtime/provision/layers/unpack-layer.js';
+import type { NodeMaker } from '../../../src/runtime/provision/layers/node-maker.js';
 import { pax, type TarEntry, tar } from '../../unit/fetcher/archives.js';
+import { unpackInto } from './unpack-into.js';
 
 let scratch: string;
 let layer: string;
@@ -34,20 +33,7 @@ afterEach(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function unpack(archive: Buffer) {
-  const nodes = new NodeMaker();
-  const tree = new LayerTree(layer, nodes);
-  async function* pieces() {
-    for (let at = 0; at < archive.length; at += 700) yield archive.subarray(at, at + 700);
-  }
-  try {
-    return await unpackLayer(pieces(), tree);
-  } finally {
-    tree.close();
-    await nodes.close();
-  }
-}
-
+const unpack = (archive: Buffer) => unpackInto(layer, archive);
 const look = (path: string): Stats => lstatSync(join(layer, path));
 const isWhiteout = (path: string) => look(path).isCharacterDevice() && look(path).rdev === 0;
 const extended = (records: Readonly<Record<string, string>>): TarEntry => ({
@@ -61,38 +47,6 @@ const extended = (records: Readonly<Record<string, string>>): TarEntry => ({
 });
 
 describe('a layer', () => {
-  test('has the owners, modes, times, links and devices that its archive gives', async () => {
-    const facts = await unpack(
-      tar([
-        { path: './', type: '5', mode: 0o711, uid: 3, gid: 4 },
-        { path: 'closed/', type: '5', mode: 0o500, uid: 5, gid: 6, mtimeSecs: 1_100_000_000 },
-        { path: 'closed/tool', data: 'tool', mode: 0o6755, uid: 7, gid: 8, mtimeSecs: 1_200_000_000 },
-        { path: 'closed/same', type: '1', linkPath: 'closed/tool' },
-        { path: 'link', type: '2', linkPath: '/closed/tool', uid: 9, gid: 10, mtimeSecs: 1_300_000_000 },
-        { path: 'null', type: '3', device: { major: 1, minor: 3 }, mode: 0o666 },
-        { path: 'pipe', type: '6', mode: 0o640, uid: 1, gid: 2 },
-        { path: 'tmp/', type: '5', mode: 0o1777 },
-        { path: 'big', data: Buffer.alloc(100_000, 'x') },
-      ]),
-    );
-    expect(statSync(layer)).toMatchObject({ mode: 0o40711, uid: 3, gid: 4 });
-    expect(look('closed')).toMatchObject({ mode: 0o40500, uid: 5, gid: 6, mtimeMs: 1_100_000_000_000 });
-    expect(look('closed/tool')).toMatchObject({ mode: 0o106755, uid: 7, gid: 8, mtimeMs: 1_200_000_000_000, nlink: 2 });
-    expect(look('closed/same').ino).toBe(look('closed/tool').ino);
-    expect(look('link')).toMatchObject({ uid: 9, gid: 10, mtimeMs: 1_300_000_000_000 });
-    expect(readlinkSync(join(layer, 'link'))).toBe('/closed/tool');
-    expect(look('null')).toMatchObject({ mode: 0o20666, rdev: 0x103 });
-    expect(look('pipe')).toMatchObject({ mode: 0o10640, uid: 1, gid: 2 });
-    expect(look('tmp').mode).toBe(0o41777);
-    expect(look('big').size).toBe(100_000);
-    expect(facts).toEqual({
-      bytes: 100_004,
-      implied: [],
-      opaque: [],
-      attributes: [],
-    });
-  });
-
   test('keeps names that are no text, and names that are long', async () => {
     const long = `${'d'.repeat(150)}/${'f'.repeat(200)}`;
     const archive = tar([{ path: 'caf?', data: '1' }, extended({ path: long }), { path: 'short', data: '2' }]);

@@ -3,6 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type RaftTiming } from '../../../src/raft/core/options.js';
 import type { RaftSettings } from '../../../src/raft/node/settings.js';
 import { freePorts } from '../../harness/cluster.mjs';
@@ -19,6 +20,7 @@ export class MemberProcess {
   readonly #child: ChildProcess;
   readonly messages: FromMember[] = [];
   readonly exited: Promise<{ readonly code: number | null; readonly signal: NodeJS.Signals | null }>;
+  readonly #pending = new Map<number, (response: FromMember) => void>();
   #lastId = 0;
 
   constructor(
@@ -27,7 +29,10 @@ export class MemberProcess {
     readonly file: string,
   ) {
     this.#child = fork(PROGRAM, [JSON.stringify(settings), file], { execArgv: [] });
-    this.#child.on('message', (message: FromMember) => this.messages.push(message));
+    this.#child.on('message', (message: FromMember) => {
+      this.messages.push(message);
+      if ('id' in message) this.#pending.get(message.id)?.(message);
+    });
     this.exited = new Promise((resolve) => this.#child.once('exit', (code, signal) => resolve({ code, signal })));
   }
 
@@ -61,16 +66,24 @@ export class MemberProcess {
   async ask(question: Question, deadlineMs = ANSWER_DEADLINE_MS): Promise<FromMember> {
     this.#lastId += 1;
     const id = this.#lastId;
-    this.#child.send({ ...question, id });
-    return until(
-      `${this.name} answers ${question.kind}`,
-      () => {
-        const answer = this.messages.find((message) => 'id' in message && message.id === id);
-        if (answer === undefined && !this.isRunning) throw new Error(`${this.name} has ended`);
-        return answer;
-      },
-      { deadlineMs, pollMs: 2, explain: () => JSON.stringify(this.messages.slice(-10)) },
-    );
+    let timer: NodeJS.Timeout | undefined;
+    try {
+      return await new Promise((resolve, reject) => {
+        const fail = (cause: string) =>
+          reject(
+            new Error(
+              `${this.name} did not respond to ${question.kind}: ${cause}\n${JSON.stringify(this.messages.slice(-10))}`,
+            ),
+          );
+        this.#pending.set(id, resolve);
+        timer = setTimeout(fail, deadlineMs, `timeout of ${deadlineMs} ms`);
+        void this.exited.then(() => fail('the process exited'));
+        this.#child.send({ ...question, id }, (error) => error && fail(error.message));
+      });
+    } finally {
+      clearTimeout(timer);
+      this.#pending.delete(id);
+    }
   }
 
   /** Its answer, which must be no failure. */
@@ -186,4 +199,25 @@ export class MemberGroup {
     await Promise.all([...this.members.values()].map(({ exited }) => exited));
     rmSync(this.directory, { recursive: true, force: true });
   }
+}
+
+/** Returns an empty group that is stopped when the current test finishes. */
+export function createGroup(): MemberGroup {
+  const group = new MemberGroup();
+  onTestFinished(() => group.stop());
+  return group;
+}
+
+/** Bootstraps a group for the current test and waits for its leader. */
+export async function startGroup(count: number): Promise<MemberGroup> {
+  const group = createGroup();
+  await group.start(count);
+  await group.leader();
+  return group;
+}
+
+/** Reads the keys and values of the state machine through the leader. */
+export async function stateOf(leader: MemberProcess): Promise<Record<string, string>> {
+  const response = await leader.must({ kind: 'read' });
+  return response.kind === 'state' ? (JSON.parse(response.state) as Record<string, string>) : {};
 }

@@ -32,9 +32,9 @@ const member = new RaftMember({
   },
 });
 
+/** Blocks the main thread without using CPU time. */
 function block(ms: number): void {
-  const until = performance.now() + ms;
-  while (performance.now() < until);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 async function answer(message: ToMember): Promise<void> {

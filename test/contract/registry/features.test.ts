@@ -13,7 +13,8 @@ import { RaftMember } from '../../../src/raft/node/raft-member.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 import { SoloRegistry } from './solo-registry.js';
 
-const registryModules = new URL('../../../src/daemon/master/registry/open-raft.ts', import.meta.url).href;
+/** `openWorker` finds the compiled log worker next to this path. */
+const registryModules = new URL('../../../dist/daemon/master/registry/open-raft.js', import.meta.url).href;
 
 const directories: string[] = [];
 const closing: { close(): Promise<void> }[] = [];

@@ -3,6 +3,7 @@
 // Usage: node durable-scheduler.mjs MASTER_URL LOG_FILE TASKS_FILE
 // Lines: {kind: framework, id} | {kind: launch, taskId, agentId} | {kind: status, taskId, state, uuid, message, source, reason}
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
 
@@ -28,7 +29,7 @@ const isOver = (taskId) =>
 function frameworkInfo() {
   const known = remembered.find((line) => line.kind === 'framework');
   return {
-    user: 'root',
+    user: userInfo().username,
     name: 'durable',
     failover_timeout: 3600,
     checkpoint: true,

@@ -1,0 +1,66 @@
+/** Apps in a secured cluster, through the HTTP API and through the command line. */
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Daemon } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
+import { SecuredCluster } from '../harness/secured-cluster.js';
+import { CommandHost } from './cli-process.js';
+import { API_POLL, apiBeside, killServices, type SeenTask, SLEEP } from './services-fixture.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
+
+let secured: SecuredCluster;
+let asOps: { readonly authorization: string };
+
+/** Repeats the request until the API responds with a status below 500. */
+function requestApi(path: string, options: Parameters<SecuredCluster['ask']>[2] = {}) {
+  return until(
+    `a response to ${path}`,
+    async () => {
+      const port = Number(new URL(await apiBeside(secured.master)).port);
+      const at = { ip: '127.0.0.1', kind: 'master', port } as Daemon;
+      const response = await secured.ask(at, path, options).catch(() => undefined);
+      return response !== undefined && response.status < 500 ? response : undefined;
+    },
+    API_POLL,
+  );
+}
+
+beforeAll(async () => {
+  secured = await SecuredCluster.start({ masterArgs: ['--services', '--services-port', '0'] });
+  const { authorization } = await secured.accessOf({ name: 'ops', level: 'OPERATE' });
+  asOps = { authorization: authorization?.() ?? '' };
+  await requestApi('/v2/apps', asOps);
+});
+
+afterAll(() => secured?.stop());
+
+test('the owner of a master runs and deletes an app through the admin socket', async () => {
+  const { address, workDir } = secured.master;
+  const asOwner = { MESOCTL_MASTER: address, MESOCTL_ADMIN_SOCKET: join(workDir, 'security/admin.sock') };
+  expect(await mesoctl(['app', 'list'], asOwner)).toMatchObject({ status: 0 });
+  const run = await mesoctl(['app', 'run', 'safe', '--', 'echo in; sleep 1000'], asOwner);
+  expect(run).toMatchObject({ status: 0, stderr: expect.stringContaining('safe runs on ') });
+  expect((await mesoctl(['app', 'delete', 'safe'], asOwner)).status).toBe(0);
+});
+
+test('only an authorized client runs an app, and its task survives a kill of the services process', async () => {
+  expect((await requestApi('/v2/apps')).status).toBe(401);
+  expect((await requestApi('/v2/apps', { ...asOps, body: { ...SLEEP, id: '/web' } })).status).toBe(201);
+  const ids = () =>
+    until(
+      'the task runs',
+      async () => {
+        const { tasks } = JSON.parse((await requestApi('/v2/tasks', asOps)).text) as {
+          readonly tasks: readonly SeenTask[];
+        };
+        return tasks[0]?.state === 'TASK_RUNNING' && tasks.map(({ id }) => id);
+      },
+      API_POLL,
+    );
+  const before = await ids();
+  await killServices(secured.master);
+  expect(await ids()).toEqual(before);
+});

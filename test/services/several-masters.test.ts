@@ -1,0 +1,137 @@
+/**
+ * Apps in a cluster of three masters, while masters, agents and the scheduling process fail.
+ * @duration 50s
+ */
+import { afterEach, expect, test } from 'vitest';
+import { OperatorClient } from '../../src/client/operator-client.js';
+import { Store } from '../../src/client/store.js';
+import {
+  API_POLL,
+  ask,
+  idsOf,
+  lastApiOf,
+  running,
+  type SeenApp,
+  type ServicesCluster,
+  SLEEP,
+  startServicesCluster,
+  waitForServicesPid,
+} from '../e2e/services-fixture.js';
+import { isAlive, until } from '../harness/process.mjs';
+
+let cluster: ServicesCluster | undefined;
+afterEach(async () => {
+  await cluster?.stop();
+  cluster = undefined;
+});
+
+test('all masters return the same apps, and tasks survive the loss of the scheduler together with its master', async () => {
+  cluster = await startServicesCluster({ masters: 3 });
+  const { apis, masters } = cluster;
+  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
+  const before = idsOf(await running(apis[0] ?? '', '/web', 2));
+
+  const answers = await Promise.all(apis.map((api) => ask(api, '/v2/apps')));
+  const leaders = new Set(answers.map(({ headers }) => headers.get('x-marathon-leader')));
+  expect([leaders.size, answers.filter(({ headers }) => headers.has('x-marathon-via')).length]).toEqual([1, 2]);
+  expect(new Set(await Promise.all(answers.map((answer) => answer.text()))).size).toBe(1);
+
+  const [leader] = leaders;
+  const at = apis.indexOf(leader ?? '');
+  await masters[at]?.kill();
+  const other = apis.find((api) => api !== leader) ?? '';
+  expect(idsOf(await running(other, '/web', 2))).toEqual(before);
+});
+
+test('replaces the tasks of a machine with the leader and an agent without waiting for the reregistration timeout', async () => {
+  const silence = ['--agent-ping-timeout', '1secs', '--max-agent-ping-timeouts', '5'];
+  cluster = await startServicesCluster({ masters: 3, agents: 3, masterArgs: silence });
+  const { agents, apis, masters } = cluster;
+  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 6 });
+  const before = idsOf(await running(apis[0] ?? '', '/web', 6));
+  const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
+  const { master: leader } = await client.members();
+  const at = masters.findIndex(({ port }) => port === leader.port);
+  const [task] = (await client.getTasks()).tasks ?? [];
+  const host = (await client.getAgents()).find(({ agent_info: { id } }) => id?.value === task?.agent_id.value);
+  const agent = agents.find(({ port }) => port === host?.agent_info.port);
+  await Promise.all([masters[at]?.kill(), agent?.kill()]);
+  const other = apis.find((_, each) => each !== at) ?? '';
+  const after = await until(
+    'as many as before, none of them on the lost agent',
+    async () => {
+      const app = await running(other, '/web', 6);
+      const { tasks = [] } = await client.getTasks();
+      const there = new Set((await client.getAgents()).map(({ agent_info }) => agent_info.id?.value));
+      return (
+        tasks.filter(({ agent_id, state }) => state === 'TASK_RUNNING' && there.has(agent_id.value)).length === 6 &&
+        idsOf(app)
+      );
+    },
+    API_POLL,
+  );
+  client.close();
+  expect(after).not.toEqual(before);
+});
+
+test('the same scheduler finishes a rolling update across a change of the leading master', async () => {
+  cluster = await startServicesCluster({ masters: 3 });
+  const { apis, masters } = cluster;
+  const [api = ''] = apis;
+  await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4 });
+  const before = idsOf(await running(api, '/web', 4));
+  const leader = (await ask(api, '/v2/apps')).headers.get('x-marathon-leader');
+  // Instances are replaced one at a time.
+  const upgradeStrategy = { minimumHealthCapacity: 1, maximumOverCapacity: 0.25 };
+  await ask(api, '/v2/apps/web', { cmd: 'sleep 2000', upgradeStrategy }, 'PUT');
+  await until('half of the update', async () => {
+    const { app } = (await (await ask(api, '/v2/apps/web')).json()) as { readonly app: SeenApp };
+    return idsOf(app).some((id) => !before.includes(id));
+  });
+  const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
+  const { members } = await client.members();
+  const next = members.members?.find((member) => !member.leader)?.name;
+  await client.changeMembers({ type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name: next } });
+  const after = await until('the end of the update', async () => {
+    const ids = idsOf(await running(api, '/web', 4));
+    return ids.every((id) => !before.includes(id)) && ids;
+  });
+  const { completed_tasks: completed = [], tasks = [] } = await client.getTasks();
+  client.close();
+  // Nothing of the new version was started twice.
+  const started = [...completed, ...tasks].map(({ task_id: { value } }) => value);
+  expect(started.filter((id) => !before.includes(id)).sort()).toEqual(after);
+  expect((await ask(api, '/v2/apps')).headers.get('x-marathon-leader')).toBe(leader);
+});
+
+test('a stopped scheduler is replaced, and only forwards requests after it continues', async () => {
+  cluster = await startServicesCluster({ masters: 3 });
+  const { apis, masters } = cluster;
+  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
+  const before = idsOf(await running(apis[0] ?? '', '/web', 2));
+  const leader = (await ask(apis[0] ?? '', '/v2/apps')).headers.get('x-marathon-leader') ?? '';
+  const master = masters[apis.indexOf(leader)];
+  const pid = await waitForServicesPid(master ?? { pid: 0 });
+  process.kill(pid, 'SIGSTOP');
+  const store = new Store({ masters: masters.map(({ address }) => address).join(), namespace: 'services' });
+  const value = new URL(leader).host;
+  await until(
+    'another process schedules',
+    async () => ![undefined, value].includes((await store.holderOf('scheduler'))?.value),
+    API_POLL,
+  );
+  const other = apis.find((api) => api !== leader) ?? '';
+  await ask(other, '/v2/apps/web?force=true', { instances: 3 }, 'PUT');
+  const after = idsOf(await running(other, '/web', 3));
+  const newer = (await store.holderOf('scheduler'))?.value;
+  if (isAlive(pid)) process.kill(pid, 'SIGCONT');
+  // On a slow machine its master has replaced it by now, and the new process has another port.
+  const woken = await until('the process forwards requests', async () => {
+    const api = master && lastApiOf(master);
+    const answer = await fetch(`${api}/v2/apps`, { signal: AbortSignal.timeout(5_000) }).catch(() => undefined);
+    return answer?.headers.get('x-marathon-leader') === `http://${newer}` ? api : undefined;
+  });
+  expect(idsOf(await running(woken, '/web', 3))).toEqual(after);
+  expect(after).toEqual(expect.arrayContaining([...before]));
+  store.close();
+});
