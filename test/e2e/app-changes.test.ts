@@ -1,10 +1,20 @@
-/** Commands that change a running app: `app set`, `history`, `exec`, and the control of a rollout. */
+/** Commands that change a running app: `app set`, `history`, `exec`, the control of a rollout, and maintenance. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { AppReport } from '../../src/services/http/reports.js';
+import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { CliRun, CommandHost } from './cli-process.js';
-import { type ServicesCluster, startServicesCluster, waitForScheduler } from './services-fixture.js';
+import {
+  API_POLL,
+  ask,
+  running,
+  type ServicesCluster,
+  SLEEP,
+  startServicesCluster,
+  waitForScheduler,
+} from './services-fixture.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;
@@ -84,4 +94,37 @@ test.concurrent('a canary rollout waits until it is promoted or aborted, and a f
   const { stdout } = await app('show', 'careful', '--json');
   expect(JSON.parse(stdout)).toMatchObject({ ready: 2, rollout: 'returned' });
   expect(await step('delete')).toBe('0 careful is deleted, 2 instances ended.\n');
+});
+
+// This test comes last because it schedules maintenance for the only agent.
+test('why app explains that an instance on an agent with planned maintenance cannot be replaced', async () => {
+  const run = (...args: string[]) => mesoctl(args, { MESOCTL_MASTER: cluster.master.address });
+  const [api = ''] = cluster.apis;
+  await ask(api, '/v2/apps', { id: '/lonely', ...SLEEP });
+  await running(api, '/lonely', 1);
+  const [agent] = JSON.parse((await run('agent', 'list', '--json')).stdout);
+  const planned = await run('maintenance', 'schedule', agent.id, '--start', 'in 9m');
+  expect(planned.status, planned.stderr).toBe(0);
+  // The scheduler reads the maintenance schedule every 15 s.
+  await until(
+    'a replacement waits',
+    async () => {
+      const { wait } = (await (await ask(api, '/mesoctl/v1/apps/lonely')).json()) as AppReport;
+      return wait !== undefined;
+    },
+    { deadlineMs: 60_000, pollMs: 250 },
+  );
+  const explanation = await until(
+    'why mentions the maintenance',
+    async () => {
+      const { stdout } = await run('why', 'app', 'lonely');
+      return stdout.includes('go into maintenance') ? stdout : undefined;
+    },
+    API_POLL,
+  );
+  expect(explanation).toMatch(
+    /^1 instance of lonely waits for an agent\. Maintenance from .* on ends 1 instance, replaced or not\. /,
+  );
+  expect(explanation).toContain('First: Make room on an agent that stays');
+  expect(explanation).not.toContain('REVIVE');
 });
