@@ -10,7 +10,7 @@ import { readOwnTls, securePortOf } from '../../src/daemon/security/own-tls.js';
 import { createHttpServer, listen } from '../../src/net/listen.js';
 import { peerOf } from '../../src/net/peer.js';
 import type { SecurePort } from '../../src/net/secure-port.js';
-import { hasOpenssl, identityOf, newAuthority, ringOf } from '../harness/identities.js';
+import { identityOf, newAuthority, ringOf } from '../harness/identities.js';
 import { silentLogger } from '../unit/http/fixture.js';
 
 const authority = newAuthority();
@@ -52,7 +52,7 @@ function sClient(port: number, ...options: readonly string[]): Promise<string> {
   });
 }
 
-describe.skipIf(!hasOpenssl)('openssl s_client (needs the program openssl)', () => {
+describe('openssl s_client', () => {
   it('is shown a certificate that it can verify, in both versions', async () => {
     const port = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
     const trusted = [
