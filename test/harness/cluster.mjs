@@ -11,6 +11,9 @@ import { mesoctlPath, readReadyFile, StartedProcess, sweep, until } from './proc
 const READY_DEADLINE_MS = 60_000;
 const REDUCED_ISOLATION =
   'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts,namespaces/cgroup';
+/** Without a delegated cgroup, an agent can track the processes of a container only with a pid namespace. */
+const UNPRIVILEGED_ISOLATION =
+  'posix/cpu,posix/mem,namespaces/user,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts';
 
 /** Controllers of the pure cgroup v2 tree of this machine; empty where the tree is hybrid or missing. */
 export function cgroupV2Controllers() {
@@ -20,10 +23,10 @@ export function cgroupV2Controllers() {
 
 /**
  * The strongest --isolation value that works here without asking the daemon: undefined (its default) where cgroup v2
- * has the controllers and we are root, namespaces with accounting where we are root, plain accounting otherwise.
+ * has the controllers and we are root, namespaces with accounting where we are root, a user namespace with accounting otherwise.
  */
 export function testIsolation() {
-  if (process.getuid?.() !== 0) return 'posix/cpu,posix/mem';
+  if (process.getuid?.() !== 0) return UNPRIVILEGED_ISOLATION;
   const controllers = cgroupV2Controllers();
   return ['cpu', 'memory', 'pids'].every((name) => controllers.includes(name)) ? undefined : REDUCED_ISOLATION;
 }
