@@ -1,25 +1,23 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { commitSeed } from './test/harness/commit-seed.js';
-import { foldersOf, TIERS } from './test/tiers.mjs';
+import { EXCLUSIVE_KINDS, foldersOf, TIERS } from './test/tiers.mjs';
 import { compiledWorkers } from './tools/test/compiled-workers.mjs';
 import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
 import { NO_RERUN_TAG } from './tools/test/results.mjs';
 import { TierSequencer } from './tools/test/sequencer.mjs';
 
-/** A file that replaces a module (`vi.mock`) needs a worker of its own. Its name ends in .mocked.test.ts. */
-const MOCKED = '**/*.mocked.test.ts';
-
 function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration {
-  const isMocked = tier.name === 'mocked';
+  const pattern = tier.kind === undefined ? '*.test.{ts,tsx}' : `*.${tier.kind}.test.ts`;
   return {
     extends: true,
     test: {
       name: tier.name,
-      include: foldersOf(tier).map((folder) => `${folder}${isMocked ? MOCKED : '**/*.test.{ts,tsx}'}`),
-      exclude: isMocked ? [] : [MOCKED],
-      // Files of one tier share a worker, which then loads each source module only once.
-      isolate: isMocked || tier.hasPrivateNetwork === true,
+      include: foldersOf(tier).map((folder) => `${folder}**/${pattern}`),
+      exclude: tier.kind === undefined ? EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`) : [],
+      env: tier.env ?? {},
+      // Files of one tier share a worker, which then loads each source module only once. `vi.mock` needs a new one.
+      isolate: tier.kind === 'mocked' || tier.hasPrivateNetwork === true,
       pool: tier.hasPrivateNetwork === true ? privateNetworkPool : 'forks',
     },
   };

@@ -6,6 +6,8 @@
  * @property {string} name
  * @property {string} summary
  * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
+ * @property {string} [kind] The tier takes only the files named *.KIND.test.ts.
+ * @property {Record<string, string>} [env] Environment variables of the tier's workers.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
  * @property {string[]} [sources] Path prefixes of the code that the tier exists to test. A change there selects it in CI.
@@ -15,17 +17,25 @@
  * @property {boolean} [hasPrivateNetwork] Each test file runs in a new network namespace.
  */
 
+const UNIT_FOLDERS = ['unit', 'golden', 'sim'];
+
 /** The tiers of `npm test`. They need only what the README lists. @type {Tier[]} */
 export const DEFAULT_TIERS = [
   { name: 'e2e', summary: 'real daemons and commands on loopback', folders: ['e2e', 'contract', 'harness'] },
   {
     name: 'unit',
-    summary: 'unit, property and golden tests, and the simulation of services',
-    folders: ['unit', 'golden', 'sim'],
+    summary: 'unit, property and golden tests, and samples of the simulations',
+    folders: UNIT_FOLDERS,
     hasLongForm: true,
     isNeverRerun: true,
   },
-  { name: 'mocked', summary: 'unit tests that replace a module with vi.mock', folders: ['unit'], isNeverRerun: true },
+  {
+    name: 'mocked',
+    summary: 'unit tests that replace a module with vi.mock',
+    folders: ['unit'],
+    kind: 'mocked',
+    isNeverRerun: true,
+  },
 ];
 
 const GO = ['golang-go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protobuf-dev'];
@@ -39,7 +49,7 @@ export const SYSTEM_TIERS = [
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
       ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins'],
-      ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs'],
+      ...['busybox-static', 'lxc', 'docker-registry', 'openssl', 'e2fsprogs'],
     ],
     sources: ['src/runtime/', 'src/daemon/agent/'],
     seconds: 200,
@@ -69,10 +79,22 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'simulation',
-    summary: 'Raft under simulated faults, and the allocator against its reference',
-    sources: ['src/raft/core/', 'src/offers/', 'test/sim/', 'test/reference/'],
-    seconds: 90,
+    summary: 'Raft, services and the allocator in long simulations, and the bugs that these must find',
+    folders: UNIT_FOLDERS,
+    kind: 'slow',
+    sources: ['src/raft/core/', 'src/offers/', 'src/simulator/', 'src/services/core/', 'test/sim/', 'test/reference/'],
+    seconds: 130,
     hasLongForm: true,
+    isNeverRerun: true,
+  },
+  {
+    name: 'properties',
+    summary: 'the property tests of the unit tier, with ten times their CPU time budget',
+    folders: UNIT_FOLDERS,
+    kind: 'prop',
+    env: { MESOCTL_RANDOM_BUDGET_MS: '3000' },
+    sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
+    seconds: 90,
     isNeverRerun: true,
   },
   {
@@ -127,7 +149,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'interop',
     summary: 'third-party clients: mesos-go, Marathon clients, Prometheus, dig, OpenSSL',
-    needs: [...GO, ...DOCKER, 'prometheus', 'python3-marathon', 'bind9-dnsutils', 'openssl', 'curl'],
+    needs: [...GO, ...DOCKER, 'prometheus', 'python3-marathon', 'bind9-dnsutils', 'openssl', 'curl', 'wget'],
     sources: [
       'src/wire/',
       'src/http/',
@@ -195,4 +217,13 @@ export const TIERS = [...DEFAULT_TIERS, ...SYSTEM_TIERS];
 /** Returns the folders of a tier's test files, relative to the project root. */
 export function foldersOf({ name, folders = [name] }) {
   return folders.map((folder) => `test/${folder}/`);
+}
+
+/** Files of these kinds belong only to the tier of that kind. A *.prop.test.ts file is in the unit tier as well. */
+export const EXCLUSIVE_KINDS = ['mocked', 'slow'];
+
+/** Returns whether a file in one of the tier's folders is a test file of the tier. */
+export function isFileOf({ kind }, path) {
+  const hasKind = (name) => path.endsWith(`.${name}.test.ts`);
+  return kind === undefined ? /\.test\.tsx?$/.test(path) && !EXCLUSIVE_KINDS.some(hasKind) : hasKind(kind);
 }

@@ -9,6 +9,7 @@ import { findRemedies } from './test/prerequisites.mjs';
 import { countResults } from './test/results.mjs';
 import { runTiers } from './test/run-tiers.mjs';
 import { formatSummary } from './test/summary.mjs';
+import { testFilesOf } from './test/tier-files.mjs';
 
 const root = join(import.meta.dirname, '..');
 
@@ -49,21 +50,22 @@ function parseCommandLine() {
   }
 }
 
-/** A name selects a tier of this command. A path that starts with a tier's folder selects that tier of any command. */
+/** Each word is the name of a tier, or else a part of a file path. */
 function selectTiers(available, words) {
   const filters = words.filter((word) => !TIERS.some(({ name }) => name === word));
   const named = TIERS.filter(({ name }) => words.includes(name));
   const foreign = named.find((tier) => !available.includes(tier));
-  if (foreign !== undefined)
-    exitWithUsage(
-      `This command has no tier "${foreign.name}". Its tiers: ${available.map(({ name }) => name).join(', ')}.`,
-    );
-  if (named.length > 0) return { tiers: named, filters };
-  const ownersOf = (filter) =>
-    TIERS.filter((tier) => foldersOf(tier).some((folder) => `${filter}/`.startsWith(folder)));
-  const owners = filters.map(ownersOf);
-  const isByFolder = filters.length > 0 && owners.every(({ length }) => length > 0);
-  return { tiers: isByFolder ? [...new Set(owners.flat())] : available, filters };
+  if (foreign !== undefined) exitWithUsage(`This command has no tier "${foreign.name}". ${describeTiers(available)}`);
+  if (named.length > 0 || filters.length === 0) return { tiers: named.length > 0 ? named : available, filters };
+  // Tiers without a matching file are left out, so that their missing prerequisites are not reported.
+  const hasMatch = (tier) => testFilesOf(tier).some((path) => filters.some((filter) => path.includes(filter)));
+  const own = available.filter(hasMatch);
+  // A path may name a file of another command, such as `npm test -- test/web`.
+  return { tiers: own.length > 0 ? own : TIERS.filter(hasMatch), filters };
+}
+
+function describeTiers(tiers) {
+  return `Its tiers are ${tiers.map(({ name }) => name).join(', ')}.`;
 }
 
 function remediesFor({ needs = [], longNeeds = [] }) {
@@ -125,9 +127,8 @@ for (const batch of values.long ? runnable.map((tier) => [tier]) : [runnable].fi
 
 if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(files));
 const { passed, failed, skipped } = countResults(files);
-if (passed + failed + skipped === 0)
-  exitWithUsage(`No test matches. The tiers of this command: ${available.map(({ name }) => name).join(', ')}.`);
-const elapsedSeconds = (performance.now() - startedMs) / 1000;
-const summary = formatSummary(files, { elapsedSeconds, isVerbose: values.verbose });
+if (passed + failed + skipped === 0) exitWithUsage(`No test of this command matches. ${describeTiers(available)}`);
+console.log(`Finished in ${((performance.now() - startedMs) / 1000).toFixed(0)} s.`);
+const summary = formatSummary(files, { isVerbose: values.verbose });
 // Vitest can leave handles open, and sets an exit code for failures that the rerun has since cleared.
 process.stdout.write(`${summary.join('\n')}\n`, () => process.exit(failed > 0 || passed === 0 ? 1 : 0));

@@ -1,11 +1,8 @@
 /** Identities of nodes for tests: one authority, and certificates of it or of another one. */
-import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { KeyRing } from '../../src/net/key-ring.js';
 import { type Authority, createAuthority, createKey, issue } from '../../src/security/certificates/certificate.js';
 import type { NodeIdentity, NodeRole } from '../../src/security/identity.js';
-
-export const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
 export function newAuthority(): Authority {
   return createAuthority({ nowMs: Date.now() });

@@ -3,10 +3,11 @@
  * there (any more) is an error, so no bug can silently vanish.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import ts from 'typescript';
+import { fileURLToPath } from 'node:url';
+import { transformSync } from 'esbuild';
 
 export interface SourceChange {
   /** Below src. */
@@ -32,12 +33,21 @@ export function plantIn(folders: readonly string[], change: SourceChange): Plant
     remove();
     throw error;
   }
-  return { load: (file) => import(pathToFileURL(join(target, file)).href), remove };
+  return { load: async (file) => createRequire(import.meta.url)(join(target, file)), remove };
+}
+
+/** Compiled code by source text. All copies share every file but one. */
+const compiled = new Map<string, string>();
+
+function compile(source: string): string {
+  const code = compiled.get(source) ?? transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' }).code;
+  compiled.set(source, code);
+  return code;
 }
 
 function copyChanged(folders: readonly string[], change: SourceChange, target: string): void {
   const root = fileURLToPath(new URL('../../src', import.meta.url));
-  writeFileSync(join(target, 'package.json'), '{"type":"module"}');
+  writeFileSync(join(target, 'package.json'), '{"type":"commonjs"}');
   let isChanged = false;
   for (const folder of folders) {
     mkdirSync(join(target, folder), { recursive: true });
@@ -49,10 +59,7 @@ function copyChanged(folders: readonly string[], change: SourceChange, target: s
         source = source.replace(change.from, change.to);
         isChanged = true;
       }
-      const { outputText } = ts.transpileModule(source, {
-        compilerOptions: { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext },
-      });
-      writeFileSync(join(target, folder, name.replace(/\.ts$/, '.js')), outputText);
+      writeFileSync(join(target, folder, name.replace(/\.ts$/, '.js')), compile(source));
     }
   }
   if (!isChanged) throw new Error(`there is no ${change.file}`);

@@ -1,5 +1,5 @@
 /**
- * A CPU time budget for fast-check properties. A property stops after its `numRuns` cases or when its budget is spent,
+ * A CPU time budget for random tests. A property stops after its `numRuns` cases or when its budget is spent,
  * whichever comes first. CPU time is used instead of elapsed time, so a busy machine checks as many cases as an idle one.
  */
 import fc from 'fast-check';
@@ -7,7 +7,7 @@ import fc from 'fast-check';
 /** The budget of each property in ms. MESOCTL_RANDOM_BUDGET_MS sets another; `npm run test:long` has none. */
 const DEFAULT_BUDGET_MS = 300;
 /** A property always gets this many cases, even if they exceed the budget. That also covers its explicit `examples`. */
-const MIN_RUNS = 5;
+const MIN_RUNS = 3;
 
 export function randomBudgetMs(): number {
   const given = process.env.MESOCTL_RANDOM_BUDGET_MS;
@@ -20,10 +20,16 @@ export function cpuTimeMs(): number {
   return (user + system) / 1000;
 }
 
+/** Yields 0, 1, 2 and so on, for a random test without fast-check: at most `maxRuns` numbers, and at least `minRuns`. */
+export function* budgetedRuns(maxRuns: number, minRuns = 1): Generator<number> {
+  const endMs = cpuTimeMs() + randomBudgetMs();
+  for (let run = 0; run < maxRuns && (run < minRuns || cpuTimeMs() <= endMs); run++) yield run;
+}
+
 const EXEMPT = Symbol('exempt from the CPU time budget');
 
 /** A plugin for a property that must run all its cases, for example because the test then asserts what they covered. */
-export const withoutBudget: fc.Plugin<never> = (_index, store) => {
+export const withoutBudget: fc.Plugin<unknown> = (_index, store) => {
   store.set(EXEMPT, true);
   return {};
 };

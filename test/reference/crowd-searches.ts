@@ -1,4 +1,4 @@
-/** What is tried on crowded clusters, by the unit tests with the seed of the commit and by run.ts with ever new ones. */
+/** The random searches on crowded clusters, which test/unit/offers/crowds.slow.test.ts runs. */
 import { CROWD, crowds, INTERRUPTED_CROWD } from './events.js';
 import type { Search } from './trial.js';
 

@@ -17,6 +17,7 @@ import type {
 import { createAllocator } from '../../src/offers/allocator/hierarchical-allocator.js';
 import { Interpreter } from '../golden/allocator/interpreter.js';
 import { commandsOf, formatScript, type Step } from '../golden/allocator/script-text.js';
+import { withoutBudget } from '../harness/random-budget.js';
 import { type Kind, linesOf, type Move } from './events.js';
 import {
   type Complaints,
@@ -87,14 +88,16 @@ export interface Search {
   readonly seed?: number;
   /** Whether a failure is made as small as it gets. */
   readonly shrinks: boolean;
+  /** Stops before `runs` when the CPU time budget of random tests is spent. */
+  readonly hasBudget?: boolean;
 }
 
 /** Plays random sequences until one leads to a violation, which is then shrunk and told as a golden script. */
-export function findViolation({ sequences, runs, terms, seed, shrinks }: Search): string | undefined {
+export function findViolation({ sequences, runs, terms, seed, shrinks, hasBudget }: Search): string | undefined {
   const property = fc.property(sequences, fc.integer({ min: 1, max: 9 }), fc.nat(1000), (moves, budget, ownSeed) => {
     play(moves, terms(budget, ownSeed));
   });
-  const parameters = { numRuns: runs, endOnFailure: !shrinks };
+  const parameters = { numRuns: runs, endOnFailure: !shrinks, plugins: hasBudget === true ? [] : [withoutBudget] };
   const result = fc.check(property, seed === undefined ? parameters : { ...parameters, seed });
   if (!result.failed) return undefined;
   const told = result.errorInstance instanceof Error ? result.errorInstance.message : String(result.errorInstance);

@@ -41,6 +41,7 @@ const PACKAGES = {
   'qemu-system-x86': 'qemu-system-x86_64',
   'qemu-user-static': 'qemu-aarch64-static',
   tmux: 'tmux',
+  wget: 'wget',
   'wireshark-common': 'dumpcap',
   xfsprogs: 'mkfs.xfs',
   'xz-utils': 'xz',

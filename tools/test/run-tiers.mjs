@@ -29,11 +29,7 @@ function cancelOnSignal(vitest, onSignal) {
  * `filters`: parts of file paths; empty selects all files. `pattern`: selects tests by name.
  * Resolves with the results of all files, and with the signal that interrupted the run, if any.
  */
-export async function runTiers(
-  root,
-  tiers,
-  { filters = [], pattern, isVerbose = false, showsNotes = false, vitestOptions },
-) {
+export async function runTiers(root, tiers, { filters = [], pattern, isVerbose = false, showsNotes = false }) {
   const startedMs = performance.now();
   const collector = new Collector(root, {
     onTest(path, { name, state, detail }, seconds) {
@@ -44,7 +40,7 @@ export async function runTiers(
     },
   });
   const project = tiers.map(({ name }) => name);
-  const options = { root, project, watch: false, testNamePattern: pattern, reporters: [collector], ...vitestOptions };
+  const options = { root, project, watch: false, testNamePattern: pattern, reporters: [collector] };
   const vitest = await createVitest('test', options);
   let interruption;
   cancelOnSignal(vitest, (signal) => {

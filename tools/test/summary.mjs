@@ -50,7 +50,7 @@ function formatSkips(files) {
 }
 
 /** Returns the lines of the summary. With `isVerbose`, error messages are complete. */
-export function formatSummary(files, { elapsedSeconds, isVerbose }) {
+export function formatSummary(files, { isVerbose = false } = {}) {
   const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES);
   const detailOf = (text, maxLines) => excerpt(text, isVerbose ? Number.POSITIVE_INFINITY : maxLines);
   return [
@@ -67,7 +67,6 @@ export function formatSummary(files, { elapsedSeconds, isVerbose }) {
       `failed: ${path} > ${name}`,
       ...detailOf(detail, at < MAX_FAILURES_IN_DETAIL ? FAILURE_LINES : 2),
     ]),
-    `Finished in ${elapsedSeconds.toFixed(0)} s.`,
     formatCounts(countResults(files)),
   ];
 }

@@ -112,6 +112,6 @@ test('an agent keeps its promises across crashes at any point', () => {
       world.settle();
       world.checkAtRest();
     }),
-    { numRuns: Number(process.env.MESOCTL_PROP_RUNS ?? 600) },
+    { numRuns: 600 },
   );
 });

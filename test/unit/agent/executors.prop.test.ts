@@ -14,7 +14,7 @@ const actionOf = (whats: readonly string[]) =>
     ms: fc.constantFrom(0, 100, 1_999, 5_000, 61_000),
   });
 const actions = fc.array(actionOf([...OF_FRAMEWORK, ...ALWAYS]), { minLength: 5, maxLength: 80 });
-const numRuns = Number(process.env.MESOCTL_PROP_RUNS ?? 300);
+const numRuns = 300;
 
 function perform(
   world: ExecutorWorld,

@@ -1,11 +1,7 @@
 /** Checks by HTTP, HTTPS and TCP against servers of this test. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { CheckEnded, CheckFinding } from '../../../src/daemon/agent/core/protocol.js';
 import { Checks } from '../../../src/daemon/agent/shell/checks/checks.js';
@@ -13,6 +9,7 @@ import { type HttpTarget, probeHttp } from '../../../src/daemon/agent/shell/chec
 import type { TaskNetwork } from '../../../src/daemon/agent/shell/checks/task-network.js';
 import { probeTcp } from '../../../src/daemon/agent/shell/checks/tcp-probe.js';
 import { dial } from '../../../src/net/dial.js';
+import { identityOf, newAuthority } from '../../harness/identities.js';
 import { until } from '../http/fixture.js';
 import { frameworkInfo, taskInfo } from './core-harness.js';
 
@@ -120,24 +117,8 @@ describe('an HTTP check', () => {
   });
 
   test('by HTTPS does not mind whose certificate it is', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'mesoctl-checks-'));
-    const [key, cert] = [join(directory, 'key'), join(directory, 'cert')];
-    const request = [
-      'req',
-      '-x509',
-      '-newkey',
-      'rsa:2048',
-      '-nodes',
-      '-subj',
-      '/CN=somebody',
-      '-keyout',
-      key,
-      '-out',
-      cert,
-    ];
-    execFileSync('openssl', request, { stdio: 'ignore' });
-    const options = { key: readFileSync(key), cert: readFileSync(cert) };
-    rmSync(directory, { recursive: true });
+    const { certificate, key } = identityOf(newAuthority(), 'agent');
+    const options = { key, cert: certificate };
     const port = await listen(createTlsServer(options, (_request, response) => response.writeHead(202).end('secret')));
     expect(await get(port, { scheme: 'https' })).toEqual({ kind: 'answered', statusCode: 202 });
     expect(await get(port, { scheme: 'http' })).toMatchObject({ kind: 'failed' });

@@ -1,6 +1,7 @@
 /** Commands that fetch, and the processes that they start. */
 import { expect, test } from 'vitest';
 import { openSource } from '../../../src/runtime/fetcher/fetch-source.js';
+import { isAlive } from '../../harness/process.mjs';
 
 async function run(command: string, signal = new AbortController().signal): Promise<string> {
   const source = { kind: 'command', command } as const;
@@ -10,16 +11,15 @@ async function run(command: string, signal = new AbortController().signal): Prom
   return text;
 }
 
-test('all of a pipeline is given up', async () => {
-  const startedAt = performance.now();
-  const giveUp = new AbortController();
-  setTimeout(() => giveUp.abort(new Error('it stalls')), 200);
-  await expect(run('sleep 30 | cat', giveUp.signal)).rejects.toThrow('it stalls');
-  expect(performance.now() - startedAt).toBeLessThan(25_000);
+// The sleeps outlast the test timeout, so a fetch that waits for one fails the test.
+test('aborting a fetch kills every process of its pipeline', async () => {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(new Error('stalled')), 200);
+  await expect(run('sleep 600 | cat', controller.signal)).rejects.toThrow('stalled');
 });
 
-test('what a command leaves running is not waited for', async () => {
-  const startedAt = performance.now();
-  expect(await run('sleep 30 >&2 & echo file')).toBe('file\n');
-  expect(performance.now() - startedAt).toBeLessThan(25_000);
+test('a fetch does not wait for a background process of its command', async () => {
+  const pid = Number(await run('sleep 600 >&2 & echo $!'));
+  expect(pid).toBeGreaterThan(1);
+  if (isAlive(pid)) process.kill(pid, 'SIGKILL');
 });

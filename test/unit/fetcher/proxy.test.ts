@@ -1,6 +1,5 @@
 /** Which proxy a server is reached by, and downloads by way of one of the test's own. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
@@ -9,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { findProxy } from '../../../src/net/proxy.js';
 import { download } from '../../../src/runtime/fetcher/http-download.js';
+import { identityOf, newAuthority } from '../../harness/identities.js';
 
 describe('a proxy', () => {
   const choose = (url: string, environment: Record<string, string>) => {
@@ -72,13 +72,12 @@ describe('a download by way of a proxy', () => {
 
   beforeAll(async () => {
     scratch = mkdtempSync(join(tmpdir(), 'mesoctl-proxy-'));
-    const [key, cert] = [join(scratch, 'key'), join(scratch, 'cert')];
-    const names = ['-subj', '/CN=inside', '-addext', 'subjectAltName=IP:127.0.0.1'];
-    const files = ['-keyout', key, '-out', cert];
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...names, ...files], { stdio: 'ignore' });
-    vi.stubEnv('SSL_CERT_FILE', cert);
+    const ca = newAuthority();
+    const { certificate, key } = identityOf(ca, 'master');
+    writeFileSync(join(scratch, 'ca.pem'), ca.certificate);
+    vi.stubEnv('SSL_CERT_FILE', join(scratch, 'ca.pem'));
     plain = await listen(createServer(({ headers }, response) => response.end(`plain ${headers.authorization}`)));
-    const tls = { key: readFileSync(key), cert: readFileSync(cert) };
+    const tls = { key, cert: certificate };
     secure = await listen(createTlsServer(tls, ({ url }, response) => response.end(`secure ${url}`)));
     const forwarder = createServer((incoming, response) => {
       note(incoming);

@@ -145,7 +145,7 @@ describe('documents of pieces', () => {
           }
           store.close();
         }),
-        { numRuns: Number(process.env.RUNS ?? 12) },
+        { numRuns: 12 },
       );
     },
     120_000,

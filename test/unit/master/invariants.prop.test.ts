@@ -28,14 +28,13 @@ describe('any sequence of events', () => {
   ])(
     'keeps the invariants: $what, $allocator allocator, $stepBudget units a step',
     ({ kinds, allocator, stepBudget }) => {
-      const seed = process.env.SEED === undefined ? undefined : Number(process.env.SEED);
       fc.assert(
         fc.property(fc.array(moveOf(kinds), { minLength: 10, maxLength: 150, size: 'max' }), (moves) => {
           const world = new World({ allocator, stepBudget });
           for (const one of moves) world.play(one);
           world.finish();
         }),
-        { numRuns: Number(process.env.RUNS ?? 40), ...(seed === undefined ? {} : { seed }) },
+        { numRuns: 40 },
       );
     },
     120_000,

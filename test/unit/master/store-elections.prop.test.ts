@@ -7,6 +7,8 @@ import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { type Lease, takeLease } from '../../../src/client/lease.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
+import { commitSeed } from '../../harness/commit-seed.js';
+import { budgetedRuns } from '../../harness/random-budget.js';
 import { SimulatedCluster, type SimulatedMaster, sleep } from './support/simulated-masters.js';
 
 const SEEDS = 6;
@@ -117,41 +119,48 @@ async function add(cluster: SimulatedCluster, client: string, history: History):
   }
 }
 
-test.each(Array.from({ length: SEEDS }, (_, i) => Number(process.env.MESOCTL_SEED ?? 1) + i))(
-  'never two holders, and nothing that was written is lost: seed %i',
-  async (seed) => {
-    const cluster = new SimulatedCluster(seededRandom(seed));
-    const history: History = { holders: new Map(), taken: 0, written: new Set(), refused: new Set() };
-    let failure: unknown;
-    const clients = Array.from({ length: CLIENTS }, (_, i) => `c${i}`);
-    for (const client of clients)
-      Promise.race([hold(cluster, client, history), add(cluster, client, history)]).catch((error: unknown) => {
-        failure ??= error;
-      });
+test('a lease never has two holders, and no acknowledged write is lost', async () => {
+  for (const run of budgetedRuns(SEEDS)) {
+    const seed = commitSeed() + run;
+    await simulate(seed).catch((cause: unknown) => {
+      throw new Error(`The simulation failed with MESOCTL_SEED=${seed}.`, { cause });
+    });
+    vi.clearAllTimers();
+  }
+});
+
+async function simulate(seed: number): Promise<void> {
+  const cluster = new SimulatedCluster(seededRandom(seed));
+  const history: History = { holders: new Map(), taken: 0, written: new Set(), refused: new Set() };
+  let failure: unknown;
+  const clients = Array.from({ length: CLIENTS }, (_, i) => `c${i}`);
+  for (const client of clients)
+    Promise.race([hold(cluster, client, history), add(cluster, client, history)]).catch((error: unknown) => {
+      failure ??= error;
+    });
+  cluster.elect();
+  for (let ms = 0; ms < SIMULATED_MS && failure === undefined; ) {
+    const stepMs = 500 + cluster.random.next() * 8_000;
+    await vi.advanceTimersByTimeAsync(stepMs);
+    ms += stepMs;
     cluster.elect();
-    for (let ms = 0; ms < SIMULATED_MS && failure === undefined; ) {
-      const stepMs = 500 + cluster.random.next() * 8_000;
-      await vi.advanceTimersByTimeAsync(stepMs);
-      ms += stepMs;
-      cluster.elect();
-    }
-    if (failure !== undefined) throw failure;
-    await vi.advanceTimersByTimeAsync(10_000);
-    const written = [...history.written];
-    const last = cluster.masters.find(({ isLeading }) => isLeading);
-    const reading = last?.desk.read({ namespace: NAMESPACE, keys: ['words'] }, WRITER);
-    await vi.advanceTimersByTimeAsync(1_000);
-    const page = passed(await (reading as NonNullable<typeof reading>));
-    const words = Buffer.from(page.entries?.[0]?.value ?? [])
-      .toString()
-      .trim()
-      .split(' ');
-    expect(new Set(words).size).toBe(words.length);
-    const known = new Set(words);
-    expect(written.filter((word) => !known.has(word))).toEqual([]);
-    expect([...history.refused].filter((word) => known.has(word))).toEqual([]);
-    expect(written.length).toBeGreaterThan(20);
-    expect(history.taken).toBeGreaterThan(3);
-    cluster.close();
-  },
-);
+  }
+  if (failure !== undefined) throw failure;
+  await vi.advanceTimersByTimeAsync(10_000);
+  const written = [...history.written];
+  const last = cluster.masters.find(({ isLeading }) => isLeading);
+  const reading = last?.desk.read({ namespace: NAMESPACE, keys: ['words'] }, WRITER);
+  await vi.advanceTimersByTimeAsync(1_000);
+  const page = passed(await (reading as NonNullable<typeof reading>));
+  const words = Buffer.from(page.entries?.[0]?.value ?? [])
+    .toString()
+    .trim()
+    .split(' ');
+  expect(new Set(words).size).toBe(words.length);
+  const known = new Set(words);
+  expect(written.filter((word) => !known.has(word))).toEqual([]);
+  expect([...history.refused].filter((word) => known.has(word))).toEqual([]);
+  expect(written.length).toBeGreaterThan(20);
+  expect(history.taken).toBeGreaterThan(3);
+  cluster.close();
+}

@@ -1,12 +1,8 @@
 /** Who finds a way to a cluster whose authority has changed: by what nodes, clients of ours and other programs are shown. */
-import { execFile, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo, Server } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { afterAll, afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { dialHttp } from '../../../src/net/dial.js';
 import { KeyRing } from '../../../src/net/key-ring.js';
 import { createHttpServer } from '../../../src/net/listen.js';
@@ -19,12 +15,10 @@ import {
   issue,
   vouch,
 } from '../../../src/security/certificates/certificate.js';
-import { nameIn, verifyNode } from '../../../src/security/certificates/verify-node.js';
 import { vouchersFor } from '../../../src/security/certificates/vouchers.js';
 import type { NodeIdentity } from '../../../src/security/identity.js';
-import { hasOpenssl, identityOf, newAuthority, ringOf } from '../../harness/identities.js';
+import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'mesoctl-vouchers-'));
 const [first, second, third, stranger] = [newAuthority(), newAuthority(), newAuthority(), newAuthority()];
 const nowMs = Date.now();
 const vouchers = [vouch(second, third.certificate, nowMs), vouch(first, second.certificate, nowMs)];
@@ -35,7 +29,6 @@ const servers: Server[] = [];
 afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 async function serve(keys: KeyRing): Promise<number> {
   const server = createHttpServer(
@@ -99,25 +92,6 @@ describe('clients of ours', () => {
     // Nodes that were away know the first one only.
     expect(await ask(port, { role: 'master', keys: ringOf(first, 'agent') })).toBe('agent');
   });
-
-  it.skipIf(!hasOpenssl)('believe no certificate that a node has signed (needs the program openssl)', () => {
-    const { certificate, key } = identityOf(first, 'agent');
-    const [ca, caKey] = [join(folder, 'node.pem'), join(folder, 'node.key')];
-    writeFileSync(ca, certificate);
-    writeFileSync(caKey, key);
-    const name = 'subjectAltName=URI:mesoctl://master/00000000-0000-4000-8000-00000000000c';
-    const own = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '/dev/null'];
-    const made = spawnSync('openssl', [
-      ...['req', '-x509', '-CA', ca, '-CAkey', caKey, '-subj', '/CN=m1', '-addext', name],
-      ...own,
-    ]);
-    const forged = new X509Certificate(made.stdout);
-    expect(nameIn(forged)).toMatchObject({ role: 'master' });
-    const authorities = [first.certificate];
-    expect(verifyNode(forged, { authorities, nowMs, vouchers: [new X509Certificate(certificate)] })).toMatchObject({
-      message: REFUSED,
-    });
-  });
 });
 
 describe('nodes', () => {
@@ -146,40 +120,4 @@ it('a voucher that ends before the certificate beside it is not shown: clients w
   expect(vouchersFor(today.certificate, vouchers)).toEqual(vouchers);
   expect(vouchersFor(identityOf(second, 'agent').certificate, vouchers)).toEqual(vouchers.slice(1));
   expect(vouchersFor(identityOf(stranger, 'agent').certificate, vouchers)).toEqual([]);
-});
-
-/** Each with another implementation, or other rules: OpenSSL, GnuTLS, and the strict ones of Python 3.13. */
-const PROGRAMS: readonly (readonly [program: string, args: (ca: string, url: string) => readonly string[]])[] = [
-  ['curl', (ca, url) => ['-sS', '--cacert', ca, url]],
-  ['wget', (ca, url) => ['-qO-', '--tries=1', `--ca-certificate=${ca}`, url]],
-  [
-    'python3',
-    (ca, url) => [
-      '-c',
-      `import ssl, urllib.request as r
-context = ssl.create_default_context(cafile=${JSON.stringify(ca)})
-context.verify_flags |= ssl.VERIFY_X509_STRICT | 0x80000
-print(r.urlopen(${JSON.stringify(url)}, context=context).read().decode())`,
-    ],
-  ],
-];
-
-describe.each(PROGRAMS)('%s', (program, args) => {
-  const isThere = spawnSync(program, ['--version']).status === 0;
-  it.skipIf(!isThere)(`finds a way by the last two authorities, and by no other (needs ${program})`, async () => {
-    const port = await serve(new KeyRing(today));
-    const answerTo = (authority: Authority) => {
-      const ca = join(folder, 'ca.pem');
-      writeFileSync(ca, authority.certificate);
-      const env = { ...process.env, no_proxy: '*' };
-      return new Promise<string>((resolve) => {
-        execFile(program, args(ca, `https://127.0.0.1:${port}/`), { env, timeout: 60_000 }, (_, out) =>
-          resolve(out.trim()),
-        );
-      });
-    };
-    expect(await answerTo(third)).toBe('nobody');
-    expect(await answerTo(second)).toBe('nobody');
-    expect(await answerTo(stranger)).toBe('');
-  });
 });

@@ -1,15 +1,13 @@
 /**
  * The allocator against the slow reference (test/reference) and against the laws that hold for any allocator. A failure is
- * shrunk and printed as a golden script: paste it into test/golden/allocator, mend, and it stays mended.
- * That these tests find what is wrong is shown in reference.bite.test.ts.
+ * shrunk and printed as a golden script: paste it into test/golden/allocator as a regression test.
+ * That these tests find what is wrong is shown in reference-planted.slow.test.ts.
  *
- * The sequences are those of the commit's seed (test/harness/commit-seed.ts). Others, to look for more:
- *   MESOCTL_SEED=$RANDOM npx vitest run test/unit/offers/reference.prop.test.ts
- *   npm run test:long -- crowds
+ * The sequences are those of the commit's seed (test/harness/commit-seed.ts). To run all of them, with another seed:
+ *   MESOCTL_SEED=$RANDOM npm run test:long -- reference.prop
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CROWD_SEARCHES } from '../../reference/crowd-searches.js';
 import {
   clusters,
   EVERYTHING,
@@ -31,14 +29,14 @@ const DEADLINE_MS = 900_000;
 const SEED = Number(process.env.MESOCTL_SEED);
 
 /** Thrown, not compared: the message is long, and meant to be read. */
-function expectLawful(search: Omit<Search, 'seed' | 'shrinks'> & Partial<Pick<Search, 'shrinks'>>): void {
-  const violation = findViolation({ shrinks: true, ...search, seed: SEED });
+function expectLawful(search: Omit<Search, 'seed' | 'shrinks'>): void {
+  const violation = findViolation({ ...search, seed: SEED, shrinks: true, hasBudget: true });
   if (violation !== undefined) throw new Error(violation);
 }
 
 describe('the allocator', () => {
   it(
-    'decides as the reference does on 5,000 random clusters',
+    'decides as the reference does on random clusters',
     () => {
       expectLawful({
         sequences: clusters(),
@@ -112,10 +110,6 @@ describe('the allocator', () => {
     },
     DEADLINE_MS,
   );
-});
-
-describe('the allocator of a crowded cluster', () => {
-  it.each(Object.entries(CROWD_SEARCHES))('%s', (_, search) => expectLawful(search), DEADLINE_MS);
 });
 
 const SAMPLES = 100;

@@ -5,6 +5,7 @@ import { MesoError } from '../../../src/base/error.js';
 import { type LogStore, LogStore as Store } from '../../../src/raft/sqlite/log-store.js';
 import { runLogWorker } from '../../../src/raft/sqlite/log-worker.js';
 import type { LogReply, LogRequest } from '../../../src/raft/sqlite/protocol.js';
+import { until } from '../../harness/process.mjs';
 import { batch, CLUSTER, configurationOf, data, LogFixture } from './log-fixture.js';
 
 /** The other end of the port: keeps every reply. */
@@ -120,15 +121,11 @@ test('what was applied is committed without anything else being written', async 
   start();
   asker.post(persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
   await asker.until('applied');
-  const deadline = performance.now() + 10_000;
-  for (;;) {
+  await until('the applied index is committed', () => {
     // A reader of its own sees only what was committed.
     const copy = fixture.open({ file: fixture.crashCopy({ file: fixture.file } as LogStore) });
-    const { applied } = copy.load().stored;
-    if (applied === 1) break;
-    expect(performance.now()).toBeLessThan(deadline);
-    await new Promise(setImmediate);
-  }
+    return copy.load().stored.applied === 1;
+  });
 });
 
 test('a snapshot is opened, read in chunks and installed elsewhere', async () => {

@@ -1,11 +1,7 @@
-/** Certificates are ours to write, so OpenSSL judges them: by its strict rules, and by what it reads in them. */
-import { execFileSync, spawnSync } from 'node:child_process';
+/** Issuing and verifying node certificates. test/interop/certificates.test.ts checks them with OpenSSL. */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { createAuthority, createKey, isNodeKey, issue, pinOf } from '../../../src/security/certificates/certificate.js';
 import { isCertificateName } from '../../../src/security/certificates/names.js';
 import { fingerprintOf, verifyNode } from '../../../src/security/certificates/verify-node.js';
@@ -24,66 +20,6 @@ function certificate(changes: Partial<Parameters<typeof issue>[0]> = {}): string
 function judged(pem: string, options: Partial<Parameters<typeof verifyNode>[1]> = {}) {
   return verifyNode(new X509Certificate(pem), { authorities: [authority.certificate], nowMs: NOW, ...options });
 }
-
-const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
-
-describe.skipIf(!hasOpenssl)('OpenSSL (needs the program openssl)', () => {
-  let folder: string;
-  const file = (name: string, text: string) => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
-  };
-  const textOf = (pem: string) =>
-    execFileSync('openssl', ['x509', '-noout', '-text', '-in', file('read.pem', pem)], { encoding: 'utf8' });
-
-  beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'mesoctl-certificates-'));
-  });
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-  function verify(pem: string, authorities: string, purpose: string): string {
-    const files = ['-CAfile', file('ca.pem', authorities), file('node.pem', pem)];
-    const at = ['-attime', String(NOW / 1000), '-purpose', purpose];
-    const { stdout, stderr } = spawnSync('openssl', ['verify', '-x509_strict', ...at, ...files], { encoding: 'utf8' });
-    return stdout + stderr;
-  }
-
-  it('takes them by its strict rules, as server and as client, and the authority itself', () => {
-    const pem = certificate({ names: ['10.0.0.1', 'n1.example'] });
-    expect(verify(pem, authority.certificate, 'sslserver')).toMatch(/node\.pem: OK\n$/);
-    expect(verify(pem, authority.certificate, 'sslclient')).toMatch(/node\.pem: OK\n$/);
-    expect(verify(authority.certificate, authority.certificate, 'any')).toMatch(/node\.pem: OK\n$/);
-  });
-
-  it('finds the right one of two authorities, and refuses the certificate of a third', () => {
-    const other = createAuthority({ nowMs: NOW });
-    expect(verify(certificate(), other.certificate + authority.certificate, 'any')).toMatch(/: OK\n$/);
-    expect(verify(certificate(), other.certificate, 'any')).toContain('unable to get local issuer certificate');
-  });
-
-  it('reads what was meant', () => {
-    const text = textOf(certificate({ names: ['10.0.0.1', 'fe80::1:2', 'n1.example'] }));
-    expect(text).toMatch(/Version: 3 \(0x2\)/);
-    expect(text).toMatch(/Not Before: Feb 28 23:00:00 2027 GMT\s+Not After : Feb 29 00:00:00 2028 GMT/);
-    expect(text).toContain('NIST CURVE: P-256');
-    expect(text).toMatch(/Basic Constraints: critical\s+CA:FALSE/);
-    expect(text).toMatch(/X509v3 Key Usage: critical\s+Digital Signature\n/);
-    expect(text).toMatch(/Extended Key Usage: \s+TLS Web Server Authentication, TLS Web Client Authentication\n/);
-    expect(text).toContain(
-      `URI:mesoctl://agent/${AGENT.id}, IP Address:10.0.0.1, IP Address:FE80:0:0:0:0:0:1:2, DNS:n1.example, DNS:agent.mesoctl.internal\n`,
-    );
-    const ofAuthority = textOf(authority.certificate);
-    expect(ofAuthority).toMatch(/Basic Constraints: critical\s+CA:TRUE/);
-    expect(ofAuthority).toMatch(/Key Usage: critical\s+Certificate Sign, CRL Sign\n/);
-  });
-
-  it('reads dates after 2049, which are written in another way', () => {
-    const late = createAuthority({ nowMs: Date.UTC(2049, 11, 31), days: 10 });
-    expect(textOf(late.certificate)).toMatch(
-      /Not Before: Dec 30 23:00:00 2049 GMT\s+Not After : Jan 10 00:00:00 2050 GMT/,
-    );
-  });
-});
 
 describe('who a node is', () => {
   it('is told by a certificate of the cluster', () => {

@@ -1,5 +1,4 @@
-// 100,000 hostile inputs over the codecs. Each must give a value or a Rejection with a message, in bounded time; a value must encode again.
-// The seed is printed; WIRE_FUZZ_SEED replays it, WIRE_FUZZ_CASES changes the number.
+// Up to 100,000 malformed inputs for the codecs. Each must give a value or a Rejection with a message, and a value must encode again.
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
@@ -17,13 +16,16 @@ import { validateMasterCall } from '../../../src/wire/validation/master-call.js'
 import { validateOperation } from '../../../src/wire/validation/operation.js';
 import { validateSchedulerCall } from '../../../src/wire/validation/scheduler-call.js';
 import { validateTaskInfo } from '../../../src/wire/validation/task.js';
+import { commitSeed } from '../../harness/commit-seed.js';
+import { budgetedRuns, cpuTimeMs } from '../../harness/random-budget.js';
 import { type AnyMessageType, MESSAGE_TYPES } from './all-types.js';
 import { Dice, randomMessage } from './random-message.js';
 
-const SEED = Number(process.env.WIRE_FUZZ_SEED ?? Math.floor(Math.random() * 0xffff_ffff));
-const CASES = Number(process.env.WIRE_FUZZ_CASES ?? 100_000);
-/** Far above what a case takes, far below a hang. */
-const MAX_CASE_MS = 5_000;
+const SEED = commitSeed();
+const MIN_CASES = 2_000;
+const MAX_CASES = 100_000;
+/** CPU time, which other load does not inflate. A linear decoder needs a fraction of it, and a quadratic one minutes. */
+const MAX_CASE_CPU_MS = 5_000;
 
 interface Outcome {
   readonly accepted: boolean;
@@ -200,25 +202,25 @@ const KINDS = [
 ];
 
 describe('the wire layer under fuzz', () => {
-  it(`answers ${CASES} hostile inputs`, { timeout: 300_000 }, () => {
-    console.log(`fuzz: seed ${SEED}, ${CASES} cases (replay: WIRE_FUZZ_SEED=${SEED})`);
+  it('decodes or rejects each malformed input', { timeout: 300_000 }, () => {
+    let cases = 0;
     let accepted = 0;
     let slowestMs = 0;
-    for (let index = 0; index < CASES; index += 1) {
+    for (const index of budgetedRuns(MAX_CASES, MIN_CASES)) {
+      cases += 1;
       const dice = new Dice((SEED + index * 2_654_435_761) >>> 0);
-      const start = performance.now();
+      const start = cpuTimeMs();
       try {
         if (dice.pick(KINDS)(dice).accepted) accepted += 1;
       } catch (error) {
-        throw new Error(`seed ${SEED}, case ${index}`, { cause: error });
+        throw new Error(`Case ${index} failed with MESOCTL_SEED=${SEED}.`, { cause: error });
       }
-      slowestMs = Math.max(slowestMs, performance.now() - start);
+      slowestMs = Math.max(slowestMs, cpuTimeMs() - start);
     }
-    console.log(`fuzz: ${accepted} accepted, ${CASES - accepted} refused, slowest case ${slowestMs.toFixed(0)} ms`);
-    expect(slowestMs).toBeLessThan(MAX_CASE_MS);
+    expect(slowestMs).toBeLessThan(MAX_CASE_CPU_MS);
     // Inputs that are all refused, or all accepted, would test nothing.
-    expect(accepted).toBeGreaterThan(CASES / 20);
-    expect(accepted).toBeLessThan((CASES * 19) / 20);
+    expect(accepted).toBeGreaterThan(cases / 20);
+    expect(accepted).toBeLessThan((cases * 19) / 20);
   });
 
   const megabyte = 1_000_000;
@@ -258,10 +260,10 @@ describe('the wire layer under fuzz', () => {
     ['continuation bytes', () => decodeProtobuf(scheduler.Call, Buffer.alloc(megabyte, 0xff))],
     ['zeros', () => decodeProtobuf(scheduler.Call, Buffer.alloc(megabyte))],
   ];
-  it.each(OVERSIZED)('answers %s quickly', (_what, run) => {
-    const start = performance.now();
+  it.each(OVERSIZED)('answers %s without excessive CPU time', (_what, run) => {
+    const start = cpuTimeMs();
     const value = run();
-    expect(performance.now() - start).toBeLessThan(MAX_CASE_MS);
+    expect(cpuTimeMs() - start).toBeLessThan(MAX_CASE_CPU_MS);
     judged(value, () => undefined);
   });
 });

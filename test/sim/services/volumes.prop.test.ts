@@ -1,0 +1,36 @@
+/** Persistent volumes: under any fault and any crash of the scheduler, no data is lost and no reservation is leaked. */
+import { describe, expect, it } from 'vitest';
+import { commitSeed } from '../../harness/commit-seed.js';
+import { budgetedRuns } from '../../harness/random-budget.js';
+import { residentSpec } from './resident-world.js';
+import { VolumeChaos, VolumeRules } from './volume-chaos.js';
+
+const SEEDS = 40;
+const DB = '/db';
+
+describe('persistent volumes', () => {
+  it('are destroyed only on request, and always on request', () => {
+    for (const run of budgetedRuns(SEEDS, 3)) {
+      // These are the seeds with which volumes.slow.test.ts finds its planted bugs. Each commit starts with another.
+      const seed = 1 + ((commitSeed() + run) % SEEDS);
+      expect(() => new VolumeChaos(seed).run(), `seed ${seed}`).not.toThrow();
+    }
+  });
+
+  it('keep UNIQUE where instances of two configurations wait for their first ones', () => {
+    const rules = new VolumeRules({});
+    const { world } = rules;
+    const want = (instances: number, VERSION: string): void => {
+      const spec = residentSpec(DB, { instances, env: { VERSION }, constraints: [['hostname', 'UNIQUE']] });
+      const basedOn = world.core.view.apps.get(DB)?.version ?? null;
+      rules.ask({ type: 'apps', apps: [{ id: DB, spec, basedOn }], force: true });
+      world.settle();
+    };
+    want(1, '1');
+    want(3, '2');
+    expect(new Set([...world.core.view.instancesOf(DB).values()].map(({ version }) => version)).size).toBe(2);
+    world.addAgent('a1');
+    world.advance(60_000);
+    expect(world.core.view.reservationsOf(DB)).toHaveLength(1);
+  });
+});
