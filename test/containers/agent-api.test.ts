@@ -2,7 +2,7 @@
  * The agent's own API: state, containers and files by virtual path, none of which leads out of a sandbox; and that many
  * short tasks leave nothing behind. See docs/protocol.md#agent-calls.
  */
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
@@ -17,9 +17,10 @@ import {
 } from '../e2e/agent-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import type { Cluster, Daemon } from '../harness/cluster.mjs';
+import { isLong } from '../harness/long.js';
 import { until } from '../harness/process.mjs';
 
-const SHORT_TASKS = 200;
+const SHORT_TASKS = isLong ? 200 : 50;
 const MAX_READ_BYTES = 65_536;
 
 describe('the API of an agent', () => {
@@ -163,14 +164,14 @@ describe('the API of an agent', () => {
     expect((await get(`${agent.url}/api/v1`)).status).toBe(405);
   });
 
-  it(`leaves nothing of ${SHORT_TASKS} short tasks but their sandboxes`, { timeout: 60_000 }, async () => {
+  it(`leaves nothing of ${SHORT_TASKS} short tasks but their sandboxes`, async () => {
     await framework.run('true');
     const before = footprint(agent);
     for (let done = 0; done < SHORT_TASKS; done += 50) {
       const tasks = await framework.startAll(
         Array.from({ length: 50 }, (_, i) => (i % 10 === 0 ? { shell: false, value: '/no/such' } : `exit ${i % 3}`)),
       );
-      for (const each of tasks) expect((await each.ended(30_000)).state).toMatch(/^TASK_(FINISHED|FAILED)$/);
+      for (const each of tasks) expect((await each.ended()).state).toMatch(/^TASK_(FINISHED|FAILED)$/);
     }
     await until('as few descriptors as before', () => {
       const now = footprint(agent);
@@ -179,7 +180,7 @@ describe('the API of an agent', () => {
     const after = footprint(agent);
     expect({ ...after, agentFiles: 0, launcherFiles: 0 }).toEqual({ ...before, agentFiles: 0, launcherFiles: 0 });
     const records = join(agent.workDir, 'runtime/containers');
-    await until('the records are gone', () => readdirSync(records).length === 1, { deadlineMs: 20_000 });
+    await until('the records are gone', () => readdirSync(records).length === 1);
     const executors = dirname(dirname(dirname(task.sandbox)));
     expect(readdirSync(executors).length).toBeGreaterThanOrEqual(SHORT_TASKS);
   });
@@ -187,7 +188,7 @@ describe('the API of an agent', () => {
 
 /** Collected sandboxes: an agent with next to no patience. */
 describe('an agent that collects at once', () => {
-  it('deletes the sandboxes of ended tasks, and only those', { timeout: 60_000 }, async () => {
+  it('deletes the sandboxes of ended tasks, and only those', async () => {
     const cluster = await startAgentCluster(['--gc-delay', '1secs', '--disk-watch-interval', '1secs']);
     try {
       const framework = await Framework.subscribe(cluster);
@@ -219,6 +220,7 @@ interface Footprint {
 
 function footprint(agent: Daemon): Footprint {
   const launcher = launcherOf(agent);
+  const runtimeDir = realpathSync(join(agent.workDir, 'runtime'));
   const cgroup = /^0::(.*)$/m.exec(readFileSync(`/proc/${launcher}/cgroup`, 'utf8'))?.[1] ?? '';
   const mounts = readFileSync('/proc/self/mountinfo', 'utf8').trim().split('\n');
   const mount = mounts.find((line) => line.includes(' - cgroup2 '))?.split(' ')[4] ?? '';
@@ -226,7 +228,8 @@ function footprint(agent: Daemon): Footprint {
     agentFiles: readdirSync(`/proc/${agent.pid}/fd`).length,
     launcherFiles: readdirSync(`/proc/${launcher}/fd`).length,
     supervisors: findMarked('mesoctl-supervisor ').filter((pid) => belongsTo(pid, cgroup)).length,
-    mounts: mounts.length,
+    // Other test files mount and unmount at the same time.
+    mounts: mounts.filter((line) => [agent.scratchDir, runtimeDir].some((dir) => line.includes(dir))).length,
     cgroups: readdirSync(join(mount, dirname(cgroup)), { withFileTypes: true }).filter((entry) => entry.isDirectory())
       .length,
   };

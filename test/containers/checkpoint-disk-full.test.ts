@@ -39,7 +39,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     await until('it has made its room', () => freeBytes() < 30 * 1024 * 1024 && put('first').then(() => true), {
       deadlineMs: 60_000,
     });
-  }, 120_000);
+  });
 
   afterEach(async () => {
     try {

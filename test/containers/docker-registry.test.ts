@@ -65,7 +65,7 @@ async function pull(source: ImageSource): Promise<number> {
   return layers.length;
 }
 
-describe('a registry of docker-registry', { timeout: 120_000 }, () => {
+describe('a registry of docker-registry', () => {
   test('gives an image, and says what it has instead', async () => {
     registry = await DockerRegistry.start(join(scratch, 'registry'));
     await putImage(registry, 'shop/web', '1.8');

@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Framework, findMarked, processesOf, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import { type CliResult, CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
+import { isLong } from '../harness/long.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
@@ -47,7 +48,8 @@ describe('task exec', () => {
   it('passes on what is piped in to its end, and no byte of it is harmed', async () => {
     expect(await run(['-i', 'web.1', '--', 'sort'], 'b\na\n')).toMatchObject({ status: 0, stdout: 'a\nb\n' });
     expect(await run(['web.1', '--', 'cat'])).toMatchObject({ status: 0, stdout: '' });
-    const [bytes, mb] = [Buffer.from(Array.from({ length: 1 << 20 }, (_, at) => (at * 31 + (at >> 8)) & 0xff)), 100];
+    const bytes = Buffer.from(Array.from({ length: 1 << 20 }, (_, at) => (at * 31 + (at >> 8)) & 0xff));
+    const mb = isLong ? 100 : 16;
     const sent = createHash('sha256');
     const received = createHash('sha256');
     const child = spawn(process.execPath, [mesoctlPath, ...args('-i', 'web.1', '--', 'cat')], { stdio: 'pipe' });

@@ -100,7 +100,7 @@ describe.each([
     site = await open();
     cluster = site.cluster;
     scheduler = new Scheduler(cluster.master.address, 'executors', site.access);
-  }, 90_000);
+  });
   afterAll(async () => {
     scheduler?.client.close();
     await site?.stop();

@@ -17,7 +17,7 @@ describe.skipIf(missing !== undefined)('a single master on a full disk', { timeo
   beforeAll(async () => {
     disks = new RealDisks();
     master = await startMaster({ workDir: join(disks.tmpfs('work', 32), 'master') });
-  }, 120_000);
+  });
   afterAll(async () => {
     await master?.kill();
     if (master !== undefined) await sweep(master.scratchDir);

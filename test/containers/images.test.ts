@@ -9,13 +9,17 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DockerRegistry } from '../contract/images/docker-registry.js';
 import { agentOf, callAgent, Framework, startAgentCluster, Task } from '../e2e/agent-fixture.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 /** A root file system with a shell, and above it a layer that changes and removes a file. */
 const LAYERS = () => [

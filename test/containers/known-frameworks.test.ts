@@ -95,7 +95,7 @@ describe('frameworks that were written for Mesos', () => {
       },
     });
     chmodSync(cluster.scratchDir, 0o755);
-  }, 120_000);
+  });
   afterEach(async () => {
     for (const scheduler of started.splice(0)) {
       // First, or it would hear of its removal, which is an error.

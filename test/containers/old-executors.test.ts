@@ -28,7 +28,7 @@ describe('an executor on the old driver', () => {
     agent = agentOf(cluster.daemons);
     const access = await cluster.accessOf({ name: 'fw', level: 'FRAMEWORK' });
     scheduler = new SdkScheduler(cluster.master.address, 'old executors', access);
-  }, 90_000);
+  });
   afterAll(async () => {
     scheduler?.client.close();
     await cluster?.stop();
@@ -119,7 +119,7 @@ describe('an executor and its scheduler, both on the old driver', () => {
     const task = { name: 't', task_id: { value: 't' }, agent_id: offer.agent_id, resources, executor };
     driver.launch([offer], [{ ...task, data: Buffer.from('exec sleep 1000') }]);
     await driver.update('t', 'TASK_RUNNING');
-  }, 90_000);
+  });
   afterAll(async () => {
     await driver?.close();
     await cluster?.stop();

@@ -62,10 +62,10 @@ describe('what operators want of real agents', () => {
       await returned.acknowledgeAll();
       return (await slave()) === undefined;
     };
-    await until('the agent is gone', isGone, { deadlineMs: 30_000, explain: () => cluster.logs() });
+    await until('the agent is gone', isGone, { explain: () => cluster.logs() });
     const end = returned.scheduler.events.find(({ update }) => update?.status.reason === 'REASON_AGENT_DRAINING');
     expect(end?.update.status.task_id.value).toBe(task.id);
-  }, 90_000);
+  });
 
   it('a machine that goes down takes its agent and tasks with it; its quota and schedule survive kill -9', async () => {
     cluster = await startAgentCluster();

@@ -27,7 +27,7 @@ describe('on a secured agent', () => {
     cluster = await SecuredCluster.start();
     fw = await cluster.accessOf({ name: 'fw', level: 'FRAMEWORK' });
     scheduler = new SdkScheduler(cluster.master.address, 'secured', fw);
-  }, 90_000);
+  });
   afterAll(async () => {
     scheduler?.client.close();
     await cluster?.stop();

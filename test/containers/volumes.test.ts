@@ -14,7 +14,7 @@ import { until } from '../harness/process.mjs';
 
 const VOLUME = volume('v1', 64);
 
-describe('a persistent volume', { timeout: 120_000 }, () => {
+describe('a persistent volume', () => {
   let cluster: Cluster;
   let user: VolumeFramework;
   let operator: Operator;

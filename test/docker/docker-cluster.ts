@@ -1,5 +1,6 @@
 /** A cluster beside Docker itself: engine, daemons and commands live in a network of their own, which no test shares with this machine. */
 import { startDocker } from '../contract/docker/engines.js';
+import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import type { DockerEngine } from '../harness/docker-engine.js';
 import type { FakeHost, Ran } from '../harness/fake-host.js';
@@ -12,18 +13,26 @@ export class DockerCluster {
   readonly engine: DockerEngine;
   readonly host: FakeHost;
   readonly #close: Docker['close'];
+  readonly #commands: CommandHost;
 
   private constructor({ close, docker, host }: Docker, cluster: Cluster) {
     this.cluster = cluster;
     this.engine = docker;
     this.host = host;
     this.#close = close;
+    this.#commands = new CommandHost({ node: [...host.launcher, process.execPath] });
   }
 
   /** It has no agent yet. `args`: for dockerd. */
   static async start(...args: readonly string[]): Promise<DockerCluster> {
     const docker = await startDocker(...args);
-    return new DockerCluster(docker, await startCluster({ agents: 0, master: { launcher: docker.host.launcher } }));
+    try {
+      const master = { launcher: docker.host.launcher, args: ['--allocation-interval', '100ms'] };
+      return new DockerCluster(docker, await startCluster({ agents: 0, master }));
+    } catch (error) {
+      await docker.close();
+      throw error;
+    }
   }
 
   /** One that finds the engine. */
@@ -41,8 +50,17 @@ export class DockerCluster {
     return this.host.try(process.execPath, this.words(...words));
   }
 
+  /** Runs a command in a shared process, which is much cheaper than `mesoctl`. */
+  run(...words: Parameters<DockerCluster['words']>): Promise<CliResult> {
+    return this.#commands.run(this.words(...words).slice(1));
+  }
+
   async stop(): Promise<void> {
-    await this.cluster.stop();
-    await this.#close();
+    try {
+      await this.#commands.stop();
+      await this.cluster.stop();
+    } finally {
+      await this.#close();
+    }
   }
 }

@@ -1,6 +1,7 @@
 /** Tasks in containers of Docker itself, while agents and the engine come and go. All of it lives in a network of its own. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { CliResult } from '../e2e/cli-process.js';
 import type { Ran } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
@@ -11,66 +12,64 @@ describe('a task in a container of Docker', () => {
   beforeAll(async () => {
     docker = await DockerCluster.start('--live-restore');
     await docker.addAgent('mesos,docker', 'cpus:8;mem:4096;ports:[31000-31099]');
-  }, 60_000);
+  });
 
   afterAll(() => docker?.stop());
 
-  const mesoctl: DockerCluster['mesoctl'] = (...words) => docker.mesoctl(...words);
+  const mesoctl: DockerCluster['run'] = (...words) => docker.run(...words);
 
-  function launch(...args: readonly string[]): Ran {
+  function launch(...args: readonly string[]): Promise<CliResult> {
     return mesoctl('task', 'launch', '--image', docker.engine.image, '--runtime', 'docker', ...args);
   }
 
   /** Runs on until somebody ends it, and says so. Returns its id. */
-  function launchLasting(name: string): string {
+  async function launchLasting(name: string): Promise<string> {
     const script = 'trap "echo bye; exit 9" TERM; i=0; while :; do echo $i; i=$((i+1)); sleep 0.2; done';
-    const { status, stderr, stdout } = launch('-d', '--name', name, '--', script);
+    const { status, stderr, stdout } = await launch('-d', '--name', name, '--', script);
     expect({ status, stderr }).toMatchObject({ status: 0 });
     return stdout.trim();
   }
 
-  function shown(task: string) {
-    const { stderr, stdout } = mesoctl('task', 'show', '--json', task);
+  async function shown(task: string) {
+    const { stderr, stdout } = await mesoctl('task', 'show', '--json', task);
     if (stdout === '') throw new Error(stderr);
     return JSON.parse(stdout);
   }
 
   /** What it has written, which has to be all numbers in a row. */
-  function counted(task: string): number {
-    const lines = mesoctl('task', 'logs', task)
-      .stdout.split('\n')
-      .filter((line) => /^\d+$/.test(line));
+  async function counted(task: string): Promise<number> {
+    const lines = (await mesoctl('task', 'logs', task)).stdout.split('\n').filter((line) => /^\d+$/.test(line));
     expect(lines).toEqual(lines.map((_, i) => `${i}`));
     return lines.length;
   }
 
   async function goesOn(task: string): Promise<void> {
-    const before = counted(task);
-    await until('the task goes on', () => counted(task) > before + 1);
-    expect(shown(task).state).toBe('TASK_RUNNING');
+    const before = await counted(task);
+    await until('the task goes on', async () => (await counted(task)) > before + 1);
+    expect((await shown(task)).state).toBe('TASK_RUNNING');
   }
 
-  it('runs and ends', () => {
-    expect(launch('--', 'echo hello; exit 3')).toMatchObject({ status: 3, stdout: 'hello\n' });
+  it('runs and ends', async () => {
+    expect(await launch('--', 'echo hello; exit 3')).toMatchObject({ status: 3, stdout: 'hello\n' });
   });
 
   it('goes on while its agent is away, and is there again', async () => {
-    const task = launchLasting('agent');
+    const task = await launchLasting('agent');
     const [agent] = docker.cluster.agents;
     await agent?.kill();
     await agent?.restart();
     await goesOn(task);
     await agent?.restart();
     await goesOn(task);
-    expect(mesoctl('task', 'kill', task)).toMatchObject({ status: 0 });
-    await until('it is killed', () => shown(task).state === 'TASK_KILLED');
-    expect(mesoctl('task', 'logs', task).stdout).toMatch(/bye\n$/);
+    expect(await mesoctl('task', 'kill', task)).toMatchObject({ status: 0 });
+    await until('it is killed', async () => (await shown(task)).state === 'TASK_KILLED');
+    expect((await mesoctl('task', 'logs', task)).stdout).toMatch(/bye\n$/);
   });
 
   it('goes on while its engine is away, if that lets it', async () => {
-    const task = launchLasting('engine');
+    const task = await launchLasting('engine');
     await docker.engine.end();
-    expect(shown(task).state).toBe('TASK_RUNNING');
+    expect((await shown(task)).state).toBe('TASK_RUNNING');
     await docker.engine.boot('--live-restore');
     await goesOn(task);
     await docker.engine.end('SIGKILL');
@@ -79,19 +78,23 @@ describe('a task in a container of Docker', () => {
   });
 
   it('can be killed while its engine is away', async () => {
-    const task = launchLasting('away');
+    const task = await launchLasting('away');
     await docker.engine.end('SIGKILL');
-    expect(mesoctl('task', 'kill', task)).toMatchObject({ status: 0 });
-    await until('it is killed', () => shown(task).state === 'TASK_KILLED');
+    expect(await mesoctl('task', 'kill', task)).toMatchObject({ status: 0 });
+    await until('it is killed', async () => (await shown(task)).state === 'TASK_KILLED');
     await docker.engine.boot('--live-restore');
   });
 
   it('has ended when its engine ends it', async () => {
-    const task = launchLasting('end');
+    const task = await launchLasting('end');
     await docker.engine.end('SIGKILL');
     await docker.engine.boot();
-    const explain = () => JSON.stringify(shown(task));
-    const end = await until('its end is known', () => shown(task).state !== 'TASK_RUNNING' && shown(task), { explain });
+    const explain = async () => JSON.stringify(await shown(task));
+    const end = await until(
+      'its end is known',
+      async () => (await shown(task)).state !== 'TASK_RUNNING' && (await shown(task)),
+      { explain },
+    );
     expect(end).toMatchObject({ state: 'TASK_FAILED', message: expect.stringContaining('exited with status 9') });
   });
 

@@ -11,7 +11,7 @@ describe('a task in a container of Docker', () => {
   beforeAll(async () => {
     docker = await DockerCluster.start();
     await docker.addAgent('docker');
-  }, 60_000);
+  });
   afterEach(endAllPrograms);
   afterAll(() => docker?.stop());
 

@@ -22,6 +22,12 @@ const PACKAGES: Readonly<Record<string, string>> = {
   '/usr/lib/cni/bridge': 'containernetworking-plugins',
 };
 
+/** Returns this process's environment without NODE_EXTRA_CA_CERTS, which Node would parse at every start. */
+function defaultEnvironment(): NodeJS.ProcessEnv {
+  const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
+  return env;
+}
+
 export interface Ran {
   /** undefined: killed by a signal, or at the deadline. */
   readonly status: number | undefined;
@@ -81,6 +87,7 @@ export class FakeHost {
     const { error, status, stderr, stdout } = spawnSync(command, [...before, program, ...args], {
       encoding: 'utf8',
       input,
+      env: defaultEnvironment(),
       timeout: DEADLINE_MS,
       maxBuffer: MAX_OUTPUT_BYTES,
     });
@@ -103,7 +110,7 @@ export class FakeHost {
   /** A program that goes on beside the test, which is to end it. */
   start(program: string, args: readonly string[] = [], options: SpawnOptions = {}): ChildProcess {
     const [command = '', ...before] = this.launcher;
-    return spawn(command, [...before, program, ...args], options);
+    return spawn(command, [...before, program, ...args], { env: defaultEnvironment(), ...options });
   }
 
   /** A cable to another one; each end is an interface with that address (192.0.2.1/24), which is up. */

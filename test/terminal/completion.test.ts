@@ -8,7 +8,7 @@ import { SHELLS, type Shell } from '../../src/cli/completion/answer.js';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import * as extension from '../../src/wire/gen/mesoctl-api.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { type Cluster, cleanEnvironment, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { FakeMaster } from '../unit/client/fake-master.js';
@@ -45,10 +45,17 @@ let taskIds: readonly string[] = [];
 beforeAll(async () => {
   scratch = mkdtempSync(join(tmpdir(), 'mesoctl-shells-'));
   mkdirSync(join(scratch, 'bin'));
-  // Answers completion as the command does; of everything else it notes the words it was given.
+  // Every test starts a new shell, so the script of each shell is generated only once.
+  for (const shell of SHELLS) {
+    const { status, stdout } = await mesoctl(['completion', shell]);
+    expect(status).toBe(0);
+    writeFileSync(join(scratch, `completion.${shell}`), stdout);
+  }
+  // This stand-in answers completion requests like the real command. For any other command it records the arguments.
   const script = [
     '#!/bin/sh',
-    `case "$1" in __complete|completion) exec "${process.execPath}" "${mesoctlPath}" "$@" ;; esac`,
+    `case "$1" in __complete) exec "${process.execPath}" "${mesoctlPath}" "$@" ;; esac`,
+    `case "$1" in completion) exec cat "${scratch}/completion.$2" ;; esac`,
     `printf '<%s>' "$@" > "${scratch}/words"`,
   ];
   writeFileSync(join(scratch, 'bin/mesoctl'), `${script.join('\n')}\n`, { mode: 0o755 });
@@ -78,6 +85,8 @@ async function open(shell: Shell, masters: string): Promise<PtyProgram> {
     env: {
       PATH: `${join(scratch, 'bin')}:${process.env.PATH}`,
       HOME: home,
+      // zsh reuses its index of completion functions from this folder.
+      ZDOTDIR: scratch,
       MESOCTL_MASTER: masters,
       ...PATIENT,
       PS1: 'fresh> ',
@@ -182,7 +191,7 @@ describe('mesoctl __complete', () => {
   const ask = (env: Readonly<Record<string, string>>, ...args: readonly string[]) =>
     spawnSync(process.execPath, [mesoctlPath, '__complete', ...args], {
       encoding: 'utf8',
-      env: { ...process.env, XDG_CACHE_HOME: join(scratch, 'cache'), ...env },
+      env: cleanEnvironment({ XDG_CACHE_HOME: join(scratch, 'cache'), ...env }),
     });
 
   it('gives up on a master that takes the question and does not answer', async () => {
@@ -213,7 +222,7 @@ describe('against a real cluster', () => {
     });
     taskId = launched.stdout.trim();
   });
-  afterAll(() => cluster.stop());
+  afterAll(() => cluster?.stop());
 
   /** Values and descriptions that a TAB gets; a cache of its own, so that each asks. */
   async function tab(...words: readonly string[]): Promise<readonly (readonly string[])[]> {

@@ -270,8 +270,11 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
       if (stopped.length === 1) throw Object.assign(new Error('not allowed'), { code: 'EPERM' });
       return true;
     });
-    await expect(agent.containerizer.signal(launched.containerId, 19)).rejects.toThrow('not allowed');
-    spy.mockRestore();
+    try {
+      await expect(agent.containerizer.signal(launched.containerId, 19)).rejects.toThrow('not allowed');
+    } finally {
+      spy.mockRestore();
+    }
     expect(stopped).toHaveLength(3);
   });
 

@@ -39,10 +39,16 @@ describe('isolation', () => {
 
   it('leaves no mount on the host, and takes none from it', async () => {
     await open();
-    const before = readFileSync('/proc/self/mountinfo', 'utf8');
+    // Test files that run at the same time mount and unmount file systems in their own folders.
+    const isOfOtherTest = (line: string) => line.includes('mesoctl') && !line.includes(agent.dir);
+    const hostMounts = () =>
+      readFileSync('/proc/self/mountinfo', 'utf8')
+        .split('\n')
+        .filter((line) => !isOfOtherTest(line));
+    const before = hostMounts();
     const { termination } = await agent.run('mkdir m && mount -t tmpfs none m && touch m/inside');
     expect(termination.waitStatus).toBe(0);
-    expect(readFileSync('/proc/self/mountinfo', 'utf8')).toBe(before);
+    expect(hostMounts()).toEqual(before);
   });
 
   it('hides the directories of the agent', async () => {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type { FakeHost } from '../../harness/fake-host.js';
+import { isLong } from '../../harness/long.js';
 import { until } from './fixture.js';
 import { NetworkedAgent } from './networked-agent.js';
 
@@ -15,7 +16,7 @@ const VARIANTS = [
     name: 'web',
     kind: 'of plugins',
     settings: { hasPlugins: true },
-    count: 100,
+    count: isLong ? 100 : 40,
   },
   { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: 40 },
 ];

@@ -85,7 +85,7 @@ describe("Debian's plugins", () => {
     expect(plugins.host.shell('ip -o link')).not.toContain('veth');
     expect(plugins.host.shell('iptables-save')).not.toMatch(/31000|10\.197\.0\.\d+\/32/);
     expect(readdirSync(join(plugins.dataDir, 'lan')).filter((name) => name.startsWith('10.'))).toEqual([]);
-  }, 120_000);
+  });
 
   it('see what somebody took away', async () => {
     const { plan, request, result } = await attach({ portMappings: [MAPPING] });
@@ -93,7 +93,7 @@ describe("Debian's plugins", () => {
     await check();
     plugins.host.run('iptables', ['-t', 'nat', '-F']);
     await expect(check()).rejects.toThrow(/^network lan: plugin portmap: /);
-  }, 120_000);
+  });
 
   it('give a container several interfaces, with and without addresses', async () => {
     plugins.configure('side', {
@@ -113,7 +113,7 @@ describe("Debian's plugins", () => {
     }
     const links = plugins.host.run('nsenter', [`--net=${first.request.namespacePath}`, 'ip', '-o', 'link']);
     expect(links.match(/eth\d(?=@)/g)).toEqual(['eth0', 'eth1', 'eth2']);
-  }, 120_000);
+  });
 
   it("map ports in networks that were made for Mesos' own plugin", async () => {
     const ipam = { type: 'host-local', dataDir: plugins.dataDir, subnet: '10.198.0.0/24' };
@@ -134,5 +134,5 @@ describe("Debian's plugins", () => {
     expect(plugins.host.shell('iptables-save -t nat')).toContain('! -i old0');
     await detach(server);
     expect(plugins.host.shell('iptables-save -t nat')).not.toContain('! -i old0');
-  }, 120_000);
+  });
 });
