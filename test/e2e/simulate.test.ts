@@ -21,7 +21,8 @@ afterAll(() => rmSync(scratch, { recursive: true }));
 describe('mesoctl simulate', () => {
   it('prints the same bytes twice, and they are as documented', async () => {
     const first = await commands.run([...SMALL, '--json']);
-    expect(first).toMatchObject({ status: 0, stderr: '' });
+    // On a slow machine the command logs its progress.
+    expect(first).toMatchObject({ status: 0, stderr: expect.stringMatching(/^(Simulating .*\n)*$/) });
     expect(schemaErrors('simulate', JSON.parse(first.stdout))).toEqual([]);
     expect((await mesoctl([...SMALL, '--json'])).stdout).toBe(first.stdout);
   });
