@@ -137,7 +137,7 @@ test.concurrent(
     const path = '/succession';
     const args = ['--zk', server.url(path), ...LONG_SESSION];
     const { masters } = await clusterOf(context, { masters: 3, master: { args } });
-    /** Who is announced and leads, unless that is `gone`. */
+    /** Waits until a master other than `gone` leads and is announced, and returns it. */
     const leaderAfter = (gone?: unknown) =>
       until('a leader is announced', async () => {
         const { info } = await nextPair(reader, path);

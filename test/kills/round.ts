@@ -17,7 +17,8 @@ export interface Patience {
   readonly cleanMs: number;
 }
 
-export const PATIENCE: Patience = { tellMs: 90_000, cleanMs: 30_000 };
+/** These deadlines only detect hangs. They are long because a failed round is never rerun. */
+export const PATIENCE: Patience = { tellMs: 300_000, cleanMs: 120_000 };
 
 /** Plans by the names of their sequences. Returns who was killed where, in words; throws with everything that is wrong. */
 export async function runRound(

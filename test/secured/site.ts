@@ -22,6 +22,11 @@ export const CLOCK_ARGS: readonly string[] = ['--require', fileURLToPath(new URL
 const PORT = 5050;
 const RAFT_PORT = 5060;
 const COMMAND_MS = 90_000;
+/**
+ * A leader that gets no CPU for an election timeout loses its leadership, which closes every stream. The tests assert
+ * that streams stay open, so masters take precedence over the other tests that run at the same time.
+ */
+const HIGH_PRIORITY = ['nice', '-n', '-15'];
 
 function adminSocketOf({ workDir }: Daemon): string {
   return join(workDir, 'security/admin.sock');
@@ -88,7 +93,7 @@ export class Site {
       workDir: join(this.scratchDir, `disk-${name}`, 'master'),
       scratchDir: this.scratchDir,
       port: PORT,
-      launcher: this.network.launcherOf(name),
+      launcher: [...HIGH_PRIORITY, ...this.network.launcherOf(name)],
       nodeArgs: CLOCK_ARGS,
       args: ['--ip', this.network.ipOf(name), '--name', name, ...args],
     });

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { commitSeed } from '../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../harness/long.js';
+import { goScheduler } from '../framework.js';
 import { shareZooKeeper } from '../shared-zookeeper.js';
 import { Killer } from './killer.js';
 import { meanTasks } from './marks.js';
@@ -29,6 +30,8 @@ const zooKeeper = shareZooKeeper();
 let site: Site;
 
 beforeAll(async () => {
+  // The build blocks the event loop and can take long, so it comes before the cluster starts.
+  goScheduler();
   site = await Site.start(zooKeeper().url('/soak'));
 }, MARGIN_MS);
 
