@@ -1,11 +1,11 @@
-/** Commands that change a running app: `app set`, `history`, `exec`, the control of a rollout, and maintenance. */
+/** Commands that change a running app: `app set`, `history`, the control of a rollout, and maintenance. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AppReport } from '../../src/services/http/reports.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun, CommandHost } from './cli-process.js';
+import { CommandHost } from './cli-process.js';
 import {
   API_POLL,
   ask,
@@ -33,7 +33,8 @@ afterAll(() => cluster?.stop());
 
 test.concurrent('what is set is in the next instance, and in the history with its message', async () => {
   const small = ['--cpus', '0.01', '--mem', '32'];
-  const started = await app('run', 'shop/web', ...small, '-e', 'OLD=1', '-m', 'first', '--', 'sleep', '1000');
+  const command = 'echo "$MODE/$OLD"; exec sleep 1000';
+  const started = await app('run', 'shop/web', ...small, '-e', 'OLD=1', '-m', 'first', '--', command);
   expect(started.status, started.stderr).toBe(0);
   expect(await app('set', 'web', '--mem', '64', '--dry-run')).toMatchObject({
     status: 0,
@@ -43,10 +44,15 @@ test.concurrent('what is set is in the next instance, and in the history with it
   const set = await app('set', 'web', '-e', 'MODE=fast', '-e', 'OLD-', '-m', 'größer,\n100% 速い', '--json');
   expect(set.status, set.stderr).toBe(0);
   expect(schemaErrors('app-change', JSON.parse(set.stdout))).toEqual([]);
-  const exec = new CliRun(['app', 'exec', 'web', '--', 'echo "$MODE/$OLD"; exit 4'], {
-    MESOCTL_MASTER: cluster.master.address,
-  });
-  expect(await exec.done).toMatchObject({ status: 4, stdout: 'fast/\n' });
+  const logs = await until(
+    'the new instance has written',
+    async () => {
+      const { stdout } = await app('logs', 'web');
+      return stdout.includes('fast/') && stdout;
+    },
+    API_POLL,
+  );
+  expect(logs).toMatch(/(^| )fast\/$/m);
 
   const history = JSON.parse((await app('history', 'web', '--json')).stdout);
   expect(schemaErrors('app-history', history)).toEqual([]);
