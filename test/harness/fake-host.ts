@@ -9,7 +9,8 @@ import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { projectRoot } from './process.mjs';
 
-const DEADLINE_MS = 60_000;
+/** This deadline only detects a hang. Some programs start a whole cluster. */
+const DEADLINE_MS = 120_000;
 const MAX_OUTPUT_BYTES = 1 << 26;
 
 /** Debian's package of a program that tests of networks run. */
