@@ -6,14 +6,14 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test, vi } from 'vitest';
 import { OperatorClient } from '../../src/client/index.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
+import { sweep, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { holdDialogue, sendError } from './dialogue.js';
 import { type Example, type Outcome, run, withEach } from './examples.js';
@@ -42,7 +42,8 @@ beforeAll(async () => {
   examples = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }, BUILD_DEADLINE_MS);
 
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+// This also kills the compilers and examples of an interrupted run, which name the directory.
+afterAll(() => sweep(scratch));
 
 async function findLeader(): Promise<Daemon> {
   const { masters, logs } = cluster;

@@ -141,10 +141,8 @@ tsc_khz=$(dmesg 2>/dev/null | sed -n 's/.*tsc: Detected \([0-9]*\)\.\([0-9][0-9]
 parameters="console=ttyS0 quiet loglevel=3 panic=-1 reboot=t ${tsc_khz:+tsc_early_khz=$tsc_khz tsc=reliable}
  cgroup_no_v1=all psi=1 mitigations=off nokaslr norandmaps audit=0 apparmor=0 nowatchdog init_on_alloc=0 random.trust_cpu=on no_timer_check
  cryptomgr.notests"
-# One host thread runs all virtual CPUs. With a thread for each, a virtual CPU spins while a busy host has preempted the
-# one that it waits for.
 machine=(
-  qemu-system-x86_64 -M q35 -accel tcg,thread=single -cpu "$cpu_model" -smp "$cpus" -m "$memory"
+  qemu-system-x86_64 -M q35 -accel tcg,thread=multi -cpu "$cpu_model" -smp "$cpus" -m "$memory"
   -nodefaults -no-user-config -display none -monitor none -no-reboot -serial "file:$job/console"
   -kernel "$cache/vmlinux" -initrd "$cache/initramfs" -append "${parameters//$'\n'/}"
   -fsdev "local,id=host,path=/,readonly=on,security_model=$model,multidevs=remap"

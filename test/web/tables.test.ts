@@ -182,7 +182,7 @@ test('the focused row stays in the document when it is scrolled out of view', as
   await scrollToEnd(page, 'last');
   const keys = await keysOf(page);
   assert.deepEqual([await focusedRow(page), keys.includes(second ?? null)], [first, false]);
-  // Of hundreds of tasks the document has those about the screen.
+  // The document contains only the rows near the viewport, out of hundreds.
   assert.ok(keys.length < 150);
 });
 
@@ -216,7 +216,7 @@ test('a long table can be shown as a paginated plain list', async ({ web }) => {
 });
 
 test('an eleventh tab loads while ten are open', async ({ web }) => {
-  const cluster = await web.startLive();
+  const cluster = await web.startStill({ agents: 12, tasks: 80 });
   const { page } = await visit(web.browser, urlOf(cluster));
   for (let open = 1; open < 11; open++) {
     const another = await page.context().newPage();
