@@ -95,6 +95,12 @@ describe('mesoctl emulate', () => {
       exitCode: 6,
       stderr: expect.stringContaining('has 20 agents'),
     });
+    // The command prints a report only if the signal arrives after its workload has started.
+    const finishedTasks = async () => {
+      const metrics = (await (await fetch(`${master.url}/metrics/snapshot`)).json()) as Record<string, number>;
+      return metrics['master/tasks_finished'];
+    };
+    await expect.poll(finishedTasks).toBeGreaterThan(0);
     first.kill('SIGTERM');
     expect((await first).stdout).toContain('20 agents, 3 frameworks');
     await expect.poll(count).toBe('0 agents, 0 frameworks');

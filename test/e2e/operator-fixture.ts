@@ -33,6 +33,7 @@ export interface OperatorCluster {
 
 const AGENT = { resources: 'cpus:4;mem:2048;disk:2048;ports:[31000-31099]' };
 
+/** `launch` needs at least two agents, because the framework `jobs` holds the offer of one. */
 export async function startOperatorCluster({ agents = 2 } = {}): Promise<OperatorCluster> {
   const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-operator-'));
   const cluster = await startCluster({

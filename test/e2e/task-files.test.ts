@@ -24,7 +24,7 @@ head -c 48000000 /dev/urandom > ../big; sha256sum data.bin ../big > ../sum; echo
 let lab: OperatorCluster;
 let here: string;
 beforeAll(async () => {
-  lab = await startOperatorCluster({ agents: 1 });
+  lab = await startOperatorCluster();
   here = mkdtempSync(join(tmpdir(), 'mesoctl-files-'));
   await lab.launch('files.1', MAKE);
   const isReady = async () => (await lab.run('task', 'get', 'files.1', 'ready', '-o', '-')).stdout === 'ready\n';
