@@ -1,5 +1,6 @@
 /** A client that writes to the store faster than the rate limit allows. */
-import { postJson } from '../harness/api.mjs';
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
 import { until } from '../harness/process.mjs';
 
 const WRITES_PER_BATCH = 150;
@@ -30,8 +31,12 @@ export class StoreFlood {
     );
   }
 
+  /** A write has no timeout of its own, because it waits for all earlier writes of its batch. */
   async #write(): Promise<void> {
-    const { status, headers } = await postJson(`http://${this.master}/api/mesoctl/v1`, BODY);
-    this.responses.add(`${status} ${headers['retry-after'] ?? null}`);
+    const options = { method: 'POST', headers: { 'content-type': 'application/json' }, agent: false };
+    const call = request(`http://${this.master}/api/mesoctl/v1`, options).end(BODY);
+    const [response] = (await once(call, 'response')) as [IncomingMessage];
+    await once(response.resume(), 'end');
+    this.responses.add(`${response.statusCode} ${response.headers['retry-after'] ?? null}`);
   }
 }
