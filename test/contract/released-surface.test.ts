@@ -1,14 +1,15 @@
 /**
- * What the released version promised is still there: commands, flags, arguments, exit statuses, JSON, messages, routes, metrics, environment
- * variables and the SDK. New things are welcome. A failure names what is gone; a wrong result may be corrected, a released name stays.
+ * Today's build keeps the surface of every release: commands, flags, arguments, exit statuses, JSON keys, messages, routes, metrics,
+ * environment variables and the SDK. Additions are allowed. A wrong result may be corrected, but a released name stays.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Cluster } from '../harness/cluster.mjs';
 import { mesoctlPath, projectRoot } from '../harness/process.mjs';
-import { findNarrowedExports } from '../upgrade/client-surface.js';
-import { RELEASED_COMMIT } from '../upgrade/released.js';
-import { readRunningSurface } from '../upgrade/running-surface.js';
+import { type Declarations, findNarrowedExports } from '../upgrade/client-surface.js';
+import { RELEASE_0_1, RELEASES } from '../upgrade/released.js';
+import { isRunningPart, type RoutePaths, readRunningSurface, startSurfaceCluster } from '../upgrade/running-surface.js';
 import {
   findBreaks,
   type RecordedRelease,
@@ -17,46 +18,87 @@ import {
   type Surface,
 } from '../upgrade/written-surface.js';
 
-const released = JSON.parse(
-  readFileSync(join(projectRoot, `test/fixtures/released-${RELEASED_COMMIT}.json`), 'utf8'),
-) as RecordedRelease;
+const releases = RELEASES.map(({ commit }) => {
+  const text = readFileSync(join(projectRoot, `test/fixtures/released-${commit}.json`), 'utf8');
+  return { commit, ...(JSON.parse(text) as RecordedRelease) };
+});
 
-/** What was released and told something that is not so, with what is right now. */
-const CORRECTED = [
-  // Nothing holds such a task to its request, which is `cpus_soft_limit`.
-  '/containers of the agent: gone: $[].statistics.cpus_limit',
-  '/monitor/statistics of the agent: gone: $[].statistics.cpus_limit',
-  // Roles have only the resources that are theirs, as in Mesos.
-  '/roles of the master: gone: $.roles[].resources.disk',
-  '/roles of the master: gone: $.roles[].resources.gpus',
-];
+/** Released keys that had wrong values and were removed on purpose, by release. */
+const CORRECTED: Readonly<Record<string, readonly string[]>> = {
+  [RELEASE_0_1.commit]: [
+    // Such a task has no CPU limit. Its request is reported as `cpus_soft_limit`.
+    '/containers of the agent: gone: $[].statistics.cpus_limit',
+    '/monitor/statistics of the agent: gone: $[].statistics.cpus_limit',
+    // A role lists only the resources that are allocated to it, as in Mesos.
+    '/roles of the master: gone: $.roles[].resources.disk',
+    '/roles of the master: gone: $.roles[].resources.gpus',
+  ],
+};
 
-/** The part of what was released that `today` is about. */
-function releasedPart(isRunning: boolean): Surface {
-  const entries = Object.entries(released.surface);
-  return Object.fromEntries(entries.filter(([owner]) => / of (the master|the agent|tasks)$/.test(owner) === isRunning));
+function partOf(surface: Surface, isRunning: boolean): Surface {
+  return Object.fromEntries(Object.entries(surface).filter(([owner]) => isRunningPart(owner) === isRunning));
 }
 
-describe(`the surface of ${RELEASED_COMMIT}`, () => {
-  it('is there in commands, schemas, messages and the manual', async () => {
-    const today = { ...readWrittenSurface(projectRoot), ...(await readExitStatuses(projectRoot)) };
-    expect(findBreaks(releasedPart(false), today)).toEqual([]);
+describe('commands, schemas, messages and the manual', () => {
+  let today: Surface;
+  beforeAll(async () => {
+    today = { ...readWrittenSurface(projectRoot), ...(await readExitStatuses(projectRoot)) };
   });
 
-  it('is there in a running cluster', async () => {
-    const today = await readRunningSurface(mesoctlPath, released.paths);
-    expect([...findBreaks(releasedPart(true), today)].sort()).toEqual(CORRECTED);
-  }, 120_000);
+  it.each(releases)('keep the surface of $commit', ({ surface }) => {
+    expect(findBreaks(partOf(surface, false), today)).toEqual([]);
+  });
+});
 
-  it('is there in the SDK', () => {
-    expect(findNarrowedExports(released.declarations, projectRoot)).toEqual([]);
-  }, 120_000);
+describe('a running cluster', () => {
+  let cluster: Cluster | undefined;
+  let today: Surface;
+  beforeAll(async () => {
+    const pathsOf = (kind: keyof RoutePaths) => [...new Set(releases.flatMap(({ paths }) => paths[kind] ?? []))];
+    const paths = { master: pathsOf('master'), agent: pathsOf('agent'), services: pathsOf('services') };
+    cluster = await startSurfaceCluster(mesoctlPath, true);
+    today = await readRunningSurface(cluster, paths, releases.at(-1)?.surface);
+  }, 300_000);
+  afterAll(() => cluster?.stop());
+
+  it.each(releases)('keeps the routes, documents and metrics of $commit', ({ commit, surface }) => {
+    expect([...findBreaks(partOf(surface, true), today)].sort()).toEqual(CORRECTED[commit] ?? []);
+  });
+});
+
+describe('the SDK', () => {
+  let narrowed: readonly (readonly string[])[];
+  beforeAll(() => {
+    const declarations = releases.map((release) => release.declarations);
+    narrowed = findNarrowedExports([...declarations, widened(declarations[0] ?? {})], projectRoot);
+  });
+
+  /** Returns the declarations of an imaginary release with one more export and one wider parameter. */
+  function widened(declarations: Declarations): Declarations {
+    const entry = 'client/index.d.ts';
+    const operator = 'client/operator-client.d.ts';
+    return {
+      ...declarations,
+      [entry]: `${declarations[entry]}\nexport { gone } from './gone.js';`,
+      'client/gone.d.ts': 'export declare function gone(): void;',
+      [operator]: declarations[operator]?.replace('check(call: master.Call', 'check(call: master.Call | string') ?? '',
+    };
+  }
+
+  it.each(releases)('keeps the exports and types of $commit', (release) => {
+    expect(narrowed[releases.indexOf(release)]).toEqual([]);
+  });
+
+  it('comparison reports a removed export and a narrowed parameter', () => {
+    const names = narrowed.at(-1)?.map((line) => line.split(':')[0]);
+    expect(names).toEqual(expect.arrayContaining(['OperatorClient', 'gone']));
+  });
 });
 
 describe('the comparison', () => {
   const old = { 'mesoctl task kill': ['--yes', 'needs argument task'], '/state of the master': ['GET', '$.id'] };
 
-  it('takes additions, and needs that are gone', () => {
+  it('accepts additions and removed requirements', () => {
     const more = {
       'mesoctl task kill': ['--yes', '--all'],
       '/state of the master': ['GET', 'POST', '$.id'],
@@ -65,7 +107,7 @@ describe('the comparison', () => {
     expect(findBreaks(old, more)).toEqual([]);
   });
 
-  it('names what is gone and what is newly asked for', () => {
+  it('reports removals and new requirements', () => {
     const less = { 'mesoctl task kill': ['needs argument task', 'needs --reason'] };
     expect(findBreaks(old, less)).toEqual([
       'mesoctl task kill: gone: --yes',
@@ -73,18 +115,4 @@ describe('the comparison', () => {
       '/state of the master: gone',
     ]);
   });
-
-  it('names an export of the SDK that is gone, and one that takes less', () => {
-    const { declarations } = released;
-    const entry = 'client/index.d.ts';
-    const operator = 'client/operator-client.d.ts';
-    const older = {
-      ...declarations,
-      [entry]: `${declarations[entry]}\nexport { gone } from './gone.js';`,
-      'client/gone.d.ts': 'export declare function gone(): void;',
-      [operator]: declarations[operator]?.replace('check(call: master.Call', 'check(call: master.Call | string') ?? '',
-    };
-    const owners = findNarrowedExports(older, projectRoot).map((line) => line.split(':')[0]);
-    expect(owners).toEqual(expect.arrayContaining(['OperatorClient', 'gone']));
-  }, 120_000);
 });

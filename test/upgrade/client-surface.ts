@@ -21,6 +21,7 @@ const OPTIONS: ts.CompilerOptions = {
   strict: true,
   noEmit: true,
   skipLibCheck: true,
+  lib: ['lib.es2023.d.ts'],
   types: ['node'],
 };
 
@@ -46,26 +47,34 @@ function withoutComments(text: string): string {
   return printed.replace(/^\s*#private;\n/gm, '');
 }
 
-/** What of the released SDK the one in `root` lacks or has narrowed; empty: nothing. */
-export function findNarrowedExports(released: Declarations, root: string): readonly string[] {
+/**
+ * Returns, for each release, the exports that the SDK in `root` lacks or has narrowed. All releases share one program,
+ * because loading today's declarations takes most of the time.
+ */
+export function findNarrowedExports(releases: readonly Declarations[], root: string): readonly (readonly string[])[] {
   const dist = join(root, 'dist');
-  const comparison = join(dist, 'sdk-comparison.ts');
-  const names = exportsOf(released[ENTRY] ?? '');
-  const files = new Map(
-    Object.entries(released).map(([path, text]) => [join(dist, RELEASED, path), withNewErrorCodes(text)]),
-  );
-  files.set(comparison, comparisonOf(names));
-  const program = ts.createProgram([comparison], OPTIONS, hostWith(files, dist));
-  const source = program.getSourceFile(comparison);
-  return ts.getPreEmitDiagnostics(program, source).map(({ start = 0, messageText }) => {
-    const line = source?.text.slice(source.text.lastIndexOf('\n', start) + 1).split('\n')[0] ?? '';
-    return `${/\/\/ (.*)$/.exec(line)?.[1] ?? line}: ${reasonOf(ts.flattenDiagnosticMessageText(messageText, '\n'))}`;
+  const files = new Map<string, string>();
+  const comparisons = releases.map((declarations, index) => {
+    const folder = `${RELEASED}/${index}`;
+    for (const [path, text] of Object.entries(declarations))
+      files.set(join(dist, folder, path), withNewErrorCodes(text));
+    const comparison = join(dist, `sdk-comparison-${index}.ts`);
+    files.set(comparison, comparisonOf(exportsOf(declarations[ENTRY] ?? ''), folder));
+    return comparison;
+  });
+  const program = ts.createProgram(comparisons, OPTIONS, hostWith(files, dist));
+  return comparisons.map((comparison) => {
+    const source = program.getSourceFile(comparison);
+    return ts.getPreEmitDiagnostics(program, source).map(({ start = 0, messageText }) => {
+      const line = source?.text.slice(source.text.lastIndexOf('\n', start) + 1).split('\n')[0] ?? '';
+      return `${/\/\/ (.*)$/.exec(line)?.[1] ?? line}: ${reasonOf(ts.flattenDiagnosticMessageText(messageText, '\n'))}`;
+    });
   });
 }
 
 /** Programs have to expect codes that they do not know; one that is gone still shows. */
 function withNewErrorCodes(text: string): string {
-  return text.replace('type MesoErrorCode =', `type MesoErrorCode = import('../../base/error.js').MesoErrorCode |`);
+  return text.replace('type MesoErrorCode =', `type MesoErrorCode = import('../../../base/error.js').MesoErrorCode |`);
 }
 
 /** Of the compiler's way down to what does not fit: which members it went through, and the end. */
@@ -97,9 +106,9 @@ function exportsOf(entry: string): readonly Exported[] {
  * types that say the same, since of one it would compare only the arguments. Of a type it is not known who makes it and who reads it:
  * its fields must be there, and one way or the other it must fit.
  */
-function comparisonOf(exports: readonly Exported[]): string {
+function comparisonOf(exports: readonly Exported[], folder: string): string {
   return [
-    `import type * as released from './${RELEASED}/client/index.js';`,
+    `import type * as released from './${folder}/client/index.js';`,
     `import type * as today from './client/index.js';`,
     ...['Old', 'New'].flatMap((age) => [
       `type ${age}<T> = T extends new (...args: infer A) => infer I ? { create: (...args: A) => ${age}Members<I> } & ${age}Members<T>`,
@@ -121,9 +130,9 @@ function comparisonOf(exports: readonly Exported[]): string {
 function hostWith(files: ReadonlyMap<string, string>, dist: string): ts.CompilerHost {
   const host = ts.createCompilerHost(OPTIONS);
   const textOf = (path: string): string | undefined => {
-    const name = relative(join(dist, RELEASED), path);
+    const name = relative(join(dist, RELEASED), path).replace(/^\d+\//, '');
     if (!WIRE.test(name)) return files.get(path);
-    return existsSync(join(dist, name)) ? `export * from '../../../${name.replace(/\.d\.ts$/, '.js')}';` : undefined;
+    return existsSync(join(dist, name)) ? `export * from '../../../../${name.replace(/\.d\.ts$/, '.js')}';` : undefined;
   };
   const { fileExists, readFile, getSourceFile, directoryExists } = host;
   host.fileExists = (path) => textOf(path) !== undefined || fileExists(path);

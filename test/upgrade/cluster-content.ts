@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { callMaster } from '../failover/api.js';
 import type { Json } from '../harness/api.mjs';
+import type { ClusterClient, Endpoint } from './cluster-client.js';
 import { ROLE } from './old-framework.js';
 import { SteadyWriter } from './steady-writer.js';
 
@@ -15,10 +16,10 @@ export async function ask(url: string, type: string): Promise<Json> {
 }
 
 /** The registry and what agents report, without what time changes. */
-export async function readContent(url: string): Promise<Json> {
+export async function readContent(client: ClusterClient, leader: Endpoint): Promise<Json> {
   const [weights, quota, maintenance, agents, frameworks] = await Promise.all(
     ['GET_WEIGHTS', 'GET_QUOTA', 'GET_MAINTENANCE_SCHEDULE', 'GET_AGENTS', 'GET_FRAMEWORKS'].map((type) =>
-      ask(url, type),
+      client.call(leader, type),
     ),
   );
   return {
@@ -41,13 +42,17 @@ function sorted(values: readonly Json[]): readonly Json[] {
   return values.map((value) => JSON.stringify(value)).sort();
 }
 
-/** Of all tasks that run, by id. Throws while one is counted as unreachable or its process is not known. */
-export async function readTasks(url: string): Promise<Readonly<Record<string, ProcessMark>>> {
-  const { tasks = [], unreachable_tasks: unreachable = [] } = await ask(url, 'GET_TASKS');
+/** Returns the process of each running task, by task id. Throws while a task is unreachable or its process is unknown. */
+export async function readTasks(
+  client: ClusterClient,
+  leader: Endpoint,
+  isWanted: (task: Json) => boolean = () => true,
+): Promise<Readonly<Record<string, ProcessMark>>> {
+  const { tasks = [], unreachable_tasks: unreachable = [] } = await client.call(leader, 'GET_TASKS');
   if (unreachable.length > 0) throw new Error(`unreachable: ${unreachable.map(({ name }: Json) => name).join(', ')}`);
   return Object.fromEntries(
     tasks
-      .filter(({ state }: Json) => state === 'TASK_RUNNING')
+      .filter((task: Json) => task.state === 'TASK_RUNNING' && isWanted(task))
       .map(({ task_id, statuses }: Json) => {
         const pid = statuses.findLast(({ container_status }: Json) => container_status?.executor_pid > 0);
         return [task_id.value, markOf(pid.container_status.executor_pid)];

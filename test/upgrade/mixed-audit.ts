@@ -38,7 +38,12 @@ export function describeHeard({ agentId, heard }: Launch): string {
 
 function faultOfRun(launch: Launch, { began, ended }: Trace): string | undefined {
   if (began !== 1 || ended !== 1) return `began ${began} and ended ${ended} times`;
-  const wrong = launch.heard.find(({ state }) => !OF_A_TASK_THAT_RUNS.includes(state));
+  // A reconciliation request can reach the master after the framework has acknowledged TASK_FINISHED. TASK_GONE is then correct.
+  const finishedAt = launch.heard.findIndex(({ state }) => state === 'TASK_FINISHED');
+  const wrong = launch.heard.find(({ state, reason }, index) => {
+    const isLateReconciliation = finishedAt >= 0 && index > finishedAt && reason === 'REASON_RECONCILIATION';
+    return !OF_A_TASK_THAT_RUNS.includes(state) && !(isLateReconciliation && state === 'TASK_GONE');
+  });
   if (wrong !== undefined) return `ran to its end and was reported as ${wrong.state}`;
   return wasHeard(launch, 'TASK_FINISHED') ? undefined : 'ran to its end, which was not reported';
 }

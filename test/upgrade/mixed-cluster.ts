@@ -8,12 +8,14 @@ import { membersOf } from '../failover/api.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, cleanEnvironment, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
+import { ClusterClient } from './cluster-client.js';
 import { ask } from './cluster-content.js';
 import { describeHeard } from './mixed-audit.js';
 import { Evidence } from './mixed-evidence.js';
 import { BusyFramework, wasHeard } from './mixed-framework.js';
 import { AGENTS, type Age, type End, MASTERS, type Step } from './mixed-plan.js';
 import type { ReleasedCheckout } from './released.js';
+import { SERVICES_ARGS, ServicesWorkload } from './services-workload.js';
 
 export const DEADLINE_MS = 180_000;
 const LONG_TASKS_PER_AGENT = 3;
@@ -29,6 +31,8 @@ export class MixedCluster {
   readonly mixedMs = { old: 0, new: 0, agents: 0 };
   readonly evidence: Evidence;
   readonly framework: BusyFramework;
+  /** Undefined if the release has no services. */
+  readonly workload: ServicesWorkload | undefined;
   readonly #cluster: Cluster;
   readonly #programs: Readonly<Record<Age, string>>;
   /** By the task's id. */
@@ -43,20 +47,28 @@ export class MixedCluster {
     const cluster = await startCluster({
       masters: MASTERS,
       agents: AGENTS,
-      master: common,
+      master: { ...common, args: released.hasServices ? SERVICES_ARGS : [] },
       agent: { ...common, resources: 'cpus:8;mem:4096;disk:1024', args: ['--gc-delay', '30secs'] },
     });
     try {
+      const workload = released.hasServices ? await ServicesWorkload.deploy(new ClusterClient(cluster)) : undefined;
       const evidence = new Evidence(join(cluster.scratchDir, 'evidence'));
       const framework = await BusyFramework.start(released.dir, addressesOf(cluster), evidence);
-      return new MixedCluster(cluster, { old: released.binPath, new: newProgram }, evidence, framework);
+      return new MixedCluster(cluster, { old: released.binPath, new: newProgram }, evidence, framework, workload);
     } catch (error) {
       await cluster.stop();
       throw error;
     }
   }
 
-  private constructor(cluster: Cluster, programs: Record<Age, string>, evidence: Evidence, framework: BusyFramework) {
+  private constructor(
+    cluster: Cluster,
+    programs: Record<Age, string>,
+    evidence: Evidence,
+    framework: BusyFramework,
+    workload: ServicesWorkload | undefined,
+  ) {
+    this.workload = workload;
     this.#cluster = cluster;
     this.#programs = programs;
     this.evidence = evidence;
@@ -93,6 +105,7 @@ export class MixedCluster {
       }
       await this.#settle();
     });
+    await this.workload?.untilUnchanged();
     return done;
   }
 

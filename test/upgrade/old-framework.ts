@@ -3,6 +3,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { mesos, SchedulerClient } from '../../src/client/index.js';
 import { until } from '../harness/process.mjs';
+import { ADMIN, type ClusterClient } from './cluster-client.js';
 
 export const ROLE = 'eng/db';
 
@@ -14,18 +15,23 @@ export class OldFramework {
   /** Why it hears no more: a master refused it. */
   failure: unknown;
   readonly #offers = new Map<string, mesos.Offer>();
+  readonly #principal: string | undefined;
   readonly #client: SchedulerClient;
   readonly #ended: Promise<void>;
 
-  /** `released`: a built checkout; `masters`: HOST:PORT,... */
-  static async start(released: string, masters: string): Promise<OldFramework> {
+  /** `released` is the directory of a built release. */
+  static async start(released: string, { access, addresses: masters }: ClusterClient): Promise<OldFramework> {
     const sdk = (await import(join(released, 'dist/client/index.js'))) as Sdk;
+    const principal = access === undefined ? undefined : ADMIN;
     return new OldFramework(
+      principal,
       new sdk.SchedulerClient({
         masters,
+        access,
         waitForMaster: true,
         framework: {
           name: 'shop',
+          principal,
           user: userInfo().username,
           roles: [ROLE],
           failover_timeout: 3600,
@@ -36,7 +42,8 @@ export class OldFramework {
     );
   }
 
-  private constructor(client: SchedulerClient) {
+  private constructor(principal: string | undefined, client: SchedulerClient) {
+    this.#principal = principal;
     this.#client = client;
     this.#ended = this.#follow().catch((error: unknown) => {
       this.failure = error;
@@ -49,10 +56,10 @@ export class OldFramework {
       [...this.#offers.values()].find((one) => one.agent_id.value === agentId),
     );
     this.#offers.delete(offer.id.value);
-    const disk = diskOf(64);
+    const disk = diskOf(64, this.#principal);
     const volume: mesos.Resource = {
       ...disk,
-      disk: { persistence: { id: 'kept' }, volume: { container_path: 'data', mode: 'RW' } },
+      disk: { persistence: { id: 'kept', principal: this.#principal }, volume: { container_path: 'data', mode: 'RW' } },
     };
     const script = options.hasVolume ? 'echo kept > data/file; exec sleep 100000' : 'exec sleep 100000';
     const task: mesos.TaskInfo = {
@@ -104,6 +111,6 @@ function scalar(name: string, value: number): mesos.Resource {
   return { name, type: 'SCALAR', scalar: { value } };
 }
 
-function diskOf(mb: number): mesos.Resource {
-  return { ...scalar('disk', mb), reservations: [{ type: 'DYNAMIC', role: ROLE }] };
+function diskOf(mb: number, principal: string | undefined): mesos.Resource {
+  return { ...scalar('disk', mb), reservations: [{ type: 'DYNAMIC', role: ROLE, principal }] };
 }

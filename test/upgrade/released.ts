@@ -1,84 +1,141 @@
 /**
- * A built checkout of the released commit, out of this repository's own history: no network, unless its dependencies are no longer
- * met by what is installed here. MESOCTL_RELEASED names one that is there already; it is used and left alone.
+ * Builds of the released commits, made from this repository's history and cached for all checkouts of the user. A build
+ * needs the network only if the packages installed here no longer satisfy the release's package.json.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { projectRoot } from '../harness/process.mjs';
 
-export const RELEASED_COMMIT = '650408f';
+export interface Release {
+  readonly commit: string;
+  /** The version that its daemons report. */
+  readonly version: string;
+  /** Whether it has apps, jobs and accounts. */
+  readonly hasServices: boolean;
+}
 
-/** Of its devDependencies, what building it takes. */
-const BUILD_TOOLS = /^(typescript|esbuild|oclif|@types\/.*)$/;
+export const RELEASE_0_1: Release = { commit: '650408f', version: '0.1.0', hasServices: false };
+export const RELEASE_0_2: Release = { commit: '30911955', version: '0.2.0+3091195', hasServices: true };
+export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2];
 
-export interface ReleasedCheckout {
+export interface ReleasedCheckout extends Release {
   readonly dir: string;
   readonly binPath: string;
-  remove(): void;
 }
 
-export function checkOutReleased(): ReleasedCheckout {
-  const given = process.env.MESOCTL_RELEASED;
-  if (given !== undefined) return { dir: given, binPath: join(given, 'bin/run.js'), remove: () => undefined };
-  const dir = mkdtempSync(join(tmpdir(), `mesoctl-${RELEASED_COMMIT}-`));
-  const remove = () => rmSync(dir, { recursive: true, force: true });
-  try {
-    unpack(dir);
-    takeDependencies(dir);
-    skipTypeCheck(dir);
-    run(dir, 'building it', process.execPath, ['tools/build.mjs']);
-  } catch (error) {
-    remove();
-    throw error;
+/** The timeout of a hook that may have to build a release, or wait for another worker's build. */
+export const BUILD_TIMEOUT_MS = 20 * 60_000;
+
+/** The devDependencies that a build uses. */
+const BUILD_TOOLS = /^(typescript|esbuild|oclif|@types\/.*)$/;
+/** Written last. A directory without this file is the remainder of an interrupted build. */
+const COMPLETE_MARKER = '.complete';
+
+/** Returns the release that a recording script was given on its command line. */
+export function releaseOf(commit: string | undefined): Release {
+  const release = RELEASES.find((one) => one.commit === commit);
+  if (release === undefined) throw new Error(`Name a released commit: ${RELEASES.map((one) => one.commit).join(', ')}`);
+  return release;
+}
+
+/** Returns the cached build of a release, and builds it first if necessary. Callers must not change the directory. */
+export async function checkOutRelease(release: Release): Promise<ReleasedCheckout> {
+  const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test');
+  const dir = join(cache, `${release.commit}-node-${process.version}-${process.arch}`);
+  const isBuilt = () => existsSync(join(dir, COMPLETE_MARKER));
+  if (!isBuilt()) {
+    mkdirSync(cache, { recursive: true });
+    await withLock(`${dir}.lock`, async () => {
+      if (!isBuilt()) await build(release, dir);
+    });
   }
-  return { dir, binPath: join(dir, 'bin/run.js'), remove };
+  return { ...release, dir, binPath: join(dir, 'bin/run.js') };
 }
 
-function unpack(dir: string): void {
-  const archive = join(dir, 'released.tar');
-  const made = spawnSync('git', ['archive', `--output=${archive}`, RELEASED_COMMIT], {
-    cwd: projectRoot,
-    encoding: 'utf8',
-  });
-  if (made.status !== 0)
-    throw new Error(`no commit ${RELEASED_COMMIT}, is the history whole? ${made.error?.message ?? made.stderr.trim()}`);
-  execFileSync('tar', ['-xf', archive, '-C', dir]);
+/** The lock holder exits when its stdin closes, so a killed worker cannot leave a stale lock. */
+async function withLock(path: string, body: () => Promise<void>): Promise<void> {
+  const holder = spawn('flock', [path, 'sh', '-c', 'echo locked; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const exited = once(holder, 'exit');
+  const isLocked = await Promise.race([once(holder.stdout, 'data').then(() => true), exited.then(() => false)]);
+  if (!isLocked) throw new Error(`flock failed to lock ${path}`);
+  try {
+    await body();
+  } finally {
+    holder.stdin.end();
+    await exited;
+  }
+}
+
+async function build(release: Release, dir: string): Promise<void> {
+  rmSync(dir, { recursive: true, force: true });
+  mkdirSync(dir);
+  const archive = join(dir, 'release.tar');
+  await run(projectRoot, 'git', 'archive', `--output=${archive}`, release.commit);
+  await run(dir, 'tar', '-xf', archive, '--exclude=test');
   rmSync(archive);
+  skipTypeCheck(dir);
+  const modules = join(dir, 'node_modules');
+  const canBorrowPackages = areDependenciesInstalled(dir);
+  if (canBorrowPackages) symlinkSync(join(projectRoot, 'node_modules'), modules);
+  else await run(dir, 'npm', 'ci', '--no-audit', '--no-fund');
+  await run(dir, process.execPath, 'tools/build.mjs');
+  // The build asks git for its commit, and an unpacked archive has no repository.
+  const [, buildCommit] = release.version.split('+');
+  if (buildCommit !== undefined) writeFileSync(join(dir, 'dist/commit'), buildCommit);
+  if (canBorrowPackages) {
+    // The cache outlives this checkout, so it gets its own copy of the packages that the release loads at run time.
+    rmSync(modules);
+    await run(projectRoot, 'cp', '-RL', '--parents', ...runtimePackages(dir), dir);
+  }
+  writeFileSync(join(dir, COMPLETE_MARKER), '');
 }
 
-/** It was checked when it was released. */
+/** The types were checked before the commit was released. */
 function skipTypeCheck(dir: string): void {
   const path = join(dir, 'tsconfig.json');
   writeFileSync(path, readFileSync(path, 'utf8').replace('"compilerOptions": {', '$& "noCheck": true,'));
 }
 
-function takeDependencies(dir: string): void {
-  const unmet = unmetDependencies(dir);
-  if (unmet.length === 0) {
-    symlinkSync(join(projectRoot, 'node_modules'), join(dir, 'node_modules'));
-    return;
-  }
-  console.log(`${RELEASED_COMMIT} needs what is not installed here (${unmet.join(', ')}): npm ci`);
-  run(dir, 'npm ci', 'npm', ['ci', '--no-audit', '--no-fund']);
-}
-
-/** What that commit's package.json asks for and this checkout's node_modules has not, as `name range`. */
-function unmetDependencies(dir: string): readonly string[] {
+/** Returns whether this checkout's node_modules satisfies what the release in `dir` needs to be built and to run. */
+function areDependenciesInstalled(dir: string): boolean {
   const { dependencies, devDependencies } = readPackage(dir);
   const tools = Object.entries(devDependencies ?? {}).filter(([name]) => BUILD_TOOLS.test(name));
-  return [...Object.entries(dependencies ?? {}), ...tools]
-    .filter(([name, range]) => {
-      const installed = join(projectRoot, 'node_modules', name);
-      return !existsSync(installed) || !isWithin(readPackage(installed).version ?? '', range);
-    })
-    .map(([name, range]) => `${name} ${range}`);
+  return [...Object.entries(dependencies ?? {}), ...tools].every(([name, range]) => {
+    const installed = join(projectRoot, 'node_modules', name);
+    return existsSync(installed) && isWithin(readPackage(installed).version ?? '', range);
+  });
+}
+
+/** Returns the top-level folders of node_modules that hold the release's direct and indirect dependencies. */
+function runtimePackages(dir: string): readonly string[] {
+  const found = new Set<string>();
+  const visit = ({ dependencies, optionalDependencies }: Package, dependent: string): void => {
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+      const folder = resolvePackage(name, dependent);
+      if (folder === undefined || found.has(folder)) continue;
+      found.add(folder);
+      visit(readPackage(join(projectRoot, folder)), folder);
+    }
+  };
+  visit(readPackage(dir), '.');
+  return [...found].filter((folder) => !folder.includes('/node_modules/'));
+}
+
+/** Looks a package up as Node does. `from` and the result are relative to the project root. */
+function resolvePackage(name: string, from: string): string | undefined {
+  const folder = join(from, 'node_modules', name);
+  if (existsSync(join(projectRoot, folder))) return folder;
+  return from === '.' ? undefined : resolvePackage(name, dirname(from));
 }
 
 interface Package {
   readonly version?: string;
   readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
@@ -86,7 +143,7 @@ function readPackage(dir: string): Package {
   return JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8')) as Package;
 }
 
-/** For the two forms that package.json has: `^1.2.3` and `1.2.3`. */
+/** Supports the two range forms that package.json uses: `^1.2.3` and `1.2.3`. */
 function isWithin(version: string, range: string): boolean {
   if (!range.startsWith('^')) return version === range;
   const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
@@ -96,8 +153,11 @@ function isWithin(version: string, range: string): boolean {
   return minor > wantedMinor || (minor === wantedMinor && patch >= wantedPatch);
 }
 
-function run(dir: string, what: string, command: string, args: readonly string[]): void {
-  const ran = spawnSync(command, args, { cwd: dir, encoding: 'utf8' });
-  if (ran.status !== 0)
-    throw new Error(`${RELEASED_COMMIT}: ${what} failed: ${ran.error?.message ?? `${ran.stdout}${ran.stderr}`}`);
+async function run(cwd: string, command: string, ...args: readonly string[]): Promise<void> {
+  try {
+    await promisify(execFile)(command, args, { cwd, maxBuffer: 64 * 1024 * 1024 });
+  } catch (error) {
+    const { message, stdout = '' } = error as Error & { readonly stdout?: string };
+    throw new Error(`Failed to build a release: ${message}${stdout}`);
+  }
 }

@@ -1,22 +1,25 @@
 /**
- * A cluster of the released version with something in it, whose masters and agents are replaced by those of today one after the other, and
- * what must hold after every step. Commands of both versions are used all the way.
+ * A released cluster whose daemons are replaced one at a time by today's build, and the invariants that hold after every
+ * step. The commands of both versions are used throughout. A release that has accounts and services runs secured, with apps.
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
-import { FIRST_RELEASE } from '../../src/base/release.js';
 import { readProductVersion } from '../../src/daemon/http/version.js';
-import { findLeader } from '../failover/api.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { mesoctlPath, until } from '../harness/process.mjs';
-import { ask, type ProcessMark, readContent, readTasks } from './cluster-content.js';
+import { isLong } from '../harness/long.js';
+import { mesoctlPath } from '../harness/process.mjs';
+import { ClusterClient, runCommand } from './cluster-client.js';
+import { readContent, readTasks } from './cluster-content.js';
 import { OldFramework } from './old-framework.js';
-import type { ReleasedCheckout } from './released.js';
+import { RELEASE_0_1, type ReleasedCheckout } from './released.js';
+import { SERVICES_ARGS, ServicesWorkload, WORKLOAD_TASKS } from './services-workload.js';
 import { SteadyWriter } from './steady-writer.js';
 
+/** The method of `Daemon` that terminates it: SIGTERM or SIGKILL. */
+export type Shutdown = 'stop' | 'kill';
 export type Age = 'old' | 'new';
 
 /** Commands that only read; each prints JSON. */
@@ -32,58 +35,59 @@ const READING: readonly string[] = [
   'maintenance show',
   'why role eng/db',
 ];
+const READING_SERVICES: readonly string[] = ['app list', 'job list', 'user list', 'token list'];
 const BOTH = [
   ['old', 'new'],
   ['new', 'old'],
 ] as const;
 const GOOD_STATES: ReadonlySet<string> = new Set(['TASK_STAGING', 'TASK_STARTING', 'TASK_RUNNING']);
-const SETTLED_MS = 60_000;
-/** Of a version that meets the directory of a newer one. */
+/** The error of a daemon that finds the work directory of a newer version. */
 const REFUSAL = /WORK_DIR_NEWER|newer version of mesoctl/;
-
-export interface RollingOptions {
-  /** How many; undefined: one that is told of no others. */
-  readonly masters?: number | undefined;
-  /** How many reading commands of each version are tried after a step; the next step goes on behind them. */
-  readonly commandsPerStep: number;
-}
 
 export class RollingCluster {
   /** Which kind led while a master of the other kind followed. */
   readonly ledOthers = new Set<Age>();
   readonly #released: ReleasedCheckout;
   readonly #cluster: Cluster;
+  readonly #client: ClusterClient;
   readonly #writer: SteadyWriter;
+  readonly #commands: readonly string[];
+  /** The long form runs every read command after each step. The short form rotates through them. */
   readonly #commandsPerStep: number;
   #nextCommand = 0;
   #snapshots = 0;
   #framework: OldFramework | undefined;
-  #content: Json;
-  #tasks: Readonly<Record<string, ProcessMark>> = {};
+  #workload: ServicesWorkload | undefined;
+  #expected: Json;
 
-  static async start(released: ReleasedCheckout, options: RollingOptions): Promise<RollingCluster> {
-    const { binPath } = released;
-    const cluster = await startCluster({
-      masters: options.masters,
-      agents: 2,
-      master: { binPath },
-      agent: { binPath, resources: 'cpus:4;mem:2048;disk:1024' },
-    });
-    const rolling = new RollingCluster(released, cluster, options.commandsPerStep);
+  /** `masters` is their number. Undefined starts a single master without `--peers`. */
+  static async start(released: ReleasedCheckout, masters: number | undefined): Promise<RollingCluster> {
+    const cluster = await startMasters(released, masters);
+    let rolling: RollingCluster | undefined;
     try {
+      const client = released.hasServices ? await ClusterClient.createAdmin(cluster) : new ClusterClient(cluster);
+      await addAgents(released, cluster, client);
+      rolling = new RollingCluster(released, cluster, client);
       await rolling.#fill();
+      return rolling;
     } catch (error) {
-      await rolling.stop();
+      await (rolling ?? cluster).stop();
       throw error;
     }
-    return rolling;
   }
 
-  private constructor(released: ReleasedCheckout, cluster: Cluster, commandsPerStep: number) {
+  private constructor(released: ReleasedCheckout, cluster: Cluster, client: ClusterClient) {
     this.#released = released;
-    this.#commandsPerStep = commandsPerStep;
+    this.#commands = released.hasServices ? [...READING_SERVICES, ...READING] : READING;
+    this.#commandsPerStep = isLong ? this.#commands.length : 1;
     this.#cluster = cluster;
-    this.#writer = new SteadyWriter(cluster.masters);
+    this.#client = client;
+    this.#writer = new SteadyWriter(client);
+  }
+
+  get workload(): ServicesWorkload {
+    if (this.#workload === undefined) throw new Error(`Release ${this.#released.commit} has no services`);
+    return this.#workload;
   }
 
   get masters(): readonly Daemon[] {
@@ -104,50 +108,50 @@ export class RollingCluster {
   }
 
   leader(): Promise<Daemon> {
-    return until('a master leads', () => findLeader(this.masters), { explain: () => this.#cluster.logs() });
+    return this.#client.leader();
   }
 
-  /** Ends it and starts that version on the same directory with the same command line. */
-  async replace(daemon: Daemon, age: Age, end: 'stop' | 'kill' = 'stop'): Promise<void> {
-    await daemon[end]();
+  /** Terminates the daemon and starts that version with the same work directory and command line. */
+  async replace(daemon: Daemon, age: Age, shutdown: Shutdown = 'stop'): Promise<void> {
+    await daemon[shutdown]();
     daemon.binPath = age === 'new' ? mesoctlPath : this.#released.binPath;
     await daemon.restart();
   }
 
-  /** Replaces it by the released version. Resolves with whether that starts, which is what `upgrade check` has said before. */
-  async goBack(daemon: Daemon, end: 'stop' | 'kill'): Promise<boolean> {
-    const said = (await this.askUpgrade()).back[`${daemon.kind}s`];
-    const hasStarted = await this.replace(daemon, 'old', end).then(
+  /** Replaces the daemon by the release. Returns whether that starts, which must be what `upgrade check` predicted. */
+  async downgrade(daemon: Daemon, shutdown: Shutdown): Promise<boolean> {
+    const { version } = this.#released;
+    const { to, possible, reason } = (await this.checkUpgrade()).back[`${daemon.kind}s`];
+    const hasStarted = await this.replace(daemon, 'old', shutdown).then(
       () => true,
       (error: Error) => {
         if (!REFUSAL.test(error.message)) throw error;
         return false;
       },
     );
-    assert.deepEqual(
-      { to: said.to, possible: said.possible },
-      { to: FIRST_RELEASE, possible: hasStarted },
-      said.reason,
-    );
+    // The prediction is about the previous version number, so there is none for another build of today's number.
+    if (version === RELEASE_0_1.version || to === version)
+      assert.deepEqual({ to, possible }, { to: version, possible: hasStarted }, reason);
     return hasStarted;
   }
 
-  /** What `upgrade check` says when one may go on; the releases and the next step in it are those of this cluster. */
-  async askUpgrade(): Promise<Json> {
-    const said = JSON.parse(await this.run('new', 'upgrade', 'check', '--wait', '--timeout', '50secs', '--json'));
-    const isOld = (daemon: Daemon) => this.ageOf(daemon) === 'old';
+  /** Returns the report of `upgrade check --wait`, after checking its versions and its next step against this cluster. */
+  async checkUpgrade(): Promise<Json> {
+    const report = JSON.parse(await this.run('new', 'upgrade', 'check', '--wait', '--timeout', '100secs', '--json'));
+    const target = readProductVersion();
+    const versionOf = (daemon: Daemon) => (this.ageOf(daemon) === 'old' ? this.#released.version : target);
     assert.deepEqual(
-      said.masters.map(({ mesoctl_version }: Json) => mesoctl_version),
-      this.masters.map((master) => (isOld(master) ? FIRST_RELEASE : readProductVersion())),
+      report.masters.map(({ mesoctl_version }: Json) => mesoctl_version),
+      this.masters.map(versionOf),
     );
-    const left = said.masters.filter(({ mesoctl_version }: Json) => mesoctl_version === FIRST_RELEASE);
+    const left = report.masters.filter(({ mesoctl_version }: Json) => mesoctl_version !== target);
     const due = left.length === 1 ? left : left.filter(({ leader }: Json) => !leader);
-    const agents = left.length === 0 ? this.agents.filter(isOld).length : 0;
+    const agents = left.length === 0 ? this.agents.filter((agent) => versionOf(agent) !== target).length : 0;
     assert.deepEqual(
-      [said.verdict, said.next.masters, said.next.agents],
+      [report.verdict, report.next.masters, report.next.agents],
       [left.length + agents === 0 ? 'DONE' : 'GO', due.map(({ name }: Json) => name), agents],
     );
-    return said;
+    return report;
   }
 
   /** Leadership goes to that master by the command of the other version. */
@@ -163,7 +167,7 @@ export class RollingCluster {
     const leader = await this.leader();
     if (this.masters.some((master) => this.ageOf(master) !== this.ageOf(leader)))
       this.ledOthers.add(this.ageOf(leader));
-    await this.askUpgrade();
+    await this.checkUpgrade();
     const commands = Array.from({ length: this.#commandsPerStep }, () => this.#takeCommand());
     for (const age of ['old', 'new'] as const) {
       const printed = await Promise.all(commands.map((words) => this.run(age, ...words, '--json')));
@@ -172,7 +176,7 @@ export class RollingCluster {
   }
 
   #takeCommand(): readonly string[] {
-    const words = READING[this.#nextCommand++ % READING.length] ?? '';
+    const words = this.#commands[this.#nextCommand++ % this.#commands.length] ?? '';
     return words.split(' ');
   }
 
@@ -199,15 +203,7 @@ export class RollingCluster {
 
   /** Runs a command of that version; resolves with its stdout. */
   run(age: Age, ...args: readonly string[]): Promise<string> {
-    const binPath = age === 'new' ? mesoctlPath : this.#released.binPath;
-    const masters = this.masters.map(({ address }) => address).join(',');
-    return new Promise((resolve, reject) => {
-      const env = { ...process.env, MESOCTL_MASTER: masters };
-      execFile(process.execPath, [binPath, ...args], { env, timeout: 60_000 }, (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else reject(new Error(`${age} mesoctl ${args.join(' ')}: ${error.code}\n${stderr}\n${this.#cluster.logs()}`));
-      });
-    });
+    return this.#client.run(age === 'new' ? mesoctlPath : this.#released.binPath, args);
   }
 
   async stop(): Promise<void> {
@@ -219,47 +215,52 @@ export class RollingCluster {
   /** A volume, tasks of a framework and of the command line, quota, weights, maintenance, a deactivated agent. */
   async #fill(): Promise<void> {
     const leader = await this.leader();
-    const agents = await until('both agents are registered', async () => {
-      const { agents: known = [] } = await ask(leader.url, 'GET_AGENTS');
+    const agents = await this.#client.until('both agents are registered', async () => {
+      const { agents: known = [] } = await this.#client.call(leader, 'GET_AGENTS');
       return known.length === 2 && known;
     });
     const [first, second]: readonly string[] = agents.map(({ agent_info }: Json) => agent_info.id.value);
-    const masters = this.masters.map(({ address }) => address).join(',');
-    this.#framework = await OldFramework.start(this.#released.dir, masters);
+    this.#framework = await OldFramework.start(this.#released.dir, this.#client);
     await this.#framework.launch(first ?? '', 'with-volume', { hasVolume: true });
     await this.#framework.launch(first ?? '', 'on-first', { hasVolume: false });
     await this.#framework.launch(second ?? '', 'on-second', { hasVolume: false });
     await this.#framework.suppress();
     for (const name of ['detached-1', 'detached-2'])
       await this.run('old', 'task', 'launch', '--name', name, '--mem', '32', '--detach', '--', 'sleep', '100000');
+    if (this.#released.hasServices) this.#workload = await ServicesWorkload.deploy(this.#client);
     await this.run('old', 'quota', 'set', 'eng', '--guarantee', 'cpus=1', '--limit', 'cpus=3,mem=1G');
     await this.run('old', 'maintenance', 'schedule', first ?? '', '--start', 'in 2h', '--duration', '1h');
     await this.run('old', 'agent', 'deactivate', second ?? '');
-    this.#content = await readContent(leader.url);
-    this.#tasks = await readTasks(leader.url);
-    const count = Object.keys(this.#tasks).length;
-    if (count !== 5) throw new Error(`${count} tasks run, not 5`);
+    this.#expected = await this.#read();
+    assert.equal(Object.keys(this.#expected.tasks).length, 5 + (this.#workload === undefined ? 0 : WORKLOAD_TASKS));
   }
 
-  /** The leader tells of the same content, the same processes and every acknowledged write. */
-  async #settle(): Promise<void> {
-    let found: unknown;
-    await until(
-      'the cluster holds what it held',
-      async () => {
-        const leader = await findLeader(this.masters);
-        if (leader === undefined) return false;
-        try {
-          const [content, tasks] = [await readContent(leader.url), await readTasks(leader.url)];
-          found = { content, tasks, lost: await this.#writer.findLost(leader.url) };
-        } catch (error) {
-          // A leader that goes, or does not know all agents yet.
-          found = error;
-        }
-        return isDeepStrictEqual(found, { content: this.#content, tasks: this.#tasks, lost: [] });
-      },
-      { deadlineMs: SETTLED_MS, pollMs: 200, explain: () => this.#explain(found) },
+  async #read(): Promise<Json> {
+    const leader = await this.leader();
+    return {
+      ...(await readContent(this.#client, leader)),
+      tasks: await readTasks(this.#client, leader),
+      lostWrites: await this.#writer.findLost(leader),
+      ...(this.#released.hasServices && { accounts: await this.#readAccounts(leader) }),
+    };
+  }
+
+  async #readAccounts(leader: Daemon): Promise<Json> {
+    const [users, tokens, { nodes }] = await Promise.all(
+      ['LIST_USERS', 'LIST_TOKENS', 'LIST_NODES'].map((type) =>
+        this.#client.callExtension(leader, type, type === 'LIST_TOKENS' ? {} : undefined),
+      ),
     );
+    return { users, tokens, authorities: nodes.authorities };
+  }
+
+  /** Waits until the leader reports the initial content, the same processes and every acknowledged write. */
+  async #settle(): Promise<void> {
+    await this.#client.until('the cluster has its initial content', async () => {
+      assert.deepEqual(await this.#read(), { ...this.#expected, lostWrites: [] });
+      return true;
+    });
+    await this.#workload?.untilUnchanged();
     const failure = this.#framework?.failure;
     if (failure !== undefined) throw new Error('a master refused the framework', { cause: failure });
     const bad = [...(this.#framework?.states ?? [])].filter(([, states]) =>
@@ -267,17 +268,35 @@ export class RollingCluster {
     );
     if (bad.length > 0) throw new Error(`the framework heard ${JSON.stringify(bad)}`);
   }
+}
 
-  /** Only what differs. */
-  #explain(found: unknown): string {
-    if (found === undefined || found instanceof Error)
-      return `${found?.message ?? 'no leader'}\n${this.#cluster.logs()}`;
-    const { content, ...rest } = found as Json;
-    const flat = { ...content, ...rest };
-    const wanted = { ...this.#content, tasks: this.#tasks, lost: [] };
-    const lines = Object.keys(wanted)
-      .filter((key) => !isDeepStrictEqual(flat[key], wanted[key]))
-      .map((key) => `${key}: wanted ${JSON.stringify(wanted[key])}\n  found ${JSON.stringify(flat[key])}`);
-    return `${lines.join('\n')}\n${this.#cluster.logs()}`;
+async function startMasters({ binPath, hasServices }: ReleasedCheckout, masters: number | undefined): Promise<Cluster> {
+  if (!hasServices) return startCluster({ masters, agents: 0, master: { binPath } });
+  // Masters read the security file only at their first start.
+  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-ca-'));
+  const file = join(directory, 'cluster.pem');
+  try {
+    await runCommand(binPath, ['security', 'init', '--out', file]);
+    const args = ['--security', 'required', '--security-file', file, ...SERVICES_ARGS];
+    return await startCluster({ masters, agents: 0, master: { binPath, args } });
+  } finally {
+    rmSync(directory, { recursive: true });
   }
+}
+
+async function addAgents(
+  { binPath, hasServices }: ReleasedCheckout,
+  cluster: Cluster,
+  client: ClusterClient,
+): Promise<void> {
+  const tokenFile = join(cluster.scratchDir, 'join.token');
+  if (hasServices)
+    writeFileSync(tokenFile, await client.run(binPath, ['token', 'create', '--join', 'agent']), { mode: 0o600 });
+  const options = {
+    binPath,
+    resources: 'cpus:4;mem:2048;disk:1024',
+    args: hasServices ? ['--token-file', tokenFile] : [],
+  };
+  await cluster.addAgent(options);
+  await cluster.addAgent(options);
 }

@@ -1,102 +1,92 @@
 /**
- * What a running cluster promises: its routes, metrics, the keys of the documents that tools written for Mesos read, and what a task finds
- * in its environment. Who records a release and who compares with it ask the same little cluster.
+ * The surface of a running cluster: routes, metrics, the keys of JSON documents, and the environment of a task. The recording
+ * script and the contract test start the same small cluster.
  */
-import { execFile } from 'node:child_process';
-import { request } from 'node:http';
-import { promisify } from 'node:util';
-import { get, type Json } from '../harness/api.mjs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Json } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
-import type { Surface } from './written-surface.js';
+import { ClusterClient } from './cluster-client.js';
+import { readPrometheusFamilies, readRoute } from './route-surface.js';
+import { prepareServices } from './services-surface.js';
+import { SERVICES_ARGS } from './services-workload.js';
+import { findBreaks, type Surface } from './written-surface.js';
 
-/** Where a daemon is asked. */
 export interface RoutePaths {
   readonly master: readonly string[];
   readonly agent: readonly string[];
+  /** Undefined for a release without services. */
+  readonly services?: readonly string[] | undefined;
 }
 
-/** Documents that are no JSON, or whose keys are paths of one machine. */
-const WITHOUT_KEYS = /^\/(api\/.*|files\/.*|health|redirect|metrics\/snapshot)$/;
-/** There or not, as time passes. */
-const PASSING_METRICS = /\/(events\/heartbeat|offers\/(declined|rescinded))$/;
+/** Metrics that appear only after some time has passed. */
+const TRANSIENT_METRICS = /\/(events\/heartbeat|offers\/(declined|rescinded))$/;
+const REREAD_PAUSE_MS = 1_000;
+const MAX_REREADS = 30;
 
-/** `binPath`: of the build that is asked. */
-export async function readRunningSurface(binPath: string, paths: RoutePaths): Promise<Surface> {
-  // What works on every machine: with other isolators other statistics are told.
-  const agentOptions = { binPath, isolation: 'posix/cpu,posix/mem', resources: 'cpus:4;mem:512' };
-  const cluster = await startCluster({ agents: 1, master: { binPath }, agent: agentOptions });
+/** Returns whether a key of a `Surface` is read from a running cluster. */
+export function isRunningPart(owner: string): boolean {
+  return / of (the master|the agent|the services|tasks)$/.test(owner);
+}
+
+/** Starts a master and an agent of the build at `binPath`. Its isolators work for every user and report the same statistics everywhere. */
+export function startSurfaceCluster(binPath: string, hasServices: boolean): Promise<Cluster> {
+  const agent = { binPath, isolation: 'posix/cpu,posix/mem', resources: 'cpus:4;mem:1024;disk:1024' };
+  return startCluster({ agents: 1, master: { binPath, args: hasServices ? SERVICES_ARGS : [] }, agent });
+}
+
+/** The services report some keys with a delay, so they are read again for a while if a key of `expected` is missing. */
+export async function readRunningSurface(
+  cluster: Cluster,
+  paths: RoutePaths,
+  expected: Surface = {},
+): Promise<Surface> {
+  const client = new ClusterClient(cluster);
   const [agent] = cluster.agents;
-  try {
-    if (agent === undefined) throw new Error('no agent');
-    const environment = await runTasks(binPath, cluster);
-    return {
-      'environment of tasks': environment,
-      ...(await surfaceOf('master', cluster.master, paths.master)),
-      ...(await surfaceOf('agent', agent, paths.agent)),
-    };
-  } finally {
-    await cluster.stop();
+  if (agent === undefined) throw new Error('The cluster has no agent');
+  const daemons = {
+    'environment of tasks': await runTasks(client, cluster),
+    ...(await readDaemon(client, cluster.master, paths.master)),
+    ...(await readDaemon(client, agent, paths.agent)),
+  };
+  if (paths.services === undefined) return daemons;
+  const readServices = await prepareServices(client, paths.services);
+  const awaited = Object.fromEntries(Object.entries(expected).filter(([owner]) => owner.endsWith(' of the services')));
+  let services = await readServices();
+  for (let count = 0; count < MAX_REREADS && findBreaks(awaited, services).length > 0; count++) {
+    await sleep(REREAD_PAUSE_MS);
+    services = await readServices();
   }
+  return { ...daemons, ...services };
 }
 
-/** One that ends and one that runs on, so that documents have something to say. Resolves with what the first found. */
-async function runTasks(binPath: string, cluster: Cluster): Promise<readonly string[]> {
-  const launch = ['task', 'launch', '--master', cluster.master.address, '--cpus', '0.1', '--mem', '32'];
-  const run = (...args: string[]) => promisify(execFile)(process.execPath, [binPath, ...launch, ...args]);
-  const { stdout } = await run('--', 'env');
-  await run('--detach', '--', 'sleep', '1000');
+/** Runs one task that finishes and one that keeps running, so that the documents have content. Returns the variables of the first. */
+async function runTasks(client: ClusterClient, { master, agents }: Cluster): Promise<readonly string[]> {
+  const launch = (...args: string[]) =>
+    client.run(master.binPath, ['task', 'launch', '--cpus', '0.1', '--mem', '32', ...args]);
+  const environment = await launch('--', 'env');
+  await launch('--detach', '--', 'sleep', '1000');
   const isSettled = ({ frameworks = [], completed_frameworks = [] }: Json) =>
     completed_frameworks.length === 1 && JSON.stringify(frameworks).includes('"executor_pid"');
-  await until('master and agent know how both tasks fare', async () => {
-    const documents = await Promise.all(
-      [cluster.master, ...cluster.agents].map((daemon) => readDocument(daemon, '/state')),
-    );
+  await client.until('the master and the agent know the state of both tasks', async () => {
+    const documents = await Promise.all([master, ...agents].map((daemon) => client.json(daemon, 'GET', '/state')));
     return documents.every(isSettled);
   });
-  return stdout
+  return environment
     .split('\n')
     .map((line) => line.slice(0, line.indexOf('=')))
     .filter((name) => /^(MESOS|LIBPROCESS)_/.test(name))
     .sort();
 }
 
-async function surfaceOf(kind: keyof RoutePaths, daemon: Daemon, paths: readonly string[]): Promise<Surface> {
-  const metrics = Object.keys(await readDocument(daemon, '/metrics/snapshot')).filter(
-    (name) => !PASSING_METRICS.test(name),
-  );
+async function readDaemon(client: ClusterClient, daemon: Daemon, paths: readonly string[]): Promise<Surface> {
+  const metrics = Object.keys(await client.json(daemon, 'GET', '/metrics/snapshot'))
+    .filter((name) => !TRANSIENT_METRICS.test(name))
+    .map((name) => name.replace(/^master\/frameworks\/[^/]+\/[^/]+/, 'master/frameworks/NAME/ID'));
   const surface: Record<string, readonly string[]> = {
-    [`metrics of the ${kind}`]: metrics
-      .map((name) => name.replace(/^master\/frameworks\/[^/]+\/[^/]+/, 'master/frameworks/NAME/ID'))
-      .sort(),
+    [`metrics of the ${daemon.kind}`]: [...new Set(metrics)].sort(),
   };
-  for (const path of paths) {
-    const methods = await readMethods(`${daemon.url}${path}`);
-    const keys =
-      methods.includes('GET') && !WITHOUT_KEYS.test(path) ? keysOf(await readDocument(daemon, path), '$') : [];
-    surface[`${path} of the ${kind}`] = [...methods, ...[...new Set(keys)].sort()];
-  }
+  if (paths.includes('/metrics'))
+    surface[`Prometheus metrics of the ${daemon.kind}`] = await readPrometheusFamilies(client, daemon, '/metrics');
+  for (const path of paths) surface[`${path} of the ${daemon.kind}`] = await readRoute(client, daemon, path);
   return surface;
-}
-
-/** The refusal of a method that no route has names those that this one has; a path without a route names none. */
-function readMethods(url: string): Promise<readonly string[]> {
-  return new Promise((resolve, reject) => {
-    const asked = request(url, { method: 'PATCH', agent: false }, (response) => {
-      response.resume();
-      resolve((response.headers.allow ?? '').split(', ').filter(Boolean));
-    });
-    asked.on('error', reject);
-    asked.end();
-  });
-}
-
-async function readDocument(daemon: Daemon, path: string): Promise<Json> {
-  return JSON.parse((await get(`${daemon.url}${path}`)).text);
-}
-
-function keysOf(value: unknown, path: string): readonly string[] {
-  if (Array.isArray(value)) return value.flatMap((item) => keysOf(item, `${path}[]`));
-  if (typeof value !== 'object' || value === null) return [path];
-  return Object.entries(value).flatMap(([key, inner]) => [`${path}.${key}`, ...keysOf(inner, `${path}.${key}`)]);
 }

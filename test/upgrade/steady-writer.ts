@@ -1,6 +1,7 @@
 /** Writes to whoever leads, one after the other, and remembers what was acknowledged: no upgrade may lose any of it. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { callMaster, findLeader, type MasterAt, updateWeight, weightsOf } from '../failover/api.js';
+import type { Json } from '../harness/api.mjs';
+import type { ClusterClient, Endpoint } from './cluster-client.js';
 
 const PREFIX = 'written-';
 const PAUSE_MS = 200;
@@ -8,13 +9,13 @@ const PAUSE_MS = 200;
 export class SteadyWriter {
   /** The longest time between two acknowledged writes. */
   longestGapMs = 0;
-  readonly #masters: readonly MasterAt[];
+  readonly #client: ClusterClient;
   readonly #acknowledged = new Map<string, number>();
   readonly #ended: Promise<void>;
   #goesOn = true;
 
-  constructor(masters: readonly MasterAt[]) {
-    this.#masters = masters;
+  constructor(client: ClusterClient) {
+    this.#client = client;
     this.#ended = this.#write();
   }
 
@@ -23,11 +24,10 @@ export class SteadyWriter {
   }
 
   /** Roles whose weight is another one there than was acknowledged before. */
-  async findLost(url: string): Promise<readonly string[]> {
+  async findLost(leader: Endpoint): Promise<readonly string[]> {
     const acknowledged = [...this.#acknowledged];
-    const { status, body } = await callMaster(url, { type: 'GET_WEIGHTS' }, 5_000);
-    if (status !== 200) throw new Error(`GET_WEIGHTS: ${status}`);
-    const weights = weightsOf(body);
+    const { weight_infos: infos = [] } = await this.#client.call(leader, 'GET_WEIGHTS');
+    const weights = new Map(infos.map(({ role, weight }: Json) => [role, weight]));
     return acknowledged.filter(([role, weight]) => weights.get(role) !== weight).map(([role]) => role);
   }
 
@@ -41,14 +41,16 @@ export class SteadyWriter {
   }
 
   async #write(): Promise<void> {
-    let leader: MasterAt | undefined;
+    let leader: Endpoint | undefined;
     let lastMs = performance.now();
     // A role of weight 1 is like one that has none.
     for (let number = 2; this.#goesOn; number++) {
-      leader ??= await findLeader(this.#masters);
+      leader ??= await this.#client.findLeader();
       // Each role is written once: of a write without an answer nothing is expected.
       const role = `${PREFIX}${number}`;
-      const answer = leader && (await callMaster(leader.url, updateWeight(role, number), 5_000));
+      const body = { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role, weight: number }] } };
+      const options = { body, timeoutMs: 5_000 };
+      const answer = leader && (await this.#client.request(leader, 'POST', '/api/v1', options).catch(() => undefined));
       if (answer?.status === 200) {
         this.#acknowledged.set(role, number);
         this.longestGapMs = Math.max(this.longestGapMs, performance.now() - lastMs);

@@ -1,0 +1,224 @@
+/** Definitions of apps, pods and jobs that set every optional field the API accepts. They have no instances, so nothing runs. */
+import type { ClusterClient } from './cluster-client.js';
+
+const labels = { team: 'shop' };
+const fetch = [{ uri: '/srv/site.tar', extract: false, executable: true, cache: true, destPath: 'site.tar' }];
+const timing = { intervalSeconds: 11, timeoutSeconds: 7, delaySeconds: 3 };
+const health = { ...timing, gracePeriodSeconds: 41, maxConsecutiveFailures: 5 };
+const resourceLimits = { cpus: 'unlimited', mem: 512 };
+const docker = {
+  image: 'shop/web:1',
+  forcePullImage: true,
+  privileged: true,
+  parameters: [{ key: 'init', value: 'true' }],
+};
+const linuxInfo = { seccomp: { unconfined: true }, ipcInfo: { mode: 'PRIVATE', shmSize: 16 } };
+const persistent = { size: 100, type: 'mount', maxSize: 200, constraints: [['path', 'LIKE', '/mnt/.*']] };
+const upgradeStrategy = { minimumHealthCapacity: 0.25, maximumOverCapacity: 0.75 };
+const unreachableStrategy = { inactiveAfterSeconds: 61, expungeAfterSeconds: 122 };
+const rollout = {
+  canary: 2,
+  autoPromote: true,
+  minHealthySeconds: 31,
+  deadlineSeconds: 601,
+  onFailure: 'rollback',
+  drainSeconds: 9,
+};
+const idle = { instances: 0, cpus: 0.2, mem: 48, disk: 8 };
+
+const HOST_APP = {
+  ...idle,
+  id: '/full/host',
+  cmd: './serve',
+  gpus: 1,
+  resourceLimits,
+  user: 'www-data',
+  env: { MODE: 'fast' },
+  labels,
+  role: 'shop',
+  acceptedResourceRoles: ['shop', '*'],
+  constraints: [
+    ['hostname', 'UNIQUE'],
+    ['rack', 'GROUP_BY', '2'],
+  ],
+  fetch,
+  portDefinitions: [{ port: 10080, protocol: 'udp,tcp', name: 'http', labels }],
+  requirePorts: true,
+  healthChecks: [
+    { ...health, protocol: 'HTTP', path: '/health', portIndex: 0, ignoreHttp1xx: true },
+    { ...health, protocol: 'MESOS_TCP', port: 10080 },
+  ],
+  check: { ...timing, http: { portIndex: 0, path: '/check' } },
+  readinessChecks: [
+    {
+      name: 'warm',
+      protocol: 'HTTPS',
+      path: '/ready',
+      portName: 'http',
+      intervalSeconds: 13,
+      timeoutSeconds: 4,
+      httpStatusCodesForReady: [200, 204],
+      preserveLastResponse: true,
+    },
+  ],
+  dependencies: ['/full/resident'],
+  backoffSeconds: 2,
+  backoffFactor: 1.5,
+  maxLaunchDelaySeconds: 77,
+  taskKillGracePeriodSeconds: 8,
+  upgradeStrategy,
+  killSelection: 'OLDEST_FIRST',
+  unreachableStrategy,
+  tty: true,
+  rollout,
+};
+
+const DOCKER_APP = {
+  ...idle,
+  id: '/full/docker',
+  args: ['serve', '--fast'],
+  networks: [{ mode: 'container', name: 'overlay', labels }],
+  container: {
+    type: 'DOCKER',
+    docker,
+    volumes: [{ containerPath: '/logs', hostPath: '/var/log/shop', mode: 'RO' }],
+    portMappings: [
+      { containerPort: 80, hostPort: 0, servicePort: 10081, name: 'http', labels, networkNames: ['overlay'] },
+    ],
+  },
+  healthChecks: [{ ...health, protocol: 'COMMAND', command: { value: 'true' } }],
+};
+
+const EXTERNAL_VOLUME_APP = {
+  ...idle,
+  id: '/full/external',
+  cmd: './serve',
+  container: {
+    type: 'MESOS',
+    linuxInfo,
+    volumes: [
+      {
+        containerPath: 'orders',
+        mode: 'RW',
+        external: { name: 'orders', provider: 'dvdi', size: 2, shared: true, options: { 'dvdi/driver': 'ebs' } },
+      },
+    ],
+  },
+  check: { ...timing, exec: { command: { shell: 'true' } } },
+};
+
+const RESIDENT_APP = {
+  ...idle,
+  id: '/full/resident',
+  cmd: './database',
+  container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent }] },
+  check: { ...timing, tcp: { port: 5432 } },
+};
+
+const POD = {
+  id: '/full/pod',
+  labels,
+  user: 'www-data',
+  environment: { MODE: 'fast' },
+  networks: [{ mode: 'container', name: 'overlay', labels }],
+  volumes: [{ name: 'pages' }, { name: 'logs', host: '/var/log/shop' }],
+  scaling: { kind: 'fixed', instances: 0 },
+  scheduling: {
+    backoff: { backoff: 2, backoffFactor: 1.5, maxLaunchDelay: 77 },
+    upgrade: upgradeStrategy,
+    placement: { constraints: [{ fieldName: 'rack', operator: 'MAX_PER', value: '2' }], acceptedResourceRoles: ['*'] },
+    killSelection: 'OLDEST_FIRST',
+    unreachableStrategy,
+  },
+  executorResources: { cpus: 0.2, mem: 48, disk: 12 },
+  dependencies: ['/full/resident'],
+  rollout,
+  containers: [
+    {
+      name: 'web',
+      exec: { command: { argv: ['serve', '--fast'] }, overrideEntrypoint: true },
+      resources: { cpus: 0.2, mem: 48, disk: 8, gpus: 1 },
+      resourceLimits,
+      endpoints: [
+        { name: 'http', containerPort: 80, hostPort: 0, protocol: ['tcp', 'udp'], labels, networkNames: ['overlay'] },
+      ],
+      image: { kind: 'DOCKER', id: 'shop/web:1', forcePull: true, labels },
+      environment: { PART: 'web' },
+      user: 'nobody',
+      healthCheck: { ...health, http: { endpoint: 'http', path: '/health', scheme: 'HTTPS' } },
+      check: { ...timing, tcp: { endpoint: 'http' } },
+      volumeMounts: [
+        { name: 'pages', mountPath: '/pages', readOnly: true },
+        { name: 'logs', mountPath: '/logs' },
+      ],
+      artifacts: fetch,
+      labels,
+      lifecycle: { killGracePeriodSeconds: 8 },
+      tty: true,
+      linuxInfo: { seccomp: { profileName: 'strict.json', unconfined: false } },
+    },
+    {
+      name: 'clock',
+      exec: { command: { shell: './clock' } },
+      resources: { cpus: 0.1, mem: 32 },
+      healthCheck: { ...health, exec: { command: { shell: 'true' } } },
+    },
+  ],
+};
+
+const RESIDENT_POD = {
+  id: '/full/resident-pod',
+  scaling: { kind: 'fixed', instances: 0 },
+  legacySharedCgroups: true,
+  volumes: [{ name: 'data', persistent }],
+  containers: [
+    {
+      name: 'db',
+      exec: { command: { shell: './database' } },
+      resources: { cpus: 0.1, mem: 32 },
+      volumeMounts: [{ name: 'data', mountPath: 'data' }],
+    },
+  ],
+};
+
+const JOB = {
+  id: 'full',
+  description: 'A job with every field',
+  labels,
+  run: {
+    args: ['report', '--all'],
+    cpus: 0.2,
+    mem: 48,
+    disk: 8,
+    env: { MODE: 'fast' },
+    artifacts: fetch,
+    docker,
+    volumes: [{ containerPath: '/logs', hostPath: '/var/log/shop', mode: 'RO' }],
+    networks: [{ mode: 'container/bridge', labels }],
+    placement: { constraints: [{ attribute: 'rack', operator: 'LIKE', value: 'r.*' }] },
+    retries: 3,
+    timeout: '2h',
+    maxLaunchDelay: 77,
+    taskKillGracePeriodSeconds: 8,
+    user: 'www-data',
+    role: 'shop',
+  },
+  schedules: [
+    {
+      id: 'nightly',
+      cron: '0 2 * * *',
+      timezone: 'Europe/Berlin',
+      startingDeadlineSeconds: 901,
+      concurrencyPolicy: 'REPLACE',
+      enabled: false,
+    },
+  ],
+};
+
+export async function deployFullDefinitions(client: ClusterClient): Promise<void> {
+  for (const app of [RESIDENT_APP, HOST_APP, DOCKER_APP, EXTERNAL_VOLUME_APP])
+    await client.services('POST', '/v2/apps', app);
+  for (const pod of [POD, RESIDENT_POD]) await client.services('POST', '/v2/pods', pod);
+  await client.services('POST', '/v2/groups', { id: '/team', dependencies: ['/full'], enforceRole: true });
+  await client.services('PUT', '/mesoctl/v1/jobs/full', JOB);
+}

@@ -1,0 +1,119 @@
+/** Apps, a pod, a running job and a canary rollout that waits for promotion. An upgrade must not restart or change any of them. */
+import assert from 'node:assert/strict';
+import { userInfo } from 'node:os';
+import type { Json } from '../harness/api.mjs';
+import type { ClusterClient } from './cluster-client.js';
+import { readTasks } from './cluster-content.js';
+
+const COMMAND = 'exec sleep 100000';
+const SMALL = { cpus: 0.1, mem: 32 };
+const APP_IDS = ['/shop/web', '/shop/db', '/shop/site'];
+const JOB_ID = 'report';
+
+/** The flags with which a master runs the services. */
+export const SERVICES_ARGS = ['--services', '--services-port', '0'];
+
+/** Two instances and the canary of /shop/web, and one task each of /shop/db, the pod and the job. */
+export const WORKLOAD_TASKS = 6;
+
+export class ServicesWorkload {
+  readonly #client: ClusterClient;
+  #expected: Json;
+
+  /** Resolves when all tasks run and the rollout waits for promotion. */
+  static async deploy(client: ClusterClient): Promise<ServicesWorkload> {
+    const workload = new ServicesWorkload(client);
+    await workload.#deploy();
+    return workload;
+  }
+
+  private constructor(client: ClusterClient) {
+    this.#client = client;
+  }
+
+  /** Waits until the services report the same versions, rollout and tasks as at the start, and the tasks are the same processes. */
+  async untilUnchanged(): Promise<void> {
+    await this.#client.until('the apps and the job are unchanged', async () => {
+      assert.deepEqual(await this.#read(), this.#expected);
+      return true;
+    });
+  }
+
+  /** Promotes the canary. The rollout must keep it and replace only the two old instances. */
+  async finishRollout(): Promise<void> {
+    const before = await this.#app('/shop/web');
+    const canary = before.instances.find(({ version }: Json) => version === before.rollout.to);
+    await this.#client.services('POST', '/mesoctl/v1/rollouts/shop/web', { action: 'promote' });
+    const { instances } = await this.#untilApp(
+      '/shop/web',
+      (app) => app.state === 'running' && app.instances.length === 2,
+    );
+    assert.deepEqual(
+      instances.map(({ version }: Json) => version),
+      [canary.version, canary.version],
+    );
+    assert(
+      instances.some(({ taskId }: Json) => taskId === canary.taskId),
+      'The canary was restarted',
+    );
+  }
+
+  async remove(): Promise<void> {
+    await this.#client.services('DELETE', '/v2/groups/shop?force=true');
+    await this.#client.services('DELETE', `/v1/jobs/${JOB_ID}?stopCurrentJobRuns=true`);
+  }
+
+  async #deploy(): Promise<void> {
+    const client = this.#client;
+    const user = userInfo().username;
+    const app = { ...SMALL, cmd: COMMAND, user };
+    const rollout = { canary: 1, minHealthySeconds: 0, drainSeconds: 0 };
+    const volumes = [{ containerPath: 'data', mode: 'RW', persistent: { size: 16 } }];
+    const containers = [{ name: 'main', exec: { command: { shell: COMMAND } }, resources: SMALL }];
+    // The schedule is half a year away, so it never starts a second run during a test.
+    const schedules = [{ id: 'yearly', cron: `0 2 1 ${((new Date().getMonth() + 6) % 12) + 1} *` }];
+    await client.untilServicesRespond();
+    await client.services('POST', '/v2/apps', { ...app, id: '/shop/web', instances: 2, rollout });
+    await client.services('POST', '/v2/apps', { ...app, id: '/shop/db', container: { type: 'MESOS', volumes } });
+    await client.services('POST', '/v2/pods', { id: '/shop/site', user, containers });
+    await client.services('PUT', `/mesoctl/v1/jobs/${JOB_ID}`, { id: JOB_ID, run: app, schedules });
+    await client.services('POST', `/mesoctl/v1/jobs/${JOB_ID}/runs`, {});
+    for (const id of APP_IDS) await this.#untilApp(id, ({ state }) => state === 'running');
+    await client.services('PATCH', '/v2/apps/shop/web', { env: { VERSION: '2' } });
+    await this.#untilApp('/shop/web', ({ rollout }) => rollout?.state === 'awaiting');
+    this.#expected = await client.until('all tasks of the apps and the job run', async () => {
+      const state = await this.#read();
+      return state.runs[0].state === 'running' && Object.keys(state.processes).length === WORKLOAD_TASKS && state;
+    });
+  }
+
+  #app(id: string): Promise<Json> {
+    return this.#client.services('GET', `/mesoctl/v1/apps${id}`);
+  }
+
+  #untilApp(id: string, isReached: (app: Json) => boolean): Promise<Json> {
+    return this.#client.until(`${id} reaches the expected state`, async () => {
+      const app = await this.#app(id);
+      assert(isReached(app), JSON.stringify(app));
+      return app;
+    });
+  }
+
+  async #read(): Promise<Json> {
+    const client = this.#client;
+    const apps = await Promise.all(APP_IDS.map((id) => this.#app(id)));
+    const { spec: job, runs } = await client.services('GET', `/mesoctl/v1/jobs/${JOB_ID}`);
+    const isOurs = ({ task_id }: Json) => task_id.value.startsWith('shop_') || task_id.value === runs[0].taskId;
+    return {
+      apps: apps.map(({ spec, versions, state, rollout, deployments, instances, reservations }) => ({
+        ...{ spec, versions, state, deployments },
+        rollout: rollout?.state === 'awaiting' ? [rollout.from, rollout.to] : undefined,
+        instances: instances.map(({ taskId, version, phase }: Json) => `${taskId} ${version} ${phase}`).sort(),
+        volumes: reservations.map(({ state, place }: Json) => [state, place.volumes]),
+      })),
+      job,
+      runs: runs.map(({ id, state, taskId }: Json) => ({ id, state, taskId })),
+      processes: await readTasks(client, await client.leader(), isOurs),
+    };
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * Reads a copy of test/fixtures/state-COMMIT. The recording script saves what these functions return with the release, and
+ * released-state.test.ts compares that with what they return today. Results are plain JSON and do not depend on the date.
+ * Internal objects are read field by field, so that a field whose stored key is no longer found comes back as missing.
+ */
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openExecutorKey } from '../../src/daemon/agent/access/executor-key.js';
+import { checkpointDirectory } from '../../src/daemon/agent/checkpoint/location.js';
+import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-store.js';
+import { registryFile } from '../../src/daemon/master/registry/registry-location.js';
+import { MIGRATIONS } from '../../src/daemon/master/registry/registry-schema.js';
+import { RegistryStateMachine } from '../../src/daemon/master/registry/registry-state-machine.js';
+import { servicesMark } from '../../src/daemon/master/services-choice.js';
+import { readClusterFile } from '../../src/daemon/security/cluster-file.js';
+import { readKeys } from '../../src/daemon/security/key-files.js';
+import { LogStore } from '../../src/raft/sqlite/log-store.js';
+import { ContainerMemory } from '../../src/runtime/container-memory.js';
+import { ImageList } from '../../src/runtime/provision/store/image-list.js';
+import { ImageUses } from '../../src/runtime/provision/store/image-uses.js';
+import { readLayerFacts } from '../../src/runtime/provision/store/layer-facts.js';
+import type { Trash } from '../../src/runtime/provision/store/trash.js';
+import type { Json } from '../harness/api.mjs';
+import { type Daemon, startMaster } from '../harness/cluster.mjs';
+import { projectRoot } from '../harness/process.mjs';
+import { ClusterClient, runCommand } from './cluster-client.js';
+import { SERVICES_ARGS } from './services-workload.js';
+
+/** The password of the account `ann`. */
+export const TEST_PASSWORD = 'throwaway test password';
+export const DOMAIN = JSON.stringify({ fault_domain: { region: { name: 'europe' }, zone: { name: 'a' } } });
+/** Tokens with a shorter lifetime expire during the life of the fixture. */
+const LONG_LIVED_SECONDS = 50 * 365 * 86_400;
+export const IMAGE_STORE = 'agent/images';
+
+export function fixtureDirectory(commit: string): string {
+  return join(projectRoot, `test/fixtures/state-${commit}`);
+}
+
+/** Returns a temporary copy. Git does not keep file modes, and the daemons reject keys that other users can read. */
+export function copyFixture(commit: string): string {
+  const copy = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
+  cpSync(fixtureDirectory(commit), copy, { recursive: true });
+  for (const entry of readdirSync(copy, { recursive: true, withFileTypes: true }))
+    chmodSync(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
+  return copy;
+}
+
+/** Call it before `startStoredMaster`, which changes the registry and renews an expired certificate. */
+export async function readFiles(copy: string, binPath: string): Promise<Json> {
+  return toJson({
+    registry: { ...readRegistry(join(copy, 'master')), hasServices: existsSync(servicesMark(join(copy, 'master'))) },
+    keys: readKeyFiles(copy),
+    checkpoint: await readCheckpoint(join(copy, 'agent')),
+    containers: readContainers(join(copy, 'agent')),
+    images: await readImages(join(copy, IMAGE_STORE)),
+    contexts: await readContexts(copy, binPath),
+    snapshot: await restoreSnapshot(copy, binPath),
+  });
+}
+
+function readRegistry(workDir: string): Json {
+  let machine: RegistryStateMachine | undefined;
+  const store = LogStore.open({
+    file: registryFile(workDir),
+    migrations: MIGRATIONS,
+    createStateMachine: (options) => {
+      machine = new RegistryStateMachine(options);
+      return machine;
+    },
+    newId: () => 'unused',
+    nowMs: () => 0,
+  });
+  try {
+    if (machine === undefined) throw new Error('The log store created no state machine');
+    const { identity, stored } = store.load();
+    const state = machine.readState();
+    const { agents, unreachable, gone, tombstones, weights, deactivated, machines, schedule, quotas } = state;
+    return toJson({
+      raft: [
+        identity.memberId,
+        Object.values(identity.standing),
+        stored.hardState.term,
+        stored.base.configuration.voters,
+      ],
+      ...{ agents, unreachable, gone, tombstones, weights, deactivated, machines, schedule, quotas },
+      frameworks: Array.from(state.frameworks, ([id, { info, disconnectedAt }]) => ({ id, info, disconnectedAt })),
+      minimumCapabilities: state.minimumCapabilities,
+    });
+  } finally {
+    store.close();
+  }
+}
+
+function readKeyFiles(copy: string): Json {
+  const [master, agent] = ['master', 'agent'].map((name) => {
+    const { certificate, key, authorities, authority, vouchers } = readKeys(join(copy, name)) ?? {};
+    return { certificate, key, authorities, vouchers, signer: [authority?.certificate, authority?.key] };
+  });
+  const { authority, authorities } = readClusterFile(join(copy, 'backup/cluster.pem'));
+  return { master, agent, exported: { authorities, signer: [authority.certificate, authority.key] } };
+}
+
+async function readCheckpoint(workDir: string): Promise<Json> {
+  const directory = checkpointDirectory(workDir);
+  const store = new SqliteCheckpointStore(directory);
+  try {
+    const { agent, frameworks, executors, tasks, updates, containers, resources, operations } = await store.load();
+    const executorKey = await openExecutorKey(undefined, directory);
+    return { agent, frameworks, executors, tasks, updates, containers, resources, operations, executorKey };
+  } finally {
+    await store.close();
+  }
+}
+
+/** The names of the parts are pinned here, and their content by stored-keys.ts. */
+function readContainers(workDir: string): Json {
+  const files = new ContainerMemory(join(checkpointDirectory(workDir), 'containers'));
+  const parts = ['environment', 'network', 'network-guest'];
+  return Object.fromEntries(parts.map((name) => [name, files.part(name, (content) => content).all()]));
+}
+
+async function readImages(storeDir: string): Promise<Json> {
+  const [layersDir, usesDir, changesDir] = ['layers', 'uses', 'changes'].map((name) => join(storeDir, name)) as [
+    string,
+    string,
+    string,
+  ];
+  const list = new ImageList(storeDir);
+  await list.load('another boot');
+  const images = list
+    .all()
+    .map(({ names, digest, layers, bytes, directories, createdAtMs, pulledAtMs, lastUsedAtMs, runtime }) => ({
+      ...{ names, digest, bytes, createdAtMs, pulledAtMs, lastUsedAtMs },
+      runtime: [runtime.entrypoint, runtime.cmd, runtime.environment, runtime.workingDir],
+      directories: directories.map(({ path, mode, uid, gid }) => ({ path, mode, uid, gid })),
+      layers: layers.map((diffId) => {
+        const { bytes, implied, opaque, attributes } = readLayerFacts(layersDir, diffId);
+        return { diffId, bytes, implied, opaque, attributes };
+      }),
+    }));
+  mkdirSync(changesDir);
+  const containerIds = readdirSync(usesDir)
+    .sort()
+    .map((file) => file.replace(/\.json$/, ''));
+  const uses = new ImageUses({ usesDir, layersDir, changesDir, trash: {} as Trash });
+  await uses.recover(new Set(containerIds));
+  const containers = containerIds.map((id) => {
+    const use = uses.find(id);
+    return {
+      id,
+      name: use?.name,
+      digest: use?.digest,
+      layers: use?.root.layers.map((path) => path.replace(storeDir, '')),
+    };
+  });
+  return { images, containers };
+}
+
+async function readContexts(copy: string, binPath: string): Promise<Json> {
+  const env = { XDG_CONFIG_HOME: join(copy, 'client') };
+  return JSON.parse((await runCommand(binPath, ['context', 'list', '--json'], { env })).replaceAll(copy, ''));
+}
+
+async function restoreSnapshot(copy: string, binPath: string): Promise<Json> {
+  const workDir = join(copy, 'restored');
+  const target = ['--work-dir', workDir, '--name', 'm1', '--raft-address', '127.0.0.1:5060', '--confirm', 'm1'];
+  await runCommand(binPath, ['master', 'snapshot', 'restore', join(copy, 'backup/registry.snapshot'), ...target]);
+  const { agents, weights, quotas, schedule } = readRegistry(workDir);
+  return { agents, weights, quotas, schedule, hasServices: existsSync(servicesMark(workDir)) };
+}
+
+/** No agent runs, so the master and the services report only what they have read from the work directory. */
+export function startStoredMaster(copy: string, binPath: string): Promise<Daemon> {
+  const args = ['--name', 'm1', '--hostname', 'localhost', '--ip', '127.0.0.1', '--domain', DOMAIN, ...SERVICES_ARGS];
+  return startMaster({ scratchDir: copy, binPath, args });
+}
+
+/** Uses the CA and the token that `mesoctl login` stored. */
+export async function readMaster(copy: string, master: Daemon): Promise<Json> {
+  const config = join(copy, 'client/mesoctl');
+  const fileOf = (key: string) =>
+    join(config, new RegExp(`${key}: (.+)`).exec(readFileSync(join(config, 'config.yaml'), 'utf8'))?.[1] ?? '');
+  const client = new ClusterClient(
+    { masters: [master], logs: () => master.log() },
+    { caFile: fileOf(' ca'), tokenFile: fileOf('token_file') },
+  );
+  // Until then, the lease names the port of the recorded cluster.
+  const log = join(copy, 'master.log');
+  await client.until('the services take over', () => readFileSync(log, 'utf8').includes('"records":'));
+  await client.untilServicesRespond();
+  return toJson({
+    accounts: await readAccounts(client, master),
+    operator: await readOperatorSettings(client, master),
+    ...(await readServices(client)),
+  });
+}
+
+async function readAccounts(client: ClusterClient, master: Daemon): Promise<Json> {
+  const { nodes } = await client.callExtension(master, 'LIST_NODES');
+  const signIn = await client.request(master, 'POST', '/api/mesoctl/v1/login', {
+    body: { user: 'ann', password: TEST_PASSWORD },
+  });
+  return {
+    whoami: (await client.callExtension(master, 'WHOAMI')).whoami,
+    users: (await client.callExtension(master, 'LIST_USERS')).users,
+    tokens: (await client.callExtension(master, 'LIST_TOKENS', {})).tokens.filter(
+      ({ created_at, expires_at = Number.POSITIVE_INFINITY }: Json) => expires_at - created_at > LONG_LIVED_SECONDS,
+    ),
+    passwordLogin: signIn.status,
+    authorities: nodes.authorities,
+    // The master renews its own certificate once that is old.
+    nodes: nodes.nodes.map((node: Json) => (node.role === 'MASTER' ? { role: node.role, id: node.id } : node)),
+  };
+}
+
+async function readOperatorSettings(client: ClusterClient, master: Daemon): Promise<Json> {
+  const { entries } = (await client.callExtension(master, 'STORE_READ', { namespace: 'chronos' })).store_entries;
+  return {
+    weights: await client.call(master, 'GET_WEIGHTS'),
+    quota: await client.call(master, 'GET_QUOTA'),
+    schedule: await client.call(master, 'GET_MAINTENANCE_SCHEDULE'),
+    machines: await client.call(master, 'GET_MAINTENANCE_STATUS'),
+    agents: await client.call(master, 'GET_AGENTS'),
+    store: entries,
+  };
+}
+
+async function readServices(client: ClusterClient): Promise<Json> {
+  const endpoint = await client.findServices();
+  const read = (path: string) => client.json(endpoint, 'GET', path);
+  const readAll = async (paths: readonly string[]) =>
+    Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await read(path)])));
+  const appIds: readonly string[] = (await read('/mesoctl/v1/apps')).apps.map(({ id }: Json) => id);
+  const jobIds: readonly string[] = (await read('/mesoctl/v1/jobs')).jobs.map(({ spec }: Json) => spec.id);
+  const embed = 'embed=activeRuns&embed=schedules&embed=history';
+  return {
+    frameworkId: (await read('/v2/info')).frameworkId,
+    apps: await readAll([...appIds.flatMap((id) => [`/mesoctl/v1/apps${id}`, `/mesoctl/v1/histories${id}`])]),
+    marathon: await readAll([
+      '/v2/apps',
+      '/v2/pods',
+      '/v2/pods/::status',
+      '/v2/tasks',
+      '/v2/groups/team',
+      '/v2/deployments',
+    ]),
+    // The runs of the job with an enabled schedule depend on the date.
+    scheduledJob: (await read('/mesoctl/v1/jobs/scheduled')).spec,
+    jobs: await readAll(
+      jobIds.filter((id) => id !== 'scheduled').flatMap((id) => [`/mesoctl/v1/jobs/${id}`, `/v1/jobs/${id}?${embed}`]),
+    ),
+  };
+}
+
+function toJson(value: unknown): Json {
+  const text = JSON.stringify(value, function (this: Json, key, converted) {
+    const original = this[key];
+    // It is computed from the current date.
+    if (key === 'nextRunAt') return undefined;
+    if (typeof original === 'bigint') return String(original);
+    if (original instanceof Uint8Array) return Buffer.from(original).toString('base64');
+    return typeof original === 'object' && original?.[Symbol.iterator] !== undefined ? [...original] : converted;
+  });
+  return JSON.parse(text);
+}
