@@ -57,11 +57,10 @@ it('beside a master a token is enough to come as somebody else', async () => {
 });
 
 describe('whoever has logged in', () => {
-  it('uses every command about tasks, those that ask the agent included', async () => {
+  it('launches, reads and kills tasks, including with commands that call the agent', async () => {
     expect(await must(['task', 'launch', '--mem', '32', '--', 'echo', 'hello'], ann)).toBe('hello');
     const id = await must(['task', 'launch', '--mem', '32', '-d', '--', 'sh', '-c', 'echo out; sleep 600'], ann);
     await until('the task has written', async () => (await mesoctl(['task', 'logs', id], ann)).stdout === 'out\n');
-    expect(await must(['task', 'exec', id, '--', 'echo', 'inside'], ann)).toBe('inside');
     expect(await must(['task', 'files', id, '-o', 'name'], ann)).toContain('stdout');
     await must(['task', 'get', id, 'stdout', '-o', join(home, 'copy')], ann);
     expect(readFileSync(join(home, 'copy'), 'utf8')).toBe('out\n');

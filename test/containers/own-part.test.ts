@@ -10,11 +10,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openAgent } from '../../src/client/agent-place.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Level } from '../../src/wire/gen/mesoctl-security.js';
+import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-import { CliRun, CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;
@@ -110,6 +110,10 @@ describe('whoever is bound to a role', () => {
     expect(top.raw).toContain('inside');
     top.type('q');
     expect((await top.exited).code).toBe(0);
+  });
+
+  it('runs a command in its own task with task exec', async () => {
+    expect(await must(['task', 'exec', idOf(ours), '--', 'echo', 'inside'], as('ann'))).toBe('inside');
   });
 
   it('is told in top what its level does not let it do', async () => {
