@@ -67,7 +67,8 @@ async function runApp(secured: SecuredCluster): Promise<void> {
 
 async function signIn(page: Page, user: string): Promise<void> {
   await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
-  await page.getByLabel('Name').fill(user);
+  // The form focuses this field after its first paint, and would take the focus away from the password field.
+  await page.locator('input[name=name]:focus').fill(user);
   await page.getByLabel('Password').fill(PASSWORD);
   await page.keyboard.press('Enter');
   const out = page.getByRole('button', { name: `Sign out ${user}` });

@@ -88,7 +88,8 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
 async function signIn(page: Page, user: string): Promise<void> {
   // Until the sign-out is answered there is the page before, whose search has "names" in its label.
   await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
-  await page.getByLabel('Name').fill(user);
+  // The form focuses this field after its first paint, and would take the focus away from the password field.
+  await page.locator('input[name=name]:focus').fill(user);
   await page.getByLabel('Password').fill(PASSWORD);
   await page.keyboard.press('Enter');
   await page

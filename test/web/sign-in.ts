@@ -23,7 +23,8 @@ export async function checkSignIn(browser: Browser): Promise<void> {
     await headingIs(page, `Sign in to 127.0.0.1:${cluster.port}`);
     await judgeLooks(page);
 
-    await page.getByLabel('Name').fill('ann');
+    // The form focuses this field after its first paint, and would take the focus away from the password field.
+    await page.locator('input[name=name]:focus').fill('ann');
     await page.getByLabel('Password').fill('battery');
     await page.getByRole('button', { name: 'Sign in' }).click();
     await page.getByText('Name or password is wrong.').waitFor();
