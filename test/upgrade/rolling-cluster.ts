@@ -36,6 +36,8 @@ const READING: readonly string[] = [
   'why role eng/db',
 ];
 const READING_SERVICES: readonly string[] = ['app list', 'job list', 'user list', 'token list'];
+/** It only detects a hang. Three masters and their services start slowly on an overloaded machine. */
+const START_DEADLINE_MS = 180_000;
 const BOTH = [
   ['old', 'new'],
   ['new', 'old'],
@@ -271,14 +273,14 @@ export class RollingCluster {
 }
 
 async function startMasters({ binPath, hasServices }: ReleasedCheckout, masters: number | undefined): Promise<Cluster> {
-  if (!hasServices) return startCluster({ masters, agents: 0, master: { binPath } });
+  if (!hasServices) return startCluster({ masters, agents: 0, master: { binPath, deadlineMs: START_DEADLINE_MS } });
   // Masters read the security file only at their first start.
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-ca-'));
   const file = join(directory, 'cluster.pem');
   try {
     await runCommand(binPath, ['security', 'init', '--out', file]);
     const args = ['--security', 'required', '--security-file', file, ...SERVICES_ARGS];
-    return await startCluster({ masters, agents: 0, master: { binPath, args } });
+    return await startCluster({ masters, agents: 0, master: { binPath, args, deadlineMs: START_DEADLINE_MS } });
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -295,6 +297,7 @@ async function addAgents(
   const options = {
     binPath,
     resources: 'cpus:4;mem:2048;disk:1024',
+    deadlineMs: START_DEADLINE_MS,
     args: hasServices ? ['--token-file', tokenFile] : [],
   };
   await cluster.addAgent(options);

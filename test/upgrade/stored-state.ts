@@ -257,8 +257,8 @@ async function readServices(client: ClusterClient): Promise<Json> {
 function toJson(value: unknown): Json {
   const text = JSON.stringify(value, function (this: Json, key, converted) {
     const original = this[key];
-    // It is computed from the current date.
-    if (key === 'nextRunAt') return undefined;
+    // The services compute the first from the current date, and reset the second when they take over.
+    if (key === 'nextRunAt' || key === 'progressAt') return undefined;
     if (typeof original === 'bigint') return String(original);
     if (original instanceof Uint8Array) return Buffer.from(original).toString('base64');
     return typeof original === 'object' && original?.[Symbol.iterator] !== undefined ? [...original] : converted;
