@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { commitSeed } from './test/harness/commit-seed.js';
 import { EXCLUSIVE_KINDS, foldersOf, TIERS } from './test/tiers.mjs';
-import { compiledWorkers } from './tools/test/compiled-workers.mjs';
+import { compiledSources } from './tools/test/compiled-sources.mjs';
 import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
 import { NO_RERUN_TAG } from './tools/test/results.mjs';
 import { TierSequencer } from './tools/test/sequencer.mjs';
@@ -11,6 +11,8 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
   const pattern = tier.kind === undefined ? '*.test.{ts,tsx}' : `*.${tier.kind}.test.ts`;
   return {
     extends: true,
+    // `vi.mock` and watch mode work only on modules that vitest loads itself.
+    plugins: process.env.MESOCTL_TEST_RUNNER === '1' && tier.kind !== 'mocked' ? [compiledSources] : [],
     test: {
       name: tier.name,
       include: foldersOf(tier).map((folder) => `${folder}**/${pattern}`),
@@ -24,7 +26,6 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
 }
 
 export default defineConfig({
-  plugins: [compiledWorkers],
   test: {
     // These timeouts only detect hangs. Test files run concurrently, so any of them can be slowed down severalfold.
     testTimeout: 120_000,
@@ -32,6 +33,8 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000 } },
     // Tests of daemons mostly wait, so one worker per core would leave the cores idle.
     maxWorkers: Math.min(2 * availableParallelism() + 1, 16),
+    // Tests run much cold code and allocate heavily. These flags save about a fifth of their CPU time.
+    execArgv: ['--sparkplug', '--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
     sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(commitSeed()) },
     setupFiles: ['test/harness/setup.ts'],

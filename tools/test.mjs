@@ -58,10 +58,13 @@ function selectTiers(available, words) {
   if (foreign !== undefined) exitWithUsage(`This command has no tier "${foreign.name}". ${describeTiers(available)}`);
   if (named.length > 0 || filters.length === 0) return { tiers: named.length > 0 ? named : available, filters };
   // Tiers without a matching file are left out, so that their missing prerequisites are not reported.
-  const hasMatch = (tier) => testFilesOf(tier).some((path) => filters.some((filter) => path.includes(filter)));
-  const own = available.filter(hasMatch);
-  // A path may name a file of another command, such as `npm test -- test/web`.
-  return { tiers: own.length > 0 ? own : TIERS.filter(hasMatch), filters };
+  const owners = filters.flatMap((filter) => {
+    const hasMatch = (tier) => testFilesOf(tier).some((path) => path.includes(filter));
+    // A path may name a file of another command, such as `npm test -- test/web`.
+    const own = available.filter(hasMatch);
+    return own.length > 0 ? own : TIERS.filter(hasMatch);
+  });
+  return { tiers: [...new Set(owners)], filters };
 }
 
 function describeTiers(tiers) {
@@ -117,18 +120,22 @@ const options = {
   isVerbose: values.verbose,
   showsNotes: available !== DEFAULT_TIERS,
 };
+let interruption;
 // Long forms load the machine and report figures, so they run one tier at a time.
 for (const batch of values.long ? runnable.map((tier) => [tier]) : [runnable].filter(({ length }) => length > 0)) {
   console.log(`Running ${batch.map(({ name }) => name).join(', ')}.`);
   const run = await runTiers(root, batch, options);
-  if (run.interruption !== undefined) process.exit(128 + constants.signals[run.interruption]);
   files.push(...run.files);
+  interruption = run.interruption;
+  if (interruption !== undefined) break;
 }
 
 if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(files));
 const { passed, failed, skipped } = countResults(files);
-if (passed + failed + skipped === 0) exitWithUsage(`No test of this command matches. ${describeTiers(available)}`);
+if (passed + failed + skipped === 0 && interruption === undefined)
+  exitWithUsage(`No test of this command matches. ${describeTiers(available)}`);
 console.log(`Finished in ${((performance.now() - startedMs) / 1000).toFixed(0)} s.`);
 const summary = formatSummary(files, { isVerbose: values.verbose });
+const status = interruption === undefined ? Number(failed > 0 || passed === 0) : 128 + constants.signals[interruption];
 // Vitest can leave handles open, and sets an exit code for failures that the rerun has since cleared.
-process.stdout.write(`${summary.join('\n')}\n`, () => process.exit(failed > 0 || passed === 0 ? 1 : 0));
+process.stdout.write(`${summary.join('\n')}\n`, () => process.exit(status));

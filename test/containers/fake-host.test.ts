@@ -32,9 +32,4 @@ describe('a fake host', () => {
     server.kill();
     await once(server, 'exit');
   });
-
-  it('names a required program that is missing', async () => {
-    const program = '/usr/lib/cni/no-such-plugin';
-    await expect(FakeHost.open(program)).rejects.toThrow(`this test needs ${program}`);
-  });
 });

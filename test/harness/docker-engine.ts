@@ -27,9 +27,6 @@ const BUSYBOX = '/bin/busybox';
 /** In a guest all of it takes twenty times as long. */
 const DEADLINE_MS = 300_000;
 
-/** What a test asks the host for: `FakeHost.open(...DOCKER_PROGRAMS)`. */
-export const DOCKER_PROGRAMS = ['dockerd', 'iptables', BUSYBOX] as const;
-
 /** $1: the cgroup; $2: the directory. Prints the pid of a process in whose mounts the cgroup is the root, and cleans up when its input ends. */
 const HOLDER = `
 mkdir "$1" "$2/etc"

@@ -5,23 +5,11 @@
  */
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
-import { access, constants } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
 import { projectRoot } from './process.mjs';
 
 /** This deadline only detects a hang. Some programs start a whole cluster. */
 const DEADLINE_MS = 120_000;
 const MAX_OUTPUT_BYTES = 1 << 26;
-
-/** Debian's package of a program that tests of networks run. */
-const PACKAGES: Readonly<Record<string, string>> = {
-  ip: 'iproute2',
-  iptables: 'iptables',
-  nft: 'nftables',
-  dockerd: 'docker.io',
-  '/bin/busybox': 'busybox-static',
-  '/usr/lib/cni/bridge': 'containernetworking-plugins',
-};
 
 /** Returns this process's environment without NODE_EXTRA_CA_CERTS, which Node would parse at every start. */
 function defaultEnvironment(): NodeJS.ProcessEnv {
@@ -43,10 +31,9 @@ export class FakeHost {
     this.#holder = holder;
   }
 
-  /** `programs`: what the test needs beside `ip`; throws with the package where one is missing. For root only. */
-  static async open(...programs: readonly string[]): Promise<FakeHost> {
+  /** Needs root and iproute2. */
+  static async open(): Promise<FakeHost> {
     if (process.geteuid?.() !== 0) throw new Error('a test of networks needs root');
-    await Promise.all(['ip', ...programs].map(requireProgram));
     // Plugins remember addresses there. It ends when nobody holds the other end of its input any more.
     const script =
       'mkdir -p /var/lib/cni && mount -t tmpfs cni /var/lib/cni && ip link set lo up && echo ready && exec cat';
@@ -134,13 +121,4 @@ export class FakeHost {
     this.#holder.stdin?.end();
     await ended;
   }
-}
-
-async function requireProgram(name: string): Promise<void> {
-  const places = name.startsWith('/') ? [''] : (process.env.PATH ?? '').split(delimiter);
-  const found = await Promise.any(places.map((dir) => access(join(dir, name), constants.X_OK))).then(
-    () => true,
-    () => false,
-  );
-  if (!found) throw new Error(`this test needs ${name}: apt-get install ${PACKAGES[name] ?? name}`);
 }

@@ -1,5 +1,5 @@
 /** The root file system of a small system with an init of its own, as tests of LXC need one: busybox, which needs no libraries. */
-import { copyFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const PROGRAMS = 'cat echo grep hostname id ls mknod mount ps readlink sh sleep tail touch'.split(' ');
@@ -8,7 +8,6 @@ export const BOOTED = 'system is up';
 export const HALTED = 'going down';
 
 /** One that needs no libraries: Debian's busybox-static. */
-export const hasBusybox = existsSync('/bin/busybox');
 
 /** `service`: a line of a shell. */
 export function makeSystemRoot(dir: string, service = 'exec sleep 1000'): void {

@@ -1,5 +1,5 @@
 /** A real ZooKeeper server, Debian's package zookeeper: alone, on loopback, in a scratch directory. */
-import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,11 +16,6 @@ const JAVA_OPTIONS = [
   '-XX:-UsePerfData',
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
 ];
-
-/** Why it cannot run here; undefined: it can. */
-export function missingForZooKeeper(): string | undefined {
-  return existsSync(JAR) ? undefined : 'needs the Debian package zookeeper';
-}
 
 export class ZooKeeperServer {
   readonly port: number;

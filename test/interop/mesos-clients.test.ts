@@ -11,7 +11,7 @@ import { takeScalars } from '../../src/client/index.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { DOCKER_PROGRAMS, DockerEngine } from '../harness/docker-engine.js';
+import { DockerEngine } from '../harness/docker-engine.js';
 import { FakeHost } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
@@ -103,7 +103,7 @@ describe.each(CODECS)('a mesos-go scheduler with the %s codec', (codec) => {
 
   test('runs Docker tasks that finish, are killed and fail', async () => {
     if (docker === undefined) {
-      dockerHost ??= await FakeHost.open(...DOCKER_PROGRAMS);
+      dockerHost ??= await FakeHost.open();
       docker = await DockerEngine.start(dockerHost);
       symlinkSync(docker.socketPath, dockerSocket);
     }

@@ -1,4 +1,4 @@
-/** The services process exits with its master. SIGTERM and SIGKILL are tested in test/e2e/services-start.test.ts. */
+/** The services process exits with its master. SIGTERM and SIGKILL are tested in test/services/services-start.test.ts. */
 import { expect, onTestFinished, test } from 'vitest';
 import { CliRun } from '../e2e/cli-process.js';
 import {

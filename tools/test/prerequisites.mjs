@@ -36,6 +36,7 @@ const PACKAGES = {
   'nlohmann-json3-dev': '/usr/include/nlohmann/json.hpp',
   openssl: 'openssl',
   pkgconf: 'pkg-config',
+  procps: 'pgrep',
   prometheus: 'promtool',
   'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
   'qemu-system-x86': 'qemu-system-x86_64',

@@ -24,7 +24,7 @@ export interface FrameworkReport {
   readonly uses: readonly CountedUse[];
 }
 
-/** How schedulers speak with masters: test/e2e/migrate.test.ts asks a master whether it is still so. */
+/** How schedulers speak with masters: test/commands/migrate.test.ts asks a master whether it is still so. */
 export const DRIVERS: Readonly<Record<FrameworkReport['driver'], Use>> = {
   libmesos: { what: 'the old driver (libmesos)', verdict: 'works', hint: undefined, needs: [] },
   http: { what: 'the v1 HTTP API', verdict: 'works', hint: undefined, needs: [] },

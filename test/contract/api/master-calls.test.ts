@@ -90,6 +90,9 @@ test('methods and types of content are checked, and there is no call UNKNOWN', (
 test.each(Object.entries(GOOD))('%s', async (type, good) => {
   await calls.isRefusedWhenBad(type, good);
   await calls.isGood(type, good);
+  if (type !== 'DRAIN_AGENT') return;
+  // The master records the end of the drain by itself, and rejects other changes of the agent until it has.
+  await expect.poll(async () => (await calls.ask({ type: 'GET_AGENTS' })).text()).toContain('"DRAINED"');
 });
 
 test('every event of the schema came meanwhile, and fits it', async () => {

@@ -1,13 +1,11 @@
 /** Debian's `docker-registry`, run for a test on a port of its own, and filled by its HTTP interface. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { digestOf } from '../../unit/images/fake-registry.js';
-
-export const hasDockerRegistry = spawnSync('docker-registry', ['--version']).status === 0;
 
 const START_DEADLINE_MS = 60_000;
 

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry, HardState } from '../../../src/raft/core/protocol.js';
 import type { LogStore } from '../../../src/raft/sqlite/log-store.js';
+import { withoutBudget } from '../../harness/random-budget.js';
 import { applyAll, batch, data, LogFixture, stateOf } from './log-fixture.js';
 
 type Step =
@@ -150,7 +151,7 @@ test('what was committed is there after crashes and restarts, and nothing else',
         run.fixture.dispose();
       }
     }),
-    { numRuns: 60 },
+    { numRuns: 60, plugins: [withoutBudget] },
   );
   // Otherwise it would have shown little.
   expect(compacted).toBeGreaterThan(5);

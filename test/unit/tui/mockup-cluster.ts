@@ -39,9 +39,15 @@ export function mockupModel(): ClusterModel {
   return model;
 }
 
+let events: readonly api.Event[] | undefined;
+
+/** The events are generated once. Callers must not change them. */
 export function mockupEvents(): readonly api.Event[] {
-  const load = loadOf();
-  return [...snapshotEvents(load), ...lifeEvents(load)];
+  if (events === undefined) {
+    const load = loadOf();
+    events = [...snapshotEvents(load), ...lifeEvents(load)];
+  }
+  return events;
 }
 
 export function infoOf(term = 14, leader = 'm2'): api.Response_Info {

@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { AppReport } from '../../src/services/http/reports.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { API_POLL, ask, killServices, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
-import { API_POLL, ask, killServices, type ServicesCluster, startServicesCluster } from './services-fixture.js';
 
 const DB = {
   id: '/db',

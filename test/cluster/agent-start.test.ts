@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { CommandHost } from '../e2e/cli-process.js';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import {
   type Cluster,
@@ -19,7 +20,6 @@ import {
   testIsolation,
 } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, sweep, until } from '../harness/process.mjs';
-import { CommandHost } from './cli-process.js';
 
 /** Nobody listens there: these agents only start. */
 const MASTER = '127.0.0.1:1';

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { type CliResult, mesoctl } from '../e2e/cli-process.js';
+import { type OperatorCluster, startOperatorCluster } from '../e2e/operator-fixture.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
-import { type CliResult, mesoctl } from './cli-process.js';
-import { type OperatorCluster, startOperatorCluster } from './operator-fixture.js';
 
 let lab: OperatorCluster;
 let home: string;

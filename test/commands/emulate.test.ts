@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { emulate, SMALL, scratch } from '../e2e/emulate-fixture.js';
 import { startMaster } from '../harness/cluster.mjs';
 import { findProcesses, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { emulate, SMALL, scratch } from './emulate-fixture.js';
 
 describe('mesoctl emulate', () => {
   it('starts as many tasks as it is told, on agents that run more than one round, and leaves nothing behind', async () => {

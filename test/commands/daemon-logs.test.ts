@@ -3,8 +3,8 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CliRun } from '../e2e/cli-process.js';
 import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
-import { CliRun } from './cli-process.js';
 
 describe('logs of daemons', () => {
   let cluster: Cluster;

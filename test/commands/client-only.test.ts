@@ -4,11 +4,11 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { CommandHost } from '../e2e/cli-process.js';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { projectRoot, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-import { CommandHost } from './cli-process.js';
 
 type Words = readonly string[];
 interface Result {
@@ -74,7 +74,7 @@ afterAll(async () => {
 });
 
 it('loads all of every command, but for those that run daemons or look at their machine', async () => {
-  const { stdout, stderr } = await run([...LAPTOP, join(projectRoot, 'test/e2e/load-commands.mjs'), root]);
+  const { stdout, stderr } = await run([...LAPTOP, join(projectRoot, 'test/commands/load-commands.mjs'), root]);
   expect(stderr).toBe('');
   const lacks = Object.entries(JSON.parse(stdout) as Record<string, Words>);
   expect(lacks.length).toBeGreaterThan(100);

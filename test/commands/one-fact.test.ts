@@ -2,11 +2,11 @@
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { accountName } from '../../src/base/system/account.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { connectTab } from '../harness/tab-link.js';
-import { CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

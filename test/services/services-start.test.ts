@@ -1,8 +1,6 @@
 /** How the services process starts: as a child of a master by default, or with `mesoctl services start`. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
-import { isAlive, until } from '../harness/process.mjs';
-import { CliRun, mesoctl } from './cli-process.js';
+import { CliRun, mesoctl } from '../e2e/cli-process.js';
 import {
   apiBeside,
   apiOfCommand,
@@ -12,7 +10,9 @@ import {
   SLEEP,
   servicesPid,
   waitForServicesPid,
-} from './services-fixture.js';
+} from '../e2e/services-fixture.js';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { isAlive, until } from '../harness/process.mjs';
 
 test('a master starts services by default, also after a restart, and they exit with it on SIGTERM and SIGKILL', async () => {
   const cluster = await startCluster({ agents: 0, master: { env: { MESOS_SERVICES: undefined } } });

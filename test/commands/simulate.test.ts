@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CliRun, CommandHost, mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun, CommandHost, mesoctl } from './cli-process.js';
 
 const SMALL = ['simulate', '--agents', '10', '--frameworks', '2', '--duration', '10m'];
 

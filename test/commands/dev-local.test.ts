@@ -1,7 +1,7 @@
 /** `mesoctl dev --local` runs a command on this machine as a client of the cluster. */
 import { afterAll, describe, expect, it } from 'vitest';
-import { CommandHost } from './cli-process.js';
-import { startDev } from './dev-fixture.js';
+import { CommandHost } from '../e2e/cli-process.js';
+import { startDev } from '../e2e/dev-fixture.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

@@ -4,12 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DRIVERS } from '../../src/cli/migrate/framework-uses.js';
+import { CommandHost } from '../e2e/cli-process.js';
+import { type Command, makeScratch, paste, startOld } from '../e2e/migrate-fixture.js';
 import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { agent, cluster, clusterOf10, clusterOf111, framework, task } from '../harness/old-mesos.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CommandHost } from './cli-process.js';
-import { type Command, makeScratch, paste, startOld } from './migrate-fixture.js';
 
 const host = new CommandHost();
 afterAll(host.stop);

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { accountName } from '../../src/base/system/account.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { type OperatorCluster, startOperatorCluster } from '../e2e/operator-fixture.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { mesoctl } from './cli-process.js';
-import { type OperatorCluster, startOperatorCluster } from './operator-fixture.js';
 
 /** What a task may leave behind: names that mean harm to shells and terminals, links out, things that are no files. */
 const MAKE = `

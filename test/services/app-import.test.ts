@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { CommandHost } from '../e2e/cli-process.js';
+import { ask, running, type ServicesCluster, startServicesCluster, waitForScheduler } from '../e2e/services-fixture.js';
 import { type FakeMarathon, startFakeMarathon } from '../harness/fake-marathon.js';
 import { schemaErrors } from '../harness/schemas.js';
-import { CommandHost } from './cli-process.js';
-import { ask, running, type ServicesCluster, startServicesCluster, waitForScheduler } from './services-fixture.js';
 
 interface Item {
   readonly kind: string;

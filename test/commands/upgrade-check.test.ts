@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { OperatorClient } from '../../src/client/index.js';
 import { readProductVersion } from '../../src/daemon/http/version.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeDriver } from '../harness/fake-driver.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CommandHost } from './cli-process.js';
 
 const OWN = readProductVersion();
 const PATIENT = ['--wait', '--timeout', '50secs'];
