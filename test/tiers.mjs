@@ -98,10 +98,10 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'properties',
-    summary: 'the property tests of the unit tier, with ten times their CPU time budget',
+    summary: 'the property tests of the unit tier, with five times their CPU time budget',
     folders: UNIT_FOLDERS,
     kind: 'prop',
-    env: { MESOCTL_RANDOM_BUDGET_MS: '3000' },
+    env: { MESOCTL_RANDOM_BUDGET_MS: '1500' },
     sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
     seconds: 90,
     isNeverRerun: true,

@@ -115,11 +115,10 @@ describe('what is no master of Mesos', () => {
       [cut, 5, 'was cut off'],
     ] as const) {
       const result = await host.run(['migrate', 'check', address]);
-      expect({ ...result, elapsedMs: 0 }).toEqual({
+      expect(result).toEqual({
         status,
         stdout: '',
         stderr: expect.stringContaining(message),
-        elapsedMs: 0,
       });
     }
   });

@@ -9,7 +9,6 @@ export interface CliResult {
   readonly status: number;
   readonly stdout: string;
   readonly stderr: string;
-  readonly elapsedMs: number;
 }
 
 const SIGNAL_NUMBERS: Readonly<Record<string, number>> = { SIGINT: 2, SIGKILL: 9, SIGTERM: 15 };
@@ -30,7 +29,6 @@ export class CliRun {
 
   /** `uid`: run as that user and group. `input`: what stdin holds; undefined: nothing at all. */
   constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, uid?: number, input?: string) {
-    const started = performance.now();
     this.child = spawn(process.execPath, [mesoctlPath, ...args], {
       env: commandEnvironment(env),
       stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
@@ -43,7 +41,7 @@ export class CliRun {
       this.child.once('close', (code, signal) => {
         const { stdout, stderr } = this;
         const status = code ?? 128 + (SIGNAL_NUMBERS[signal ?? ''] ?? 0);
-        resolve({ status, stdout, stderr, elapsedMs: performance.now() - started });
+        resolve({ status, stdout, stderr });
       });
     });
   }
@@ -90,7 +88,7 @@ export interface CommandHostOptions {
  */
 export class CommandHost {
   readonly #options: CommandHostOptions;
-  readonly #pending = new Map<number, (result: Omit<CliResult, 'elapsedMs'> | Error) => void>();
+  readonly #pending = new Map<number, (result: CliResult | Error) => void>();
   #host: { readonly child: ChildProcess; readonly closed: Promise<void> } | undefined;
   #nextId = 0;
 
@@ -101,13 +99,12 @@ export class CommandHost {
   readonly run = (args: readonly string[], env: Environment = {}): Promise<CliResult> => {
     this.#host ??= this.#start();
     const id = this.#nextId++;
-    const started = performance.now();
     this.#host.child.send({ id, args, env: commandEnvironment({ ...this.#options.env, ...env }) });
     return new Promise((resolve, reject) => {
       this.#pending.set(id, (result) => {
         this.#pending.delete(id);
         if (result instanceof Error) reject(result);
-        else resolve({ ...result, elapsedMs: performance.now() - started });
+        else resolve(result);
       });
     });
   };
@@ -130,7 +127,7 @@ export class CommandHost {
     child.stderr?.on('data', record);
     child.on('error', record);
     child.on('message', (message) => {
-      const { id, ...result } = message as { id: number } & Omit<CliResult, 'elapsedMs'>;
+      const { id, ...result } = message as { id: number } & CliResult;
       // Output that bypasses the streams of a command, such as a warning of Node, must not escape the assertions.
       this.#pending.get(id)?.({ ...result, stderr: result.stderr + output });
       output = '';

@@ -33,7 +33,8 @@ test('parts come whole, then follow the cluster', async () => {
   expect(tasks.value?.rows).toHaveLength(50);
   expect(tasks.value?.rows[0]?.cells).toHaveProperty('state');
   expect(tasks.value?.rows[0]?.facts).toHaveProperty('resources.cpus');
-  expect(link.silence()).toBeLessThan(3);
+  // Heartbeats keep resetting the silence. The test waits for one instead of limiting how late it may be.
+  await vi.waitFor(() => expect(link.silence()).toBeLessThan(3), soon);
   for (const open of [part, totals, tasks]) open.close();
 });
 

@@ -25,7 +25,8 @@ export function buildGo(name, sources = join(here, name)) {
   try {
     // Go skips linking if the output file is already up to date.
     if (existsSync(executable)) copyFileSync(executable, temporary);
-    const go = spawnSync('go', ['build', '-o', temporary, '.'], {
+    // With the lock, concurrent workers do not each compile mesos-go into Go's empty cache.
+    const go = spawnSync('flock', [CACHE_DIR, 'go', 'build', '-o', temporary, '.'], {
       cwd: sources,
       env: { ...process.env, GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' },
       encoding: 'utf8',

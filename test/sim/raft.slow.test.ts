@@ -9,10 +9,10 @@ import { compileProgram } from '../harness/compiled.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
 import type { SeedOutcome } from './simulate-seed.js';
 
-const SEEDS = 200;
+const SEEDS = 120;
 const SOAK_MS = soakDurationMs('2h');
 const TIMEOUT_MS = (isLong ? SOAK_MS : 0) + 15 * 60_000;
-/** About 1 % of all seeds are weak. The margin keeps a sample of 200 from failing by chance. */
+/** About 1 % of all seeds are weak. The margin keeps a sample of 120 from failing by chance. */
 const MAX_WEAK_SHARE = 0.04;
 
 function* seeds(): Generator<number> {

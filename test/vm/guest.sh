@@ -135,6 +135,8 @@ printf '%s' "$keep" >"$job/share/keep"
 
 # Ownership can be passed through by root only.
 model=passthrough; [ "$(id -u)" = 0 ] || model=none
+# On a busy host, a virtual cpu spins on locks that the other one holds while it is preempted. Root avoids that with a higher priority.
+niceness=-5; [ "$(id -u)" = 0 ] || niceness=0
 # The emulated time stamp counter is the host's: telling its rate spares the guest measuring it, badly.
 tsc_khz=$(dmesg 2>/dev/null | sed -n 's/.*tsc: Detected \([0-9]*\)\.\([0-9][0-9][0-9]\) MHz.*/\1\2/p' | head -n 1)
 # Without norandmaps, QEMU would translate Node's code again at each start of Node.
@@ -171,7 +173,7 @@ boot() {
   rm -f "$job/stuck" "$job/console"
   exec 6> >(exec cat); out_pid=$!
   exec 7> >(exec cat >&2); err_pid=$!
-  setpriv --pdeathsig KILL "${machine[@]}" </dev/null >"$job/qemu.log" 2>&1 &
+  setpriv --pdeathsig KILL nice -n "$niceness" "${machine[@]}" </dev/null >"$job/qemu.log" 2>&1 &
   qemu_pid=$!
   exec 6>&- 7>&-
   watch "$qemu_pid" "$1" </dev/null >/dev/null 2>&1 &
