@@ -103,7 +103,15 @@ describe('an open cluster becomes a secured one', () => {
     const [first, ...others] = cluster.masters;
     await restartAll(first === undefined ? [] : [first], args);
     // Asked of one that is open: the other wants to know who asks for this.
-    await must(['--master', others[0]?.address ?? '', 'master', 'transfer', 'm1'], anybody);
+    await until('the leader has reconnected to m1 and hands over', async () => {
+      const { status, stderr } = await mesoctl(
+        ['--master', others[0]?.address ?? '', 'master', 'transfer', 'm1'],
+        anybody,
+      );
+      if (stderr.includes('it cannot lead now')) return false;
+      expect(status, stderr).toBe(0);
+      return true;
+    });
     await until(
       'the masters that are left are told of',
       async () => {

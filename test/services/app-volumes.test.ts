@@ -26,9 +26,18 @@ afterEach(async () => {
 
 const volumesOf = ({ workDir }: Daemon) => join(workDir, 'volumes/roles/marathon');
 
+/** The agent can delete a volume at any moment, so a missing file has no lines. */
+function linesIn(file: string): readonly string[] {
+  try {
+    return readFileSync(file, 'utf8').split('\n').slice(0, -1);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}
+
 /** What tasks have written, by volume. */
 function dataOn(agent: Daemon): Record<string, readonly string[]> {
-  const linesIn = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []);
   const ids = existsSync(volumesOf(agent)) ? readdirSync(volumesOf(agent)) : [];
   return Object.fromEntries(ids.map((id) => [id, linesIn(join(volumesOf(agent), id, 'tasks'))]));
 }
