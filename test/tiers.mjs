@@ -114,9 +114,9 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'commands',
-    summary: 'commands that start many processes: emulate, simulate, migrate, dev --local, logs, files, contexts',
+    summary: 'commands that start many processes: emulate, simulate, migrate, apps, jobs, login, logs, files, contexts',
     needs: ['root'],
-    sources: ['src/cli/', 'src/commands/', 'src/daemon/dev/', 'src/daemon/emulator/', 'src/client/'],
+    sources: ['src/cli/', 'src/commands/', 'src/daemon/dev/', 'src/daemon/emulator/', 'src/services/', 'src/client/'],
     seconds: 55,
   },
   {

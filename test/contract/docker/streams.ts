@@ -117,7 +117,9 @@ export function describeStreams(start: () => Promise<EngineUnderTest>): void {
       terminal: { rows: 0, columns: 0 },
     });
     const streams = await launchSession(container, spec);
-    const count = () => ask(container, `ps -ef | grep -c '[s]leep ${seconds}'`);
+    // The fake engine runs this on the host, which need not have `ps`.
+    const listProcesses = "for file in /proc/[0-9]*/cmdline; do tr '\\0' ' ' <$file; echo; done 2>/dev/null";
+    const count = () => ask(container, `${listProcesses} | grep -c '[s]leep ${seconds}'`);
     await until('both run', async () => (await count()) === '2\n');
     streams.close();
     expect((await endOf(spec)).waitStatus).toBe(9);

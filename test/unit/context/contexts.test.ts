@@ -180,7 +180,11 @@ later: [a, b]
 
   it.skipIf(process.getuid?.() === 0)('say why a file cannot be written (needs another user than root)', async () => {
     chmodSync(join(home, 'mesoctl'), 0o500);
-    await expect(switchContext('prod', env, new FakeConsole())).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+    try {
+      await expect(switchContext('prod', env, new FakeConsole())).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+    } finally {
+      chmodSync(join(home, 'mesoctl'), 0o700);
+    }
   });
 });
 

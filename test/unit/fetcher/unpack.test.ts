@@ -127,9 +127,18 @@ describe('an archive', () => {
 
   test('that needs a program which is not there says so, as does one that it cannot unpack', async () => {
     const packed = Buffer.from('BZh91AY&SY, and nothing more');
-    await expect(unpack(packed)).rejects.toThrow('bzip2 cannot unpack it');
+    const path = process.env.PATH;
     vi.stubEnv('PATH', outside);
     await expect(unpack(packed)).rejects.toThrow('this machine cannot run bzip2: there is no such file');
+    // A machine without bzip2 gets a substitute, which exits as bzip2 does for a corrupt file.
+    const substitute = join(outside, 'bzip2');
+    writeFileSync(substitute, '#!/bin/sh\ncat >/dev/null\nexit 2\n', { mode: 0o755 });
+    vi.stubEnv('PATH', `${path}:${outside}`);
+    try {
+      await expect(unpack(packed)).rejects.toThrow('bzip2 cannot unpack it');
+    } finally {
+      rmSync(substitute);
+    }
   });
 
   test('of tar may have long names, in the ways of POSIX and of GNU', async () => {

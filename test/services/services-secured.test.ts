@@ -1,11 +1,11 @@
 /** Apps in a secured cluster, through the HTTP API and through the command line. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { CommandHost } from '../e2e/cli-process.js';
+import { API_POLL, apiBeside, killServices, type SeenTask, SLEEP } from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-import { CommandHost } from './cli-process.js';
-import { API_POLL, apiBeside, killServices, type SeenTask, SLEEP } from './services-fixture.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Run } from '../../src/services/jobs/protocol.js';
+import { CliRun, CommandHost } from '../e2e/cli-process.js';
+import { API_POLL, ask, killServices, lastApiOf, waitForScheduler } from '../e2e/services-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun, CommandHost } from './cli-process.js';
-import { API_POLL, ask, killServices, lastApiOf, waitForScheduler } from './services-fixture.js';
 
 const commands = new CommandHost({ env: { TZ: 'UTC' } });
 const mesoctl = commands.run;

@@ -3,9 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AppReport } from '../../src/services/http/reports.js';
-import { until } from '../harness/process.mjs';
-import { schemaErrors } from '../harness/schemas.js';
-import { CommandHost } from './cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import {
   API_POLL,
   ask,
@@ -14,7 +12,9 @@ import {
   SLEEP,
   startServicesCluster,
   waitForScheduler,
-} from './services-fixture.js';
+} from '../e2e/services-fixture.js';
+import { until } from '../harness/process.mjs';
+import { schemaErrors } from '../harness/schemas.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;

@@ -5,10 +5,10 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { CreateToken } from '../../src/wire/gen/mesoctl-security.js';
+import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
 import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-import { CliRun, CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Registry } from '../../../src/daemon/master/registry/registry.js';
-import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
-import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { MemoryRegistry, MemoryRegistryStore } from '../../harness/memory-registry.js';
-import { type Leading, SoloRegistry } from './solo-registry.js';
+import type { Registry } from '../../src/daemon/master/registry/registry.js';
+import type * as registry from '../../src/wire/gen/mesoctl-registry.js';
+import type * as mesos from '../../src/wire/gen/mesos.js';
+import { type Leading, SoloRegistry } from '../contract/registry/solo-registry.js';
+import { MemoryRegistry, MemoryRegistryStore } from '../harness/memory-registry.js';
 
 const master: mesos.MasterInfo = { id: 'm', ip: 16777343, port: 5050 };
 let terms = 0;
