@@ -50,7 +50,8 @@ describe('commands, schemas, messages and the manual', () => {
   });
 });
 
-describe('a running cluster', () => {
+// The apps and pods of this cluster run as www-data and nobody.
+describe.skipIf(process.getuid?.() !== 0)('a running cluster (needs root)', () => {
   let cluster: Cluster | undefined;
   let today: Surface;
   beforeAll(async () => {

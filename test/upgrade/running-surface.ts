@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Json } from '../harness/api.mjs';
-import { type Cluster, type Daemon, startCluster, testIsolation } from '../harness/cluster.mjs';
+import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { ClusterClient } from './cluster-client.js';
 import { readPrometheusFamilies, readRoute } from './route-surface.js';
 import { prepareServices } from './services-surface.js';
@@ -28,11 +28,9 @@ export function isRunningPart(owner: string): boolean {
   return / of (the master|the agent|the services|tasks)$/.test(owner);
 }
 
-/** Starts a master and an agent of the build at `binPath`. Its isolators work for every user and report the same statistics everywhere. */
+/** Starts a master and an agent of the build at `binPath`. It needs root, and its isolators report the same statistics everywhere. */
 export function startSurfaceCluster(binPath: string, hasServices: boolean): Promise<Cluster> {
-  // Without root, an agent needs a pid namespace to track the processes of a container.
-  const isolation = process.getuid?.() === 0 ? 'posix/cpu,posix/mem' : testIsolation();
-  const agent = { binPath, isolation, resources: 'cpus:4;mem:1024;disk:1024' };
+  const agent = { binPath, isolation: 'posix/cpu,posix/mem', resources: 'cpus:4;mem:1024;disk:1024' };
   return startCluster({ agents: 1, master: { binPath, args: hasServices ? SERVICES_ARGS : [] }, agent });
 }
 
