@@ -12,14 +12,14 @@ async function run(command: string, signal = new AbortController().signal): Prom
 }
 
 // The sleeps outlast the test timeout, so a fetch that waits for one fails the test.
-test('aborting a fetch kills every process of its pipeline', async () => {
+test('an aborted fetch does not wait for its pipeline', async () => {
   const controller = new AbortController();
   setTimeout(() => controller.abort(new Error('stalled')), 200);
-  await expect(run('sleep 600 | cat', controller.signal)).rejects.toThrow('stalled');
+  await expect(run('sleep 150 | cat', controller.signal)).rejects.toThrow('stalled');
 });
 
 test('a fetch does not wait for a background process of its command', async () => {
-  const pid = Number(await run('sleep 600 >&2 & echo $!'));
+  const pid = Number(await run('sleep 150 >&2 & echo $!'));
   expect(pid).toBeGreaterThan(1);
   if (isAlive(pid)) process.kill(pid, 'SIGKILL');
 });
