@@ -56,6 +56,8 @@ export async function keepCode() {
   const ended = once(master, 'exit');
   try {
     for (const line of WITHOUT_MASTER) await once(run(line.split(' ')), 'exit');
+    // The work directory is below a regular file, so this agent loads its code and exits before it changes the machine.
+    await once(run(['agent', 'join', '127.0.0.1:1', '--work-dir', join(self, 'agent')]), 'exit');
     const address = await addressOf(master, readyFile);
     if (address !== undefined)
       for (const line of WITH_MASTER) await once(run(['--master', address, ...line.split(' ')]), 'exit');
