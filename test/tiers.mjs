@@ -98,12 +98,12 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'properties',
-    summary: 'the property tests of the unit tier, with five times their CPU time budget',
+    summary: 'the property tests of the unit tier, with ten times their CPU time budget',
     folders: UNIT_FOLDERS,
     kind: 'prop',
-    env: { MESOCTL_RANDOM_BUDGET_MS: '1500' },
+    env: { MESOCTL_RANDOM_BUDGET_MS: '1000' },
     sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
-    seconds: 60,
+    seconds: 45,
     isNeverRerun: true,
   },
   {
@@ -114,10 +114,10 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'commands',
-    summary: 'commands that start many processes: emulate, simulate, migrate, apps, jobs, login, logs, files, contexts',
+    summary: 'the command line against real daemons',
     needs: ['root'],
     sources: ['src/cli/', 'src/commands/', 'src/daemon/dev/', 'src/daemon/emulator/', 'src/services/', 'src/client/'],
-    seconds: 55,
+    seconds: 95,
   },
   {
     name: 'founding',

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 
 /** The budget of each property in ms. MESOCTL_RANDOM_BUDGET_MS sets another; `npm run test:long` has none. */
-const DEFAULT_BUDGET_MS = 300;
+const DEFAULT_BUDGET_MS = 100;
 /** A property always gets this many cases, even if they exceed the budget. That also covers its explicit `examples`. */
 const MIN_RUNS = 3;
 

@@ -1,14 +1,11 @@
-/** Apps, jobs and DNS on one master and one agent, through the HTTP API. test/services has clusters of several masters. */
+/** Apps, jobs and DNS on one master and one agent, through the HTTP API. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Run } from '../../src/services/jobs/protocol.js';
-import type { Daemon } from '../harness/cluster.mjs';
-import { isAlive, until } from '../harness/process.mjs';
-import { createSteps } from '../harness/steps.js';
-import { resolverOf, waitForPorts } from './dns-fixture.js';
+import { resolverOf, waitForPorts } from '../e2e/dns-fixture.js';
 import {
   API_POLL,
   ask,
@@ -21,7 +18,10 @@ import {
   startServicesCluster,
   unlistedRoleError,
   waitForServicesPid,
-} from './services-fixture.js';
+} from '../e2e/services-fixture.js';
+import type { Daemon } from '../harness/cluster.mjs';
+import { isAlive, until } from '../harness/process.mjs';
+import { createSteps } from '../harness/steps.js';
 
 let cluster: ServicesCluster;
 let master: Daemon;

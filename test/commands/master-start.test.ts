@@ -6,10 +6,10 @@ import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { messageOf } from '../../src/base/error.js';
 import type { MasterConfig } from '../../src/daemon/config/master-config.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
+import { ask, Framework, LinkedAgent, masterConfig, openHandles, post } from '../e2e/bad-input-fixture.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { silentLogger, until } from '../unit/http/fixture.js';
-import { ask, Framework, LinkedAgent, masterConfig, openHandles, post } from './bad-input-fixture.js';
-import { CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
+import { CliRun, CommandHost, mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { findProcesses, isAlive, mesoctlPath, projectRoot, until } from '../harness/process.mjs';
-import { CliRun, CommandHost, mesoctl } from './cli-process.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

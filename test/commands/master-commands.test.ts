@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse as parseYaml } from 'yaml';
+import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
 import { FakeMasters, memberOf } from '../unit/commands/support/fake-masters.js';
 import { applyAll, batch, configurationOf, data, LogFixture } from '../unit/raft/log-fixture.js';
-import { CliRun, CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

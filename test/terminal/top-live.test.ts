@@ -1,12 +1,12 @@
 /** `mesoctl top` from start to exit. Its keys, signals and painting are tested in test/terminal/top.test.ts. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { accountName } from '../../src/base/system/account.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import { selectedOf, startStream, startTop } from '../e2e/top-fixture.js';
 import { TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { endAllPrograms } from '../harness/pty.js';
-import { mesoctl } from './cli-process.js';
-import { selectedOf, startStream, startTop } from './top-fixture.js';
 
 afterEach(endAllPrograms);
 

@@ -4,13 +4,20 @@ import { describe, expect, it } from 'vitest';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import * as internal from '../../src/wire/gen/internal.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
+import { mesoctl } from '../e2e/cli-process.js';
+import {
+  caughtUp,
+  FOR_EVER,
+  killMasters,
+  logged,
+  running,
+  sharedDriverCluster,
+} from '../e2e/scheduler-drivers-fixture.js';
 import { postJson } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { commandTask, type FakeDriver } from '../harness/fake-driver.js';
 import { requestBytes } from '../harness/libprocess-peer.js';
 import { until } from '../harness/process.mjs';
-import { mesoctl } from './cli-process.js';
-import { caughtUp, FOR_EVER, killMasters, logged, running, sharedDriverCluster } from './scheduler-drivers-fixture.js';
 
 const { auditLog, cluster, metric, read, registered, shown, start, tearDown, untilShown } = sharedDriverCluster();
 

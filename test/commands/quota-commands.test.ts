@@ -2,11 +2,11 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { accountName } from '../../src/base/system/account.js';
+import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
-import { type CliResult, CommandHost } from './cli-process.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);

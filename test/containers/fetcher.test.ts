@@ -17,11 +17,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { FetchCache } from '../../../src/runtime/fetcher/fetch-cache.js';
-import { Fetcher, type FetcherOptions } from '../../../src/runtime/fetcher/fetcher.js';
-import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { identityOf, newAuthority } from '../../harness/identities.js';
-import { tar } from '../../unit/fetcher/archives.js';
+import { FetchCache } from '../../src/runtime/fetcher/fetch-cache.js';
+import { Fetcher, type FetcherOptions } from '../../src/runtime/fetcher/fetcher.js';
+import type * as mesos from '../../src/wire/gen/mesos.js';
+import { identityOf, newAuthority } from '../harness/identities.js';
+import { tar } from '../unit/fetcher/archives.js';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
 

@@ -5,12 +5,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse as parseYaml } from 'yaml';
+import { CliRun } from '../e2e/cli-process.js';
+import { type OperatorCluster, startOperatorCluster } from '../e2e/operator-fixture.js';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { findProcesses, mesoctlPath, sweep, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
-import { CliRun } from './cli-process.js';
-import { type OperatorCluster, startOperatorCluster } from './operator-fixture.js';
 
 const NOUNS = ['task', 'agent', 'framework', 'offer', 'role'] as const;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are what is looked for
