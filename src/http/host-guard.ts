@@ -1,9 +1,10 @@
 /**
  * Decides whether a request was meant for this server by its Host header. A page on a foreign web site can make a
  * browser on this machine talk to 127.0.0.1 under the site's own name (DNS rebinding); such a request carries that name
- * as Host and is refused. IP literals, `localhost` and the names this server goes by are let through: no web site can
- * own them.
+ * as Host and is refused. IP literals, `localhost`, the names of the cluster's DNS and the names this server goes by
+ * are let through: no web site can own them.
  */
+import { isInDnsDomain } from '../net/dns-names.js';
 import { isIpAddress } from '../net/ip.js';
 
 export interface HostGuard {
@@ -11,7 +12,7 @@ export interface HostGuard {
   allows(header: string | undefined): boolean;
 }
 
-/** Accepts IP literals, `localhost` and `names` (compared without case and trailing dot), whatever the port. */
+/** Accepts IP literals, `localhost`, names below `mesos` and `names` (compared without case and trailing dot), whatever the port. */
 export function createHostGuard(names: Iterable<string>): HostGuard {
   const allowed = new Set(['localhost']);
   for (const name of names) allowed.add(canonicalName(name));
@@ -19,7 +20,8 @@ export function createHostGuard(names: Iterable<string>): HostGuard {
     allows(header) {
       if (header === undefined) return true;
       const name = hostOf(header);
-      return name !== undefined && (isIpAddress(name) || allowed.has(canonicalName(name)));
+      if (name === undefined) return false;
+      return isIpAddress(name) || allowed.has(canonicalName(name)) || isInDnsDomain(canonicalName(name));
     },
   };
 }

@@ -9,18 +9,22 @@ import type { Clock } from '../../base/clock.js';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { systemRandom } from '../../base/system/random.js';
+import { AGENT_DNS_NAME } from '../../net/dns-names.js';
 import { KeyRing } from '../../net/key-ring.js';
 import { pinOf, publicKeyOf } from '../../security/certificates/certificate.js';
 import type { AgentConfig } from '../config/agent-config.js';
+import { aliasesOf } from './aliases.js';
 import { askLeader } from './ask-leader.js';
 import { joinCluster, namesToAsk } from './join-cluster.js';
 import { heldToken } from './join-token.js';
 import { type NodeKeys, readKeys, writeKeys } from './key-files.js';
 import { persist } from './persist.js';
-import { isRenewalDue, LOOK_INTERVAL_MS } from './renewal.js';
+import { hasAllNames, isRenewalDue, LOOK_INTERVAL_MS } from './renewal.js';
 
 export interface AgentKeysOptions {
-  readonly config: Pick<AgentConfig, 'hostname' | 'masters' | 'token' | 'tokenFile' | 'workDir'>;
+  readonly config: Pick<AgentConfig, 'allowedHosts' | 'hostname' | 'masters' | 'token' | 'tokenFile' | 'workDir'>;
+  /** The masters that a renewal tries. Default: the configured ones. */
+  readonly masters?: (() => readonly string[]) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The agent ends. */
@@ -47,7 +51,8 @@ export class AgentKeys {
     const former = readKeys(config.workDir);
     const keys = former === undefined ? await join(options) : ((await joinAgain(options, former)) ?? former);
     const opened = new AgentKeys(new KeyRing(keys), options);
-    void opened.#watch();
+    const names = [AGENT_DNS_NAME, ...aliasesOf(config.allowedHosts)];
+    void opened.#watch(keys === former && !hasAllNames(keys.certificate, names));
     return opened;
   }
 
@@ -77,16 +82,16 @@ export class AgentKeys {
   }
 
   async #renew(): Promise<void> {
-    const { config, logger, signal } = this.#options;
+    const { config, logger, masters, signal } = this.#options;
     const { identity } = this.ring;
     const {
       authorities = [],
       certificate,
       vouchers,
     } = await askLeader({
-      masters: config.masters,
+      masters: masters?.() ?? config.masters,
       path: '/api/mesoctl/v1/renew',
-      request: { public_key: publicKeyOf(identity.key), names: namesToAsk(config.hostname) },
+      request: { public_key: publicKeyOf(identity.key), names: namesToAsk(config.hostname, config.allowedHosts) },
       trust: { role: 'master', keys: this.ring },
       signal,
     });
@@ -96,13 +101,18 @@ export class AgentKeys {
     logger.info({}, 'this agent has a new certificate');
   }
 
-  /** Ends with the agent. */
-  async #watch(): Promise<void> {
+  /**
+   * Runs until the agent stops. `lacksNames`: the certificate is renewed once at the start. It is not checked again,
+   * because masters leave out a name that does not resolve to this agent.
+   */
+  async #watch(lacksNames: boolean): Promise<void> {
     const { clock, logger, signal } = this.#options;
-    while (!signal.aborted)
+    for (let isFirst = true; !signal.aborted; isFirst = false)
       try {
         if (isRenewalDue(this.ring.identity, clock.now().unixMs))
           await persist(this.#options, 'the certificate of this agent ends, and nobody renews it', () => this.renew());
+        else if (isFirst && lacksNames)
+          await persist(this.#options, 'cannot add host names to the certificate of this agent', () => this.renew());
         // Not all at once: agents are often started together.
         await pause(LOOK_INTERVAL_MS * (0.5 + systemRandom.next()), undefined, { signal, ref: false });
       } catch (error) {
@@ -117,7 +127,7 @@ async function join(options: AgentKeysOptions, former?: NodeKeys): Promise<NodeK
   const { config, logger, signal } = options;
   const token = heldToken(config);
   if (token === undefined) throw new MesoError('BAD_INPUT', 'an agent enters a secured cluster with a join token');
-  const request = { kind: 'AGENT' as const, names: namesToAsk(config.hostname) };
+  const request = { kind: 'AGENT' as const, names: namesToAsk(config.hostname, config.allowedHosts) };
   const attempt = () => joinCluster({ former, masters: config.masters, token, request, signal });
   const keys = await (former === undefined ? persist(options, 'no master lets this agent join', attempt) : attempt());
   await writeKeys(config.workDir, keys);

@@ -5,6 +5,7 @@ import { createKey, publicKeyOf } from '../../security/certificates/certificate.
 import { isCertificateName } from '../../security/certificates/names.js';
 import { isKeyOf } from '../../security/certificates/verify-node.js';
 import type { JoinRequest } from '../../wire/gen/mesoctl-security.js';
+import { aliasesOf } from './aliases.js';
 import { askLeader } from './ask-leader.js';
 import type { HeldToken } from './join-token.js';
 import type { NodeKeys } from './key-files.js';
@@ -19,8 +20,9 @@ export interface JoinOptions {
 }
 
 /** The host names that a node asks for; masters find its addresses by themselves. */
-export function namesToAsk(announced: string | undefined): string[] {
-  return [...new Set([announced, hostname()].filter((name) => name !== undefined))].filter(isCertificateName);
+export function namesToAsk(announced: string | undefined, allowedHosts?: readonly string[]): string[] {
+  const names = [announced, hostname(), ...aliasesOf(allowedHosts)];
+  return [...new Set(names.filter((name) => name !== undefined))].filter(isCertificateName);
 }
 
 /** Rejects as `askLeader` does. */

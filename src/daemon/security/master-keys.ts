@@ -9,7 +9,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
-import { isIpAddress, isWildcard } from '../../net/ip.js';
+import { MASTER_DNS_NAMES } from '../../net/dns-names.js';
+import { isWildcard } from '../../net/ip.js';
 import { KeyRing } from '../../net/key-ring.js';
 import {
   type Authority,
@@ -22,11 +23,12 @@ import { isCertificateName } from '../../security/certificates/names.js';
 import { nameIn } from '../../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../../security/identity.js';
 import type { MasterConfig } from '../config/master-config.js';
+import { aliasesOf } from './aliases.js';
 import { readClusterFile } from './cluster-file.js';
 import { type NodeKeys, readKeys, securityDirectory, writeKeys } from './key-files.js';
-import { isRenewalDue } from './renewal.js';
+import { hasAllNames, isRenewalDue } from './renewal.js';
 
-type AddressConfig = Pick<MasterConfig, 'advertiseIp' | 'hostname' | 'ip' | 'workDir'>;
+type AddressConfig = Pick<MasterConfig, 'advertiseIp' | 'allowedHosts' | 'hostname' | 'ip' | 'workDir'>;
 
 export interface MasterKeysOptions {
   readonly config: AddressConfig & Pick<MasterConfig, 'securityFile'>;
@@ -147,13 +149,9 @@ export class MasterKeys {
   #currentOf(authority: Authority, known: string | undefined): string {
     const nowMs = this.#clock.now().unixMs;
     const names = namesOf(this.#config);
-    const read = known === undefined ? undefined : new X509Certificate(known);
-    const hasAll = names.every(
-      (name) => (isIpAddress(name) ? read?.checkIP(name) : read?.checkHost(name)) !== undefined,
-    );
     const isCurrent =
       known !== undefined &&
-      hasAll &&
+      hasAllNames(known, names) &&
       !isRenewalDue({ certificate: known, authorities: [authority.certificate] }, nowMs);
     return isCurrent ? known : certify(authority, { node: this.#node, key: this.ring.identity.key, names, nowMs });
   }
@@ -192,9 +190,10 @@ function nodeOf({ certificate }: NodeKeys, { config }: MasterKeysOptions): NodeN
 }
 
 /** By which browsers and other tools may reach a master. Our own links look at none of them. */
-function namesOf({ advertiseIp, hostname: announced, ip }: AddressConfig): readonly string[] {
+function namesOf({ advertiseIp, allowedHosts, hostname: announced, ip }: AddressConfig): readonly string[] {
   const interfaces = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   const bound = isWildcard(ip) ? interfaces.map(({ address }) => address) : [ip];
   const names = [announced, advertiseIp, hostname(), 'localhost', '127.0.0.1', ...bound];
-  return [...new Set(names.filter((name) => name !== undefined))].filter(isCertificateName);
+  const all = [...names.filter((name) => name !== undefined), ...aliasesOf(allowedHosts), ...MASTER_DNS_NAMES];
+  return [...new Set(all)].filter(isCertificateName);
 }

@@ -16,6 +16,10 @@ describe('host guard', () => {
     'localhost.:5050',
     'master-1.example.org:5050',
     'BOX',
+    'leader.mesos:5050',
+    'Marathon.Mesos.:8080',
+    'master12.mesos',
+    'slave.mesos:5051',
   ])('lets %s through', (header) => {
     expect(guard.allows(header)).toBe(true);
   });
@@ -26,6 +30,8 @@ describe('host guard', () => {
     'localhost.evil.example',
     '127.0.0.1.evil.example',
     'notbox',
+    'leader.mesos.evil.example',
+    'notmesos',
     'box:port',
     '[evil.example]',
     '',

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
@@ -11,7 +11,7 @@ import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';
 import { nodeRecord, nodeRecords, nodeValue } from '../../../src/daemon/master/authority/node-records.js';
 import { Registrar } from '../../../src/daemon/master/authority/registrar.js';
 import { addJoiningRoutes } from '../../../src/daemon/master/http/joining.js';
-import { AgentKeys } from '../../../src/daemon/security/agent-keys.js';
+import { AgentKeys, type AgentKeysOptions } from '../../../src/daemon/security/agent-keys.js';
 import { joinCluster } from '../../../src/daemon/security/join-cluster.js';
 import { heldToken } from '../../../src/daemon/security/join-token.js';
 import { readKeys, writeKeys } from '../../../src/daemon/security/key-files.js';
@@ -21,6 +21,7 @@ import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import { dialHttp } from '../../../src/net/dial.js';
 import { createHttpServer, listen } from '../../../src/net/listen.js';
+import { SERVICES } from '../../../src/security/caller.js';
 import {
   createAuthority,
   createKey,
@@ -30,6 +31,7 @@ import {
 } from '../../../src/security/certificates/certificate.js';
 import { nameIn } from '../../../src/security/certificates/verify-node.js';
 import type { NodeRole } from '../../../src/security/identity.js';
+import { issueTicket, MASTERS, MAX_TICKET_BYTES } from '../../../src/security/tickets/tickets.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -106,12 +108,16 @@ afterEach(async () => {
 
 const pin = () => pinOf(keys.authority.certificate);
 
-function openAgent(token?: string, over: { hostname?: string; masters?: readonly string[] } = {}): Promise<AgentKeys> {
+function openAgent(token?: string, over: Partial<AgentKeysOptions['config']> = {}): Promise<AgentKeys> {
   const config = { workDir: join(folder, 'agent'), masters: [master], token, ...over };
   return AgentKeys.open({ config, clock: systemClock, logger: silentLogger, signal: ends.signal });
 }
 
 const idOf = (certificate: string) => nameIn(new X509Certificate(certificate))?.id ?? '';
+
+/** Returns those of `names` for which the certificate is valid. */
+const namesIn = (certificate: string, names: readonly string[]) =>
+  names.filter((name) => new X509Certificate(certificate).checkHost(name) !== undefined);
 
 describe('an agent with a join token', () => {
   it('gets a certificate, which is written down on both sides, and needs no token any more', async () => {
@@ -127,6 +133,14 @@ describe('an agent with a join token', () => {
     expect(again.ring.identity.certificate).toBe(certificate);
     expect(tokens.seen).toHaveLength(1);
     expect(readKeys(join(folder, 'agent'))?.authority).toBeUndefined();
+  });
+
+  it('gets the DNS name of agents and its allowed hosts, but no DNS name of the masters', async () => {
+    resolve = async () => ['127.0.0.1'];
+    const allowedHosts = ['slave.dc1.example', 'Leader.mesos'];
+    const { ring } = await openAgent(tokens.create(pin(), 'agent'), { allowedHosts });
+    const names = ['slave.mesos', 'slave.dc1.example'];
+    expect(namesIn(ring.identity.certificate, [...names, 'leader.mesos'])).toEqual(names);
   });
 
   it('gets no name of a master, however it is written', async () => {
@@ -220,11 +234,11 @@ describe('a join token', () => {
 });
 
 /** An agent whose certificate ends in `days`, which may be over, and was made `age` days ago. */
-async function agentOf(days: number, authority = keys.authority, age = 365): Promise<string> {
+async function agentOf(days: number, authority = keys.authority, age = 365, names = ['slave.mesos']): Promise<string> {
   const { key } = createKey();
   const node = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
   const nowMs = Date.now() - age * DAY_MS;
-  const certificate = issue({ authority, publicKey: publicKeyOf(key), node, names: [], nowMs, days: age + days });
+  const certificate = issue({ authority, publicKey: publicKeyOf(key), node, names, nowMs, days: age + days });
   await writeKeys(join(folder, 'agent'), { certificate, key, authorities: [authority.certificate] });
   return node.id;
 }
@@ -248,6 +262,27 @@ describe('a certificate', () => {
       Date.now() + 364 * DAY_MS,
     );
     expect(readKeys(join(folder, 'agent'))).toMatchObject({ key: before?.key, certificate: ring.identity.certificate });
+  });
+
+  it('of an earlier release, which lacks the DNS name of agents, is renewed at the start', async () => {
+    await agentOf(360, keys.authority, 5, []);
+    const { ring } = await openAgent();
+    await until('it has the name', () => namesIn(ring.identity.certificate, ['slave.mesos']).length === 1);
+  });
+
+  it('is renewed at a learned master when the configured one is down', async () => {
+    await agentOf(-30);
+    const before = readKeys(join(folder, 'agent'));
+    const config = { workDir: join(folder, 'agent'), masters: ['127.0.0.1:1'] };
+    const masters = () => [...config.masters, master];
+    const { ring } = await AgentKeys.open({
+      config,
+      masters,
+      clock: systemClock,
+      logger: silentLogger,
+      signal: ends.signal,
+    });
+    await until('a new certificate', () => ring.identity.certificate !== before?.certificate);
   });
 
   it('that was revoked is not renewed', async () => {
@@ -317,6 +352,30 @@ describe('the keys of a master', () => {
     const renamed = await MasterKeys.open({ config: { ...config, hostname: 'm1.example' }, clock: systemClock });
     expect(renamed.node.id).toBe(keys.node.id);
     expect(new X509Certificate(renamed.ring.identity.certificate).checkHost('m1.example')).toBeDefined();
+  });
+
+  it('of an earlier release are renewed with the DNS names of masters and the allowed hosts', async () => {
+    const workDir = join(folder, 'master');
+    const { authority, node } = keys;
+    const { authorities, key } = keys.ring.identity;
+    const oldNames = [hostname(), 'localhost', '127.0.0.1'];
+    const certificate = issue({ authority, publicKey: publicKeyOf(key), node, names: oldNames, nowMs: Date.now() });
+    await writeKeys(workDir, { certificate, key, authorities, authority });
+    const names = ['leader.mesos', 'master.mesos', 'master0.mesos', 'master6.mesos', 'marathon.mesos', 'ns1.mesos'];
+    const upgraded = await MasterKeys.open({ config: { workDir, ip: '127.0.0.1' }, clock: systemClock });
+    expect(namesIn(upgraded.ring.identity.certificate, [...names, 'slave.mesos'])).toEqual(names);
+    const allowedHosts = ['leader.dc1.example'];
+    const aliased = await MasterKeys.open({ config: { workDir, ip: '127.0.0.1', allowedHosts }, clock: systemClock });
+    expect(namesIn(aliased.ring.identity.certificate, allowedHosts)).toEqual(allowedHosts);
+  });
+
+  it('fit into a ticket however many hosts are allowed', async () => {
+    const allowedHosts = Array.from({ length: 100 }, (_, index) => `${'x'.repeat(50)}.n${index}.example`);
+    const config = { workDir: join(folder, 'master'), ip: '127.0.0.1', allowedHosts };
+    const { identity } = (await MasterKeys.open({ config, clock: systemClock })).ring;
+    const { ticket } = await issueTicket(SERVICES, { audience: MASTERS, identity, nowMs: Date.now() });
+    // A ticket also holds the roles and users that its account is bound to.
+    expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES * 0.6);
   });
 
   it('stay as they are followed while they are renewed', async () => {

@@ -10,6 +10,7 @@ import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import { splitAddress } from '../../../net/address.js';
+import { AGENT_DNS_NAME, MASTER_DNS_NAMES } from '../../../net/dns-names.js';
 import { isNodeKey, issue, pinOf } from '../../../security/certificates/certificate.js';
 import { isCertificateName, isOfCluster } from '../../../security/certificates/names.js';
 import { nameIn, verifyNode } from '../../../security/certificates/verify-node.js';
@@ -110,7 +111,7 @@ export class Registrar {
     const hosts = await this.#hostsAt(address, names);
     // Those of the cluster itself come with the role.
     const own = [address, ...hosts].filter((name) => !isOfCluster(name));
-    const free = node.role === 'master' ? own : this.#withoutMasters(own);
+    const free = node.role === 'master' ? own : [...new Set([...this.#withoutMasters(own), AGENT_DNS_NAME])];
     const authority = node.role === 'master' ? keys.authority : keys.authorityOfAgents;
     const authorities = [...keys.ring.identity.authorities];
     const nowMs = clock.now().unixMs;
@@ -152,7 +153,7 @@ export class Registrar {
   #withoutMasters(names: readonly string[]): readonly string[] {
     const masters = [...nodeRecords(this.#options.records).values()].filter(({ role }) => role === 'MASTER');
     const taken = new Set(masters.flatMap(({ address, hostname }) => [address, hostname?.toLowerCase()]));
-    return names.filter((name) => !taken.has(name.toLowerCase()));
+    return names.filter((name) => !taken.has(name.toLowerCase()) && !MASTER_DNS_NAMES.includes(name.toLowerCase()));
   }
 }
 
