@@ -1,12 +1,10 @@
 /** How an agent begins in a secured cluster: with the keys of its directory, or with a join token that gets it some. */
-import type { Clock } from '../../base/clock.js';
 import { messageOf } from '../../base/error.js';
-import type { Logger } from '../../base/system/logger.js';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
 import { addressTowards } from '../../net/route.js';
 import type { Trust } from '../../net/trust.js';
 import type { AgentConfig } from '../config/agent-config.js';
-import { AgentKeys } from '../security/agent-keys.js';
+import { AgentKeys, type AgentKeysOptions } from '../security/agent-keys.js';
 import { hasKeys } from '../security/key-files.js';
 import type { OwnTls } from '../security/own-tls.js';
 import { persist } from '../security/persist.js';
@@ -41,17 +39,20 @@ export function securityOfAgent(config: AgentConfig): SecurityMode {
 export async function openAgentSecurity(
   config: AgentConfig,
   hasTasks: boolean,
-  surroundings: { readonly clock: Clock; readonly logger: Logger; readonly signal: AbortSignal },
+  surroundings: Omit<AgentKeysOptions, 'config'>,
 ): Promise<AgentSecurity | undefined> {
   const mode = securityOfAgent(config);
   if (mode === 'off') return undefined;
   const keys = await AgentKeys.open({ ...surroundings, config });
+  // The learned masters come second, because they may be in another network than the configured ones.
   const findIp = () =>
-    addressTowardsAny(config.masters).catch((error: unknown) => {
-      if (!hasTasks) throw error;
-      surroundings.logger.warn({ error: messageOf(error) }, `${NO_WAY}: listening at all addresses, for its tasks`);
-      return '0.0.0.0';
-    });
+    addressTowardsAny(config.masters)
+      .catch(() => addressTowardsAny(surroundings.masters?.() ?? config.masters))
+      .catch((error: unknown) => {
+        if (!hasTasks) throw error;
+        surroundings.logger.warn({ error: messageOf(error) }, `${NO_WAY}: listening at all addresses, for its tasks`);
+        return '0.0.0.0';
+      });
   const ip = config.hasOwnIp === false ? await persist(surroundings, NO_WAY, findIp) : config.ip;
   const { ring } = keys;
   return { mode, keys, ip, masters: { role: 'master', keys: ring } };

@@ -68,6 +68,7 @@ import { listenAsAgent } from './http/listen.js';
 import type { AgentSite } from './http/site.js';
 import { createAgentImages } from './images/agent-images.js';
 import type { ContainerImages } from './images/container-images.js';
+import { KnownMasters } from './known-masters.js';
 import { type AgentNetworks, createAgentNetworks } from './networks/agent-networks.js';
 import { openGauges } from './oversubscription/create-oversubscription.js';
 import { findHost, type Host } from './sessions/host.js';
@@ -150,6 +151,7 @@ class RunningAgent implements AgentHandle {
   #access: AgentAccess = {};
   #drivers: AgentDrivers | undefined;
   readonly #tls: OwnTls;
+  readonly #masters: KnownMasters;
   /** undefined: the cluster is open. */
   #security: AgentSecurity | undefined;
   #core: AgentCore | undefined;
@@ -165,6 +167,8 @@ class RunningAgent implements AgentHandle {
     this.#parts = parts;
     this.#lifecycle = new Lifecycle(logger);
     this.#tls = tls;
+    this.#masters = new KnownMasters(config, logger);
+    this.#lifecycle.defer('list of masters', () => this.#masters.flush());
     this.#store = new SqliteCheckpointStore(checkpointDirectory(config.workDir), (error) => {
       if (error === undefined) logger.info({}, 'the checkpoint has room again');
       else logger.error({ reason: error.message }, 'what happens to tasks is told when there is room to write it down');
@@ -236,6 +240,7 @@ class RunningAgent implements AgentHandle {
     this.#security = await openAgentSecurity(this.#config, hasTasks, {
       clock: systemClock,
       logger: this.#logger,
+      masters: () => this.#masters.all,
       signal: waiting,
     });
     this.#access = await openAgentAccess({
@@ -503,6 +508,7 @@ class RunningAgent implements AgentHandle {
       executorKey: this.#access.executorKey,
       drivers: this.#drivers,
       masters: this.#security?.masters ?? mastersBehind(this.#tls),
+      discovery: this.#masters,
       onKeysNotice: (withinMs) => this.#security?.keys.renewWithin(withinMs),
       locate: () => this.#locate(),
       onRegistered: (agentId) => this.#onRegistered(agentId),

@@ -14,9 +14,12 @@ import { ASKS_TO_BE_HELD, type Dialed, dialLink } from './link-dial.js';
 import { LINK_VERSION, type LinkLimits } from './link-protocol.js';
 
 export interface LeaderWatchOptions {
-  readonly masters: readonly string[];
+  /** The watch tries one of these first. */
+  readonly configured: readonly string[];
+  /** The configured and the learned masters. */
+  masters(): readonly string[];
   /** Where the link to the leader goes; this watch goes elsewhere. */
-  leaderAddress(): string | undefined;
+  leader(): Pick<Reached, 'address' | 'socket'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: LinkLimits;
@@ -44,6 +47,7 @@ export class LeaderWatch {
   #abandonDial: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isOn = false;
+  #isFirstAttempt = true;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -61,8 +65,9 @@ export class LeaderWatch {
 
   /** Unless it is on. */
   start(): void {
-    if (this.#isOn || this.#options.masters.length < 2) return;
+    if (this.#isOn || this.#options.masters().length < 2) return;
     this.#isOn = true;
+    this.#isFirstAttempt = true;
     this.#retryLater();
   }
 
@@ -75,9 +80,15 @@ export class LeaderWatch {
     return watched;
   }
 
-  /** The link to the leader goes there now: of its own end it cannot tell, so another master is watched. */
-  avoid(address: string): void {
-    if (address === this.#watched?.address) this.#watched.connection.close('closed', 'that master leads now');
+  /** Moves to another master if the watched one is the leader, which cannot report its own failure. */
+  avoidLeader(): void {
+    const watched = this.#watched;
+    const leader = this.#options.leader();
+    if (watched === undefined || leader === undefined) return;
+    // One master can be known both by its configured host name and by its advertised address.
+    const { remoteAddress, remotePort } = leader.socket;
+    const isSamePeer = watched.socket.remoteAddress === remoteAddress && watched.socket.remotePort === remotePort;
+    if (isSamePeer || watched.address === leader.address) watched.connection.close('closed', 'that master leads now');
   }
 
   stop(): void {
@@ -88,10 +99,16 @@ export class LeaderWatch {
   }
 
   #connect(): void {
-    const { masters, random, leaderAddress, trust } = this.#options;
-    const leader = leaderAddress();
-    const others = masters.filter((address) => address !== leader);
-    const address = others[Math.floor(random.next() * others.length)] ?? '';
+    const { configured, masters, random, leader, trust } = this.#options;
+    const isOther = (address: string) => address !== leader()?.address;
+    const others = (this.#isFirstAttempt && configured.some(isOther) ? configured : masters()).filter(isOther);
+    this.#isFirstAttempt = false;
+    const address = others[Math.floor(random.next() * others.length)];
+    if (address === undefined) {
+      // The cluster has shrunk to one master.
+      this.#isOn = false;
+      return;
+    }
     this.#abandonDial = dialLink(
       address,
       { timeoutMs: CONNECT_TIMEOUT_MS, trust, headers: ASKS_TO_BE_HELD },
@@ -122,7 +139,7 @@ export class LeaderWatch {
     });
     this.#watched = { address, connection, isHeld, socket };
     connection.send({ hello: { min_version: LINK_VERSION.min, max_version: LINK_VERSION.max, watch: true } });
-    this.avoid(this.#options.leaderAddress() ?? '');
+    this.avoidLeader();
   }
 
   #retryLater(): void {

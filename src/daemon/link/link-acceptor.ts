@@ -13,6 +13,7 @@ import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { UpgradeHandler, UpgradeRefusal } from '../../http/server.js';
 import { plainIp } from '../../net/ip.js';
+import type { MasterList } from '../../net/learned-masters.js';
 import { isEncrypted, peerOf } from '../../net/peer.js';
 import type { Caller } from '../../security/caller.js';
 import { decodeProtobuf } from '../../wire/codec.js';
@@ -29,9 +30,11 @@ import {
   LINK_VERSION,
   type LinkCloseReason,
   type LinkLimits,
+  MASTERS_CAPABILITY,
   type MasterFrameBody,
   switchingTo,
 } from './link-protocol.js';
+import { MasterListPublisher } from './master-list-publisher.js';
 import { type Passage, PassedLine } from './passed-line.js';
 import { RefusedAgents } from './refused-agents.js';
 import { RegistrationLine } from './registration-line.js';
@@ -85,6 +88,8 @@ export interface LinkAcceptorOptions {
   nextConnectionId(): number;
   /** What a node that has come or is here must hear of its certificate; undefined: nothing. */
   keysNoticeFor?(nodeId: string): link.KeysNotice | undefined;
+  /** Reads the addresses of all masters. Undefined: agents are not sent any. */
+  readonly readMasters?: (() => Promise<MasterList>) | undefined;
   /** The observer is behind with its work: registrations are handed on more slowly. */
   isBusy?(): boolean;
   readonly observer: LinkAcceptorObserver;
@@ -136,6 +141,7 @@ export class LinkAcceptor {
   #notice: link.LeaderNotice | undefined;
   #isClosed = false;
   readonly #refused: RefusedAgents;
+  readonly #masters: MasterListPublisher | undefined;
   readonly #herald = new Herald();
   readonly #line = new RegistrationLine(() => this.#options.isBusy?.() === true);
 
@@ -143,6 +149,7 @@ export class LinkAcceptor {
     this.#options = options;
     this.#limits = { ...DEFAULT_LINK_LIMITS, ...options.limits };
     this.#refused = new RefusedAgents(options.clock, options.logger);
+    this.#masters = options.readMasters && new MasterListPublisher(options.readMasters);
   }
 
   /** Connections, those in the handshake included. */
@@ -309,6 +316,8 @@ export class LinkAcceptor {
       },
     });
     this.#tellKeys(accepted);
+    if (hello.capabilities?.includes(MASTERS_CAPABILITY) === true && !accepted.connection.isClosed)
+      this.#masters?.subscribe(accepted.connection);
   }
 
   /** A standby has a part of the agents, and they must be back within the time that the leader gives any silent agent. */
@@ -364,6 +373,7 @@ export class LinkAcceptor {
 
   #onClosed(accepted: AcceptedLink, reason: LinkCloseReason, detail: string): void {
     this.#links.delete(accepted.id);
+    this.#masters?.unsubscribe(accepted.connection);
     this.#line.drop(accepted.id);
     if (this.#links.size === 0) {
       clearInterval(this.#sweep);

@@ -1,16 +1,18 @@
 /**
- * The agents' side of the link: finds the leader among the configured masters, follows its redirects, reconnects with
+ * The agents' side of the link: finds the leader among the configured and the learned masters, follows its redirects, reconnects with
  * back-off and jitter for ever, moves to a new leader that another master tells of, and delivers frames in order. One connection at a time; many channels on it if wanted.
  * A master that holds the connection (relay/DESIGN.md) has one link after the other on it, whoever leads.
  * It knows nothing of registration: after `onUp` the agent speaks first, after `onLost` everything it sent may be lost.
  *
  * Invariants: `onUp` and `onLost` alternate; `onFrame` comes only between them; nothing is called after `close` resolved.
  */
+import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { type Random, shuffle } from '../../base/random.js';
 import type { Logger } from '../../base/system/logger.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import { hostAndPort } from '../../net/address.js';
+import type { MasterList } from '../../net/learned-masters.js';
 import { isEncrypted } from '../../net/peer.js';
 import type { Trust } from '../../net/trust.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
@@ -26,6 +28,7 @@ import {
   LINK_VERSION,
   type LinkCloseReason,
   type LinkLimits,
+  MASTERS_CAPABILITY,
 } from './link-protocol.js';
 import { Succession } from './succession.js';
 
@@ -42,9 +45,18 @@ export interface LinkClientObserver {
   onKeys?(notice: link.KeysNotice): void;
 }
 
+/** Remembers the masters that leaders report. */
+export interface MasterDiscovery {
+  /** HOST:PORT of each. It may include configured masters. */
+  readonly learned: readonly string[];
+  update(list: MasterList): void;
+}
+
 export interface LinkClientOptions {
   /** HOST:PORT or [IPV6]:PORT, at least one. */
   readonly masters: readonly string[];
+  /** Undefined: the client dials only `masters` and the leaders that these name. */
+  readonly discovery?: MasterDiscovery | undefined;
   /** Asked anew for each attempt, so that cluster id and highest term are current. */
   hello(): Omit<link.Hello, 'min_version' | 'max_version'>;
   readonly observer: LinkClientObserver;
@@ -77,6 +89,7 @@ interface LiveLink {
   readonly isHeld: boolean;
   channels: Channels;
   readonly address: string;
+  readonly socket: Socket;
   /** Its certificate says that it is a master of the agent's authority. */
   readonly isVouchedFor: boolean;
   /** Said in Hello: the cluster that the agent goes over to if this master leads it. */
@@ -94,7 +107,9 @@ export class LinkClient {
   readonly #limits: LinkLimits;
   readonly #noticeTimeoutMs: number;
   /** In an order of this agent's own, so that agents spread over those that hold them. */
-  readonly #masters: readonly string[];
+  readonly #configured: readonly string[];
+  /** The configured masters, then the learned ones, which may be unreachable from behind NAT. */
+  #masters: readonly string[];
   #live: LiveLink | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** Until the holder has to have found the leader that another master has told of. */
@@ -125,14 +140,16 @@ export class LinkClient {
 
   constructor(options: LinkClientOptions) {
     this.#options = options;
-    this.#masters = shuffle([...options.masters], options.random);
+    this.#configured = shuffle([...options.masters], options.random);
+    this.#masters = [...this.#configured, ...this.#learnedOnly()];
     this.#attempts = new FailedAttempts(options.clock, options.logger);
-    this.#succession = new Succession(options.masters);
+    this.#succession = new Succession(() => this.#masters);
     this.#limits = { ...DEFAULT_LINK_LIMITS, ...options.limits };
     this.#noticeTimeoutMs = options.noticeTimeoutMs ?? 1_000;
     this.#watch = new LeaderWatch({
-      masters: options.masters,
-      leaderAddress: () => this.#live?.address,
+      configured: options.masters,
+      masters: () => this.#masters,
+      leader: () => this.#live,
       clock: options.clock,
       random: options.random,
       limits: this.#limits,
@@ -191,6 +208,29 @@ export class LinkClient {
     });
     await Promise.race([gone, late]);
     clearTimeout(timer);
+  }
+
+  /** Returns the learned masters that are not configured, in random order. */
+  #learnedOnly(): readonly string[] {
+    const { discovery, random } = this.#options;
+    const others = (discovery?.learned ?? []).filter((address) => !this.#configured.includes(address));
+    return shuffle(others, random);
+  }
+
+  /** Reorders the masters so that, after this link, the configured ones are dialed before the learned ones. */
+  #onMasters(live: LiveLink, { addresses = [], is_partial: isPartial = false }: link.MastersNotice): void {
+    this.#options.discovery?.update({ addresses, isPartial });
+    const all = [...this.#configured, ...this.#learnedOnly()];
+    if (all.length === this.#configured.length && this.#masters.length === all.length) return;
+    if (live.welcome?.is_carried === true) {
+      this.#masters = [...new Set([live.address, ...all])];
+      this.#setLastResort(live, live.welcome);
+    } else {
+      this.#masters = all;
+      // `#retry` advances to the first master.
+      this.#next = all.length - 1;
+      this.#watch.start();
+    }
   }
 
   /** Somebody leads a newer term than that of the link: there, at once. */
@@ -274,6 +314,7 @@ export class LinkClient {
       isHeld,
       channels: new Channels(),
       address,
+      socket,
       isVouchedFor: trust?.role === 'master' && isEncrypted(socket),
       successorId: this.#successorId,
       welcome: undefined,
@@ -298,7 +339,8 @@ export class LinkClient {
   #sayHello({ connection, successorId }: LiveLink): void {
     const hello = { ...this.#options.hello(), min_version: LINK_VERSION.min, max_version: LINK_VERSION.max };
     const following = successorId === undefined ? {} : { successor_id: successorId, highest_term: undefined };
-    connection.send({ hello: { ...hello, ...following } });
+    const capabilities = this.#options.discovery && { capabilities: [MASTERS_CAPABILITY] };
+    connection.send({ hello: { ...hello, ...following, ...capabilities } });
   }
 
   #onRecord(live: LiveLink, record: link.LinkRecord): void {
@@ -306,6 +348,7 @@ export class LinkClient {
     if (live.isHeld && record.leader !== undefined) return;
     if (live.isHeld && record.held !== undefined) this.#onHeld(live, record.held);
     else if (live.welcome !== undefined && record.keys !== undefined) this.#options.observer.onKeys?.(record.keys);
+    else if (live.welcome !== undefined && record.masters !== undefined) this.#onMasters(live, record.masters);
     else if (live.welcome !== undefined) this.#onFrame(live, live.welcome, record.master);
     else if (record.welcome !== undefined) this.#onWelcome(live, record.welcome);
     else if (record.refused !== undefined) this.#onRefused(live, record.refused);
@@ -347,17 +390,21 @@ export class LinkClient {
     if (welcome.is_carried === true) {
       // The standby knows who leads.
       this.#watch.stop();
-      this.#askLast(live.address);
-      const { address } = welcome.master_info;
-      this.#lastResort = address && { address: addressOf(address), after: this.#next + this.#masters.length };
+      this.#setLastResort(live, welcome);
     } else {
       live.heldSilenceMs = undefined;
       this.#lastResort = undefined;
       this.#watch.start();
-      this.#watch.avoid(live.address);
+      this.#watch.avoidLeader();
     }
     this.#watchIdle(live);
     this.#options.observer.onUp(welcome);
+  }
+
+  /** If the standby that carries the link fails, the client dials all other masters, then the leader behind it. */
+  #setLastResort(live: LiveLink, { master_info: { address } }: link.Welcome): void {
+    this.#askLast(live.address);
+    this.#lastResort = address && { address: addressOf(address), after: this.#next + this.#masters.length };
   }
 
   /** A standby that was reached by a watch or a redirect is out of turn: if it hangs, to dial it first would lose the time that is left. */

@@ -14,6 +14,9 @@ export const LINK_PATH = '/api/mesoctl/link';
 /** In an Upgrade request: this agent may be held by any master. In the 101: this master holds it. */
 export const HOLD_HEADER = 'mesoctl-hold';
 
+/** In `Hello.capabilities`: the agent understands `MastersNotice`. Older agents close the link on an unknown record. */
+export const MASTERS_CAPABILITY = 'masters';
+
 /** Versions of the messages that this build speaks; negotiated in Hello and Welcome. */
 export const LINK_VERSION = { min: 1, max: 1 } as const;
 

@@ -1,18 +1,18 @@
 /**
  * Whether an agent goes over to an open cluster that was restored from a snapshot of its own. Anybody can say so, without a certificate: it goes only
- * when every configured master was asked since the offer, and none that answers may be of the old cluster. Bookkeeping of what the masters say of themselves; nothing of it outlives a link.
+ * when every known master was asked since the offer, and none that answers may be of the old cluster. Bookkeeping of what the masters say of themselves; nothing of it outlives a link.
  */
 
 /** Of a master that answers and does not say of which cluster it is: it may be of the old one. */
 const UNKNOWN = Symbol('unknown');
 
 export class Succession {
-  readonly #masters: readonly string[];
+  readonly #masters: () => readonly string[];
   /** By address. undefined: nobody answered there; '': a master that is in no cluster. */
   readonly #heard = new Map<string, string | undefined | typeof UNKNOWN>();
   #offeredId: string | undefined;
 
-  constructor(masters: readonly string[]) {
+  constructor(masters: () => readonly string[]) {
     this.#masters = masters;
   }
 
@@ -31,7 +31,7 @@ export class Succession {
     if (newId !== this.#offeredId) this.#heard.clear();
     this.#offeredId = newId;
     this.#heard.set(address, newId);
-    if (!this.#masters.every((master) => this.#heard.has(master))) return false;
+    if (!this.#masters().every((master) => this.#heard.has(master))) return false;
     const isOldAlive = [...this.#heard.values()].some((word) => word === UNKNOWN || word === oldId);
     // All are asked anew: whoever answered may be gone by then.
     if (isOldAlive) this.#heard.clear();

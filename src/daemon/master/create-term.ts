@@ -4,7 +4,9 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { createBufferedRandom, randomUuid } from '../../base/system/random.js';
 import type { Endpoint } from '../../net/address.js';
+import { masterListOf } from '../../net/learned-masters.js';
 import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
+import type { MembersPicture } from '../../raft/node/protocol.js';
 import type { Approver } from '../../security/rules/approver.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { advertisedAddress } from '../lifecycle/own-address.js';
@@ -41,6 +43,7 @@ export interface TermParts {
   readonly lineage: Lineage;
   /** undefined: --no-v0-drivers. */
   readonly drivers: DriverParts | undefined;
+  members(): Promise<MembersPicture>;
   acceptedCount(): number;
   onFatal(error: unknown): void;
 }
@@ -83,6 +86,7 @@ export function createTerm(owner: MasterShell, parts: TermParts): MasterTerm {
     owners,
     line: parts.secured?.line,
     keysNoticeFor: (nodeId) => parts.secured?.keysNoticeFor(nodeId),
+    readMasters: async () => masterListOf((await parts.members()).members.map(({ apiAddress }) => apiAddress)),
     drivers: parts.drivers && {
       ...parts.drivers,
       authentication: new DriverAuthentication({

@@ -343,6 +343,7 @@ class MasterStart {
       metrics,
       registry: metrics.measureRegistry(registry),
       lineage: registry.lineage,
+      members: () => registry.members(),
       doorman: this.#context.doorman,
       drivers: postOffice && {
         postOffice,

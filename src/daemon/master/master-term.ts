@@ -62,6 +62,7 @@ export interface MasterTermOptions {
   readonly line?: Pick<ClusterLine, 'has'> | undefined;
   /** See `LinkAcceptorOptions`. */
   readonly keysNoticeFor?: LinkAcceptorOptions['keysNoticeFor'] | undefined;
+  readonly readMasters?: LinkAcceptorOptions['readMasters'];
   /** undefined: old scheduler drivers do not get in. */
   readonly drivers?: (DriverParts & Pick<DriversOptions, 'authentication'>) | undefined;
   onFatal(error: unknown): void;
@@ -124,6 +125,7 @@ export class MasterTerm {
       leadership: () => this.#linkLeadership(),
       nextConnectionId: () => options.nextConnectionId(),
       keysNoticeFor: (nodeId) => options.keysNoticeFor?.(nodeId),
+      readMasters: options.readMasters,
       isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
       observer: {
         onFrame: (received) => post({ kind: 'agent-frame', ...received }),

@@ -21,6 +21,8 @@ export interface LinkRecord {
   keys?: KeysNotice | undefined;
   /** the master with the socket to an agent whose Upgrade has asked to be held */
   held?: Held | undefined;
+  /** leader to an agent with the capability "masters", after Welcome and on each change */
+  masters?: MastersNotice | undefined;
 }
 export const LinkRecord: MessageType<LinkRecord> = messageType('mesoctl.link.v1.LinkRecord', () => [
   { no: 1, name: "hello", label: 'optional', kind: 'message', message: Hello, oneof: "body" },
@@ -31,8 +33,10 @@ export const LinkRecord: MessageType<LinkRecord> = messageType('mesoctl.link.v1.
   { no: 6, name: "leader", label: 'optional', kind: 'message', message: LeaderNotice, oneof: "body" },
   { no: 7, name: "keys", label: 'optional', kind: 'message', message: KeysNotice, oneof: "body" },
   { no: 8, name: "held", label: 'optional', kind: 'message', message: Held, oneof: "body" },
+  { no: 9, name: "masters", label: 'optional', kind: 'message', message: MastersNotice, oneof: "body" },
 ], {
   write(w, m, f) {
+    if (m.masters !== undefined) f[9](w, m.masters);
     if (m.held !== undefined) f[8](w, m.held);
     if (m.keys !== undefined) f[7](w, m.keys);
     if (m.leader !== undefined) f[6](w, m.leader);
@@ -55,6 +59,7 @@ export const LinkRecord: MessageType<LinkRecord> = messageType('mesoctl.link.v1.
         case 50: if (has_body) other(r, m, tag); else m.leader = f[6](r, m.leader); has_body = true; break;
         case 58: if (has_body) other(r, m, tag); else m.keys = f[7](r, m.keys); has_body = true; break;
         case 66: if (has_body) other(r, m, tag); else m.held = f[8](r, m.held); has_body = true; break;
+        case 74: if (has_body) other(r, m, tag); else m.masters = f[9](r, m.masters); has_body = true; break;
         default: other(r, m, tag);
       }
     }
@@ -170,6 +175,18 @@ export const LeaderNotice: MessageType<LeaderNotice> = messageType('mesoctl.link
   { no: 1, name: "term", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 2, name: "address", label: 'required', kind: 'message', message: mesos.Address },
   { no: 3, name: "cluster_id", label: 'optional', kind: 'scalar', scalar: 'string' },
+]);
+
+/** The masters of the cluster. The agent dials them in addition to its configured ones. */
+export interface MastersNotice {
+  /** HOST:PORT of their APIs */
+  addresses?: string[] | undefined;
+  /** the leader lacks the address of a member: the agent keeps the addresses that it has */
+  is_partial?: boolean | undefined;
+}
+export const MastersNotice: MessageType<MastersNotice> = messageType('mesoctl.link.v1.MastersNotice', () => [
+  { no: 1, name: "addresses", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "is_partial", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** There is a new authority: get a new certificate. */
@@ -580,11 +597,14 @@ export interface Registered {
   agent_id: mesos.AgentID;
   master_info: mesos.MasterInfo;
   reregistered: boolean;
+  /** the master has --no-root-submissions */
+  forbids_root?: boolean | undefined;
 }
 export const Registered: MessageType<Registered> = messageType('mesoctl.link.v1.Registered', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
   { no: 2, name: "master_info", label: 'required', kind: 'message', message: mesos.MasterInfo },
   { no: 3, name: "reregistered", label: 'required', kind: 'scalar', scalar: 'bool' },
+  { no: 4, name: "forbids_root", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The agent must kill its tasks and end (gone, machine down, refused). */

@@ -25,7 +25,7 @@ import { issueExecutorToken } from '../../../security/executor-tokens/executor-t
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AdvertisedAddress } from '../../lifecycle/own-address.js';
-import { LinkClient } from '../../link/link-client.js';
+import { LinkClient, type MasterDiscovery } from '../../link/link-client.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { AgentCore } from '../core/agent-core.js';
 import { containerSize } from '../core/model/container-size.js';
@@ -90,6 +90,7 @@ export interface AgentShellOptions {
   readonly drivers?: AgentDrivers | undefined;
   /** Who masters have to be; undefined: the cluster is open. */
   readonly masters?: Trust | undefined;
+  readonly discovery: MasterDiscovery;
   /** This agent is to get a new certificate, at a moment of its own choice. */
   onKeysNotice?(withinMs: number): void;
   /** Where others reach the agent's HTTP server now. */
@@ -184,6 +185,7 @@ export class AgentShell {
     });
     this.#link = new LinkClient({
       masters: config.masters,
+      discovery: options.discovery,
       trust: options.masters,
       clock,
       random: systemRandom,

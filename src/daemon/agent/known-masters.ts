@@ -1,0 +1,76 @@
+/**
+ * The masters that an agent can connect to: the configured ones, and those that a leader has reported. The reported
+ * ones are stored in the work directory, so a restarted agent finds its cluster although the configured masters are gone.
+ */
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf } from '../../base/error.js';
+import { writeDurably } from '../../base/system/durable-file.js';
+import type { Logger } from '../../base/system/logger.js';
+import { readTextFileSync } from '../../base/system/read-text.js';
+import { type MasterList, readLearned, updateLearned } from '../../net/learned-masters.js';
+import type { AgentConfig } from '../config/agent-config.js';
+import type { MasterDiscovery } from '../link/link-client.js';
+
+export class KnownMasters implements MasterDiscovery {
+  readonly #configured: readonly string[];
+  readonly #path: string;
+  readonly #logger: Logger;
+  #learned: readonly string[];
+  /** The learned addresses that the file holds. */
+  #stored: readonly string[];
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor({ masters, workDir }: Pick<AgentConfig, 'masters' | 'workDir'>, logger: Logger) {
+    this.#configured = masters;
+    this.#path = join(workDir, 'masters.json');
+    this.#logger = logger;
+    this.#learned = readLearned(this.#readFile(), masters);
+    this.#stored = this.#learned;
+  }
+
+  get learned(): readonly string[] {
+    return this.#learned;
+  }
+
+  /** The configured masters come first. */
+  get all(): readonly string[] {
+    return [...new Set([...this.#configured, ...this.#learned])];
+  }
+
+  update(list: MasterList): void {
+    this.#learned = updateLearned(this.#learned, list);
+    this.#writing = this.#writing.then(() => this.#store());
+  }
+
+  /** Resolves when no write is pending. Never rejects. */
+  flush(): Promise<void> {
+    return this.#writing;
+  }
+
+  /** A failed write is retried at the next update, which follows each reconnection. */
+  async #store(): Promise<void> {
+    const learned = this.#learned;
+    if (isDeepStrictEqual(learned, this.#stored)) return;
+    try {
+      await writeDurably(this.#path, `${JSON.stringify({ configured: this.#configured, learned })}\n`);
+      this.#stored = learned;
+      this.#logger.info({ masters: learned }, 'stored the addresses of all masters');
+    } catch (error) {
+      this.#logger.warn(
+        { path: this.#path, reason: messageOf(error) },
+        'cannot store the addresses of the masters; after a restart this agent may know only the configured ones',
+      );
+    }
+  }
+
+  #readFile(): unknown {
+    try {
+      return JSON.parse(readTextFileSync(this.#path));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#logger.warn({ path: this.#path, reason: messageOf(error) }, 'ignoring the unreadable list of masters');
+      return undefined;
+    }
+  }
+}
