@@ -17,6 +17,7 @@ import { problemOfToken, readAuthorities } from '../context/access-files.js';
 import { chooseCluster, configPath, loadContexts, mastersFrom } from '../context/choose-cluster.js';
 import { checkContextName } from '../context/contexts.js';
 import { findLogin } from '../context/find-login.js';
+import { learnMasters } from '../context/learn-masters.js';
 import { askKnownMaster } from '../context/renew-authorities.js';
 import { callerText } from './account-records.js';
 import { askSecret } from './ask-secret.js';
@@ -60,6 +61,8 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
       );
     const name = target.context ?? (await nameFor(client, target.masters, env, signal));
     const isNew = await saveLogin({ name, masters: target.masters, authorities, token }, env);
+    const source = { access: accessWith(authorities, token), master: client.master };
+    await learnMasters({ name, masters: target.masters }, source, env);
     await console.print(`Logged in to ${name} as ${callerText(whoami)}${isNew ? ', now in use' : ''}\n`);
     if (!isNew)
       console.hint(`Try: mesoctl -c ${name} task list    or, for all that follows: mesoctl context use ${name}`);

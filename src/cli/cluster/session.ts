@@ -10,7 +10,7 @@ import { timeoutFrom } from '../client-flags.js';
 import { type Console, openConsole } from '../console.js';
 import { type ClusterFlags, withContext } from '../context/choose-cluster.js';
 import type { Context } from '../context/contexts.js';
-import { keepAuthorities, reachCluster } from '../context/reach-cluster.js';
+import { reachCluster, refreshContext } from '../context/reach-cluster.js';
 
 export interface SessionFlags extends ClusterFlags {
   readonly timeout: string;
@@ -56,12 +56,15 @@ export async function withSession<T>(
   const timeoutMs = timeoutFrom(flags.timeout);
   const cluster = await reachCluster(flags, process.env);
   const { access, context, masters } = cluster;
-  const client = new OperatorClient({ access, masters, unreachableTimeoutMs: UNREACHABLE_TIMEOUT_MS });
+  // The timeout is divided among the masters. Learned ones must not shorten the share of the configured ones.
+  const unreachableTimeoutMs =
+    UNREACHABLE_TIMEOUT_MS * Math.max(1, masters.length / (context ?? cluster).masters.length);
+  const client = new OperatorClient({ access, masters, unreachableTimeoutMs });
   try {
     const console = openConsole({ quiet: flags.quiet });
     if (cluster.warning !== undefined) console.say(cluster.warning);
     const result = await run({ access, client, console, context, timeoutMs, nowMs: () => systemClock.now().unixMs });
-    await keepAuthorities(cluster, client.master, process.env);
+    await refreshContext(cluster, client.master, process.env);
     return result;
   } catch (error) {
     throw withContext(error, cluster);

@@ -21,7 +21,7 @@ export interface ReachedCluster extends ChosenCluster {
 
 /** Throws as `chooseCluster`, and BAD_INPUT for files that cannot be used. */
 export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ReachedCluster> {
-  const cluster = await chooseCluster(flags, env);
+  const cluster = await withLearnedMasters(await chooseCluster(flags, env), env);
   const { MESOCTL_ADMIN_SOCKET: socket = '', MESOCTL_CA_FILE: caFile = '', MESOCTL_TOKEN_FILE: tokenFile = '' } = env;
   const hasFiles = caFile !== '' || tokenFile !== '';
   // The environment wins over the file, here as elsewhere.
@@ -45,15 +45,30 @@ export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv):
   return byMaster.access === undefined ? { ...cluster, access } : byMaster;
 }
 
-/** When a command is done: its login keeps a new authority that `master` has shown. Never rejects. */
-export async function keepAuthorities(
+/**
+ * Updates the context of a finished command: it stores the cluster's current masters, and a new CA that `master` has
+ * presented. Never rejects.
+ */
+export async function refreshContext(
   cluster: ReachedCluster,
   master: Address | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
-  if (cluster.context?.ca === undefined || cluster.access?.authorities === undefined) return;
+  const { access, context, source } = cluster;
+  // With the source `default`, the admin socket has replaced the context's cluster by that of this machine.
+  if (context !== undefined && source !== 'default') {
+    const { learnMastersIfDue } = await import('./learn-masters.js');
+    await learnMastersIfDue(context, { access, master }, env);
+  }
+  if (context?.ca === undefined || access?.authorities === undefined) return;
   const { renewAuthorities } = await import('./renew-authorities.js');
   await renewAuthorities(cluster, master, env);
+}
+
+async function withLearnedMasters(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise<ChosenCluster> {
+  if (cluster.context === undefined) return cluster;
+  const { allMastersOf } = await import('./stored-masters.js');
+  return { ...cluster, masters: allMastersOf(cluster.context, env) };
 }
 
 function open(cluster: ChosenCluster): ReachedCluster {

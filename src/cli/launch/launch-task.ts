@@ -3,7 +3,7 @@ import { accountName } from '../../base/system/account.js';
 import { badFlag } from '../bad-flag.js';
 import { clientFlags, timeoutFrom } from '../client-flags.js';
 import { type ClusterFlags, withContext } from '../context/choose-cluster.js';
-import { keepAuthorities, reachCluster } from '../context/reach-cluster.js';
+import { reachCluster, refreshContext } from '../context/reach-cluster.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
 import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
 import { openOutput } from '../task/output.js';
@@ -97,7 +97,7 @@ async function run(describe: (console: TaskConsole | undefined) => Launch, optio
     }).run();
     const places = results.flatMap((result) => (result.kind === 'detached' ? [result.place] : []));
     if (places.length > 0) printPlaces(places, { ...options, isEncrypted: cluster.access?.authorities !== undefined });
-    await keepAuthorities(cluster, cluster.masters[0], process.env);
+    await refreshContext(cluster, cluster.masters[0], process.env);
     return exitStatusOfAll(results, interrupts.first?.signal, say);
   } catch (error) {
     throw withContext(error, cluster);

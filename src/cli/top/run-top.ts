@@ -1,6 +1,6 @@
 /** `mesoctl top`, in the way that its flags and surroundings ask for. Loads only that. */
 import { wantsColor } from '../color.js';
-import { keepAuthorities, reachCluster } from '../context/reach-cluster.js';
+import { reachCluster, refreshContext } from '../context/reach-cluster.js';
 import { settingsOf, type TopFlags, type TopSettings } from './settings.js';
 
 /** Resolves with the exit status. Throws BAD_INPUT and NOT_FOUND for a cluster that is none. */
@@ -13,7 +13,7 @@ export async function runTop(flags: TopFlags): Promise<number> {
     wantsColor: wantsColor(process.stdout),
   });
   const status = await run(settings);
-  await keepAuthorities(cluster, cluster.masters[0], process.env);
+  await refreshContext(cluster, cluster.masters[0], process.env);
   return status;
 }
 

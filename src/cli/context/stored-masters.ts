@@ -1,0 +1,44 @@
+/** The file next to the settings in which a context remembers the masters that its cluster has reported. */
+import { dirname, join } from 'node:path';
+import { isRejection } from '../../base/rejection.js';
+import { readTextFileSync } from '../../base/system/read-text.js';
+import { type Address, formatAddress, parseAddress } from '../../net/address.js';
+import { readLearned } from '../../net/learned-masters.js';
+import { configPath } from './choose-cluster.js';
+import type { Context } from './contexts.js';
+
+export type NamedMasters = Pick<Context, 'masters' | 'name'>;
+
+export interface StoredMasters {
+  /** HOST:PORT of each. */
+  readonly learned: readonly string[];
+  /** When a command is to request the list again, in Unix milliseconds. */
+  readonly refreshAtMs: number;
+}
+
+export function storedMastersPath({ name }: NamedMasters, env: NodeJS.ProcessEnv): string {
+  return join(dirname(configPath(env)), `${name}.masters.json`);
+}
+
+/** A missing or damaged file counts as empty: the next command replaces it. */
+export function readStoredMasters(context: NamedMasters, env: NodeJS.ProcessEnv): StoredMasters {
+  try {
+    const stored = JSON.parse(readTextFileSync(storedMastersPath(context, env)));
+    const learned = readLearned(stored, context.masters.map(formatAddress));
+    return { learned, refreshAtMs: Number(stored.refresh_at_ms) || 0 };
+  } catch {
+    return { learned: [], refreshAtMs: 0 };
+  }
+}
+
+export function formatStoredMasters({ masters }: NamedMasters, { learned, refreshAtMs }: StoredMasters): string {
+  return `${JSON.stringify({ configured: masters.map(formatAddress), learned, refresh_at_ms: refreshAtMs })}\n`;
+}
+
+/** Returns the configured masters of a context, followed by the learned ones. */
+export function allMastersOf(context: NamedMasters, env: NodeJS.ProcessEnv): readonly Address[] {
+  const configured = new Set(context.masters.map(formatAddress));
+  const others = readStoredMasters(context, env).learned.filter((address) => !configured.has(address));
+  const parsed = others.map((address) => parseAddress(address));
+  return [...context.masters, ...parsed.flatMap((address) => (isRejection(address) ? [] : [address]))];
+}
