@@ -116,10 +116,11 @@ function endDeployment(context: Context, deployment: Deployment): void {
 export function removeApp(context: Context, appId: string): void {
   const { books, outbox } = context;
   for (const reservation of books.reservations.of(appId)) release(context, reservation);
+  // The event takes its role from the app, so it is created before the app is removed.
+  tell(context, 'app_terminated_event', { appId });
   books.removeApp(appId);
   outbox.remove({ kind: 'app', id: appId });
   outbox.remove({ kind: 'versions', id: appId });
-  tell(context, 'app_terminated_event', { appId });
   const deploymentId = books.lockOf(appId);
   if (deploymentId !== undefined) checkDeployment(context, deploymentId);
 }

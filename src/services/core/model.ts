@@ -31,6 +31,8 @@ export interface Group {
   readonly id: string;
   readonly dependencies: readonly string[];
   readonly enforceRole: boolean;
+  /** The roles of the account that created the group. Undefined if that account was not bound to roles. */
+  readonly roles?: readonly string[] | undefined;
   readonly version: string;
 }
 

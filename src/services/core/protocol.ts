@@ -4,6 +4,7 @@
  * another one schedules, and nothing that waited for the write is done.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { App, ChangeNote, Deployment, Group, Instance, Reservation, Rollout } from './model.js';
@@ -221,4 +222,6 @@ export interface Told {
   readonly type: string;
   readonly at: number;
   readonly body: Readonly<Record<string, unknown>>;
+  /** The apps or jobs that the event describes. A reader must be allowed to see all of them. Undefined restricts it to readers who see everything. */
+  readonly subjects?: readonly (AppSpec | RunSpec)[] | undefined;
 }
