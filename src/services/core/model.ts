@@ -91,6 +91,8 @@ export interface Place {
   /** On the agent, in the order of the app's ports; null: that mapping has none there. */
   readonly ports: readonly (number | null)[];
   readonly launchedAt: number;
+  /** True if the task was launched with an HTTP or TCP health check that its agent runs (`check-targets.ts`). */
+  readonly hasDelegatedCheck?: true | undefined;
   /** Of a pod: their names. */
   readonly containers?: readonly string[] | undefined;
   /** Persistent volumes: containerPath and id. */
@@ -138,6 +140,8 @@ export interface TaskFacts {
   readonly stagedAt?: number | undefined;
   readonly startedAt?: number | undefined;
   readonly addresses: readonly { readonly ipAddress: string; readonly protocol: 'IPv4' | 'IPv6' }[];
+  /** The `addresses` that are reachable only on the task's agent. */
+  readonly agentLocalAddresses?: readonly string[] | undefined;
   readonly message?: string | undefined;
   /** Of the agent's own check. */
   readonly checkResult?: Readonly<Record<string, unknown>> | undefined;
