@@ -1,5 +1,6 @@
 /**
- * Who goes first when there are too many. First those that serve nobody: waiting, silent, starting, not ready. Then, where an app is spread
+ * Chooses the instances to stop when there are too many. First those that break UNIQUE or MAX_PER, then those that serve no requests:
+ * waiting, silent, starting, not ready. Then, where an app is spread
  * with GROUP_BY, one of the fullest group; then by `killSelection`. The id decides between equals, so that the order of events does not.
  */
 import type { AppSpec } from '../spec/app-spec.js';
@@ -18,7 +19,29 @@ export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: n
   const candidates = ORDER.flatMap((standing) =>
     all.flatMap((standings) => [...standings[standing].values()]).sort(byAge(spec.killSelection)),
   );
-  return fields.length === 0 ? candidates.slice(0, count) : evenly(candidates, fields, count);
+  const violators = violatorsOf(spec, candidates);
+  const first = candidates.filter((instance) => violators.has(instance)).slice(0, count);
+  const others = candidates.filter((instance) => !violators.has(instance));
+  const left = count - first.length;
+  return [...first, ...(fields.length === 0 ? others.slice(0, left) : evenly(others, fields, left))];
+}
+
+/** An instance that returns after it was replaced can share a value with its replacement. Of those that do, the last candidates may stay. */
+function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]): ReadonlySet<Instance> {
+  const violators = new Set<Instance>();
+  for (const [field, operator, limit] of constraints) {
+    if (operator !== 'UNIQUE' && operator !== 'MAX_PER') continue;
+    const counts = new Map<string, number>();
+    for (const instance of candidates.toReversed()) {
+      const value = instance.place?.values[field];
+      if (value === undefined || violators.has(instance)) continue;
+      const key = `${instance.version} ${value}`;
+      const count = (counts.get(key) ?? 0) + 1;
+      counts.set(key, count);
+      if (count > (operator === 'UNIQUE' ? 1 : Number(limit))) violators.add(instance);
+    }
+  }
+  return violators;
 }
 
 /** The first `count`, in order, of many. */
