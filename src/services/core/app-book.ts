@@ -4,6 +4,7 @@
 import type { TimerHandle } from '../../base/timers.js';
 import { Census } from './census.js';
 import { Delays } from './delays.js';
+import type { EndedTask } from './ended-tasks.js';
 import type { App, Instance, Rollout, TaskFailure } from './model.js';
 import { OfferCounts } from './offer-counts.js';
 
@@ -19,6 +20,8 @@ export class AppBook {
   older: readonly App[] = [];
   rollout: Rollout | undefined;
   lastFailure: TaskFailure | undefined;
+  /** Newest first. */
+  endedTasks: readonly EndedTask[] = [];
   /** Tasks that were lost through no fault of theirs, and for which nobody waits yet. */
   losses = 0;
   /** How often an instance of it began to wait. */

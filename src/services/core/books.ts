@@ -1,6 +1,7 @@
 /** Everything that the core knows, and what others may read of it. */
 
 import { AppBook } from './app-book.js';
+import type { EndedTask } from './ended-tasks.js';
 import { appIdOf } from './instance-id.js';
 import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
 import { ProbedTasks } from './probed-tasks.js';
@@ -116,6 +117,10 @@ export class Books implements ServicesView {
 
   lastFailureOf(appId: string): TaskFailure | undefined {
     return this.#books.get(appId)?.lastFailure;
+  }
+
+  endedTasksOf(appId: string): readonly EndedTask[] {
+    return this.#books.get(appId)?.endedTasks ?? [];
   }
 
   reservationsOf(appId: string): readonly SeenReservation[] {

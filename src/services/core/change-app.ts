@@ -3,7 +3,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
 import { isSame, needsNewTasks } from './configuration.js';
 import type { Context } from './context.js';
-import { putApp } from './history.js';
+import { putApp, storeApp } from './history.js';
 import type { App, ChangeNote, DeploymentAction, Rollout } from './model.js';
 import { beginProbes } from './probes.js';
 import { setRollout } from './rollouts.js';
@@ -41,7 +41,7 @@ function deleteApp(context: Context, book: AppBook): AppOutcome {
   book.rollout = undefined;
   context.books.setApp(app);
   context.changed.add(app.spec.id);
-  context.outbox.put({ kind: 'app', app });
+  storeApp(context, book);
   return { appId: app.spec.id, isNew: false, action: 'StopApplication' };
 }
 
@@ -76,7 +76,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   if (!isSame(before.spec.healthChecks, spec.healthChecks)) probeAnew(context, book);
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   if (!isReconfigured && !isScaled && unfinished === undefined) {
-    context.outbox.put({ kind: 'app', app: after });
+    storeApp(context, book);
     return { appId, isNew: false };
   }
   book.progress = undefined;

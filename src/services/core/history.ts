@@ -17,6 +17,11 @@ export function putApp(context: Context, app: App): AppBook {
   return books.setApp(app);
 }
 
+/** Stores the app with everything about it that a successor needs. */
+export function storeApp(context: Context, { app, endedTasks, lastFailure, rollout }: AppBook): void {
+  context.outbox.put({ kind: 'app', app, rollout, endedTasks, lastFailure });
+}
+
 /** Of each configuration that tasks have, or that a rollout may go back to, the last version stays. */
 function withoutOldest(versions: readonly App[], { census, rollout }: AppBook): readonly App[] {
   const needed = new Set([...census.versions(), rollout?.from]);

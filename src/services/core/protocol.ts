@@ -7,14 +7,21 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
-import type { App, ChangeNote, Deployment, Group, Instance, Reservation, Rollout } from './model.js';
+import type { EndedTask } from './ended-tasks.js';
+import type { App, ChangeNote, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 /* ---------------------------------------------------------------- what is kept */
 
 export type StoredRecord =
   | { readonly kind: 'framework'; readonly id: string }
   /** With its rollout, so that a takeover goes on with it. */
-  | { readonly kind: 'app'; readonly app: App; readonly rollout?: Rollout | undefined }
+  | {
+      readonly kind: 'app';
+      readonly app: App;
+      readonly rollout?: Rollout | undefined;
+      readonly endedTasks?: readonly EndedTask[] | undefined;
+      readonly lastFailure?: TaskFailure | undefined;
+    }
   /** Newest first, without the one of today; at most 50, and those that tasks still have. */
   | { readonly kind: 'versions'; readonly appId: string; readonly versions: readonly App[] }
   | { readonly kind: 'group'; readonly group: Group }

@@ -7,7 +7,7 @@
 import type { AppBook } from './app-book.js';
 import { countLive } from './census.js';
 import type { Context } from './context.js';
-import { putApp } from './history.js';
+import { putApp, storeApp } from './history.js';
 import type { App, Rollout, RolloutState } from './model.js';
 import { isCanaryPhase } from './reconcile-app.js';
 import { tellRollout } from './tell.js';
@@ -25,7 +25,7 @@ export function setRollout(context: Context, book: AppBook, rollout: Rollout): v
   book.rollout = rollout.state === 'done' ? undefined : rollout;
   book.revision++;
   context.changed.add(rollout.appId);
-  context.outbox.put({ kind: 'app', app: book.app, rollout: book.rollout });
+  storeApp(context, book);
   if (hasEnded(rollout)) context.endedRollouts.push(rollout);
   tellRollout(context, rollout);
 }

@@ -8,7 +8,9 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppBook } from './app-book.js';
 import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
 import type { Context } from './context.js';
+import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
 import { handleHealth, judge } from './health.js';
+import { storeApp } from './history.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
 import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
@@ -62,7 +64,11 @@ function endUnknown(context: Context, status: mesos.TaskStatus): void {
     tell(context, 'unknown_instance_terminated_event', body);
     return;
   }
-  if (meaning === 'unreachable') return;
+  if (meaning === 'unreachable') {
+    // The master reports the task again if its agent returns. Until then it would drop every KILL.
+    context.kills.ended(context, taskId);
+    return;
+  }
   context.outbox.log('warn', 'a task that no app wants is ended', { task_id: taskId });
   context.kills.order({ taskId, agentId: status.agent_id?.value });
 }
@@ -84,13 +90,10 @@ function handleLife(
   else handleRunning(context, book, before, after, status);
 }
 
+/** Every update restarts the launch timeout: the agent repeats TASK_STARTING while a download makes progress. */
 function handleComing(context: Context, book: AppBook, instance: Instance): void {
-  if (instance.phase === 'starting') {
-    put(context, book, instance);
-    return;
-  }
-  const starting = put(context, book, { ...instance, phase: 'starting', phaseSince: context.now.unixMs });
-  watchStart(context, book, starting);
+  const phaseSince = instance.phase === 'starting' ? instance.phaseSince : context.now.unixMs;
+  watchStart(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));
 }
 
 function handleRunning(
@@ -224,6 +227,8 @@ function giveUp(context: Context, book: AppBook, instance: Instance, isLoss: boo
 function handleEnd(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   const ended = { ...instance, task: factsOf(status, instance, context.now.unixMs) };
   if (isFailure(status.state) && instance.phase !== 'stopping') rememberFailure(context, book, ended, status);
+  book.endedTasks = withEndedTasks(book.endedTasks, endedTasksOf(instance, status, context.now.unixMs));
+  storeApp(context, book);
   const spec = book.appOf(instance.version)?.spec;
   if (instance.phase === 'stopping' || instance.phase === 'replaced' || spec === undefined) {
     forget(context, book, ended, conditionOfEnd(status.state));

@@ -55,8 +55,11 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
   books.isLoaded = true;
 }
 
-function loadApp(context: Context, { app, rollout }: Extract<StoredRecord, { readonly kind: 'app' }>): void {
+function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
+  const { app, endedTasks = [], lastFailure, rollout } = record;
   const book = context.books.setApp(app);
+  book.endedTasks = endedTasks;
+  book.lastFailure = lastFailure;
   if (!app.isDeleting) context.books.servicePorts.add(app.spec);
   context.sawVersion(app.version);
   book.rollout = rollout && { ...rollout, progressAt: context.now.unixMs };

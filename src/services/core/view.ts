@@ -1,5 +1,6 @@
 /** What others may read of the core between its steps. Everything is a record of `model.ts`: kept, compared by `===`, never changed. */
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { EndedTask } from './ended-tasks.js';
 import type { App, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {
@@ -19,6 +20,8 @@ export interface ServicesView {
   /** Of an app that changes, or whose last change failed. */
   rolloutOf(appId: string): Rollout | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
+  /** The most recently ended tasks, newest first. */
+  endedTasksOf(appId: string): readonly EndedTask[];
   /** Of an app with persistent volumes; also those that no instance has. */
   reservationsOf(appId: string): readonly SeenReservation[];
   /** undefined: none of its instances waits. */
