@@ -13,6 +13,8 @@ export interface Access {
   readonly authorization?: (() => string | undefined) | undefined;
   /** Awaited before a request: gets what `authorization` is to say, where that does not last. */
   readonly refresh?: (() => Promise<void>) | undefined;
+  /** Called with the value that a server answered with 401. Resolves to true if `authorization` now has another value to try. Never rejects. */
+  readonly renew?: ((refused: string | undefined) => Promise<boolean>) | undefined;
 }
 
 /** The same to one kind of node. */
@@ -37,6 +39,7 @@ export function accessTo(role: NodeRole, access: Access | undefined): AccessTo |
     },
     authorization: () => access.authorization?.(),
     refresh: access.refresh && (() => access.refresh?.() ?? Promise.resolve()),
+    renew: access.renew && ((refused) => access.renew?.(refused) ?? Promise.resolve(false)),
   };
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { messageOf } from '../base/error.js';
+import { MesoError, messageOf } from '../base/error.js';
 import { timerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { dialHttp } from '../net/dial.js';
@@ -24,6 +24,8 @@ export interface HttpRequest {
   /** From the end of the request to the head of the answer. */
   readonly responseTimeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** If `signal` aborts with TIMEOUT after the server may have seen a change, the result is a ConnectionFailure: the outcome is unknown. */
+  readonly isChange?: boolean | undefined;
   /** Connections to reuse; undefined: a connection of its own. */
   readonly agent?: Agent | undefined;
   readonly access?: AccessTo | undefined;
@@ -74,15 +76,27 @@ export function reasonOf(error: Error): string {
   return (code === undefined ? undefined : REASON_OF_ERRNO[code]) ?? messageOf(error);
 }
 
-/** Resolves with the head of the answer; rejects with a ConnectionFailure, or with the signal's reason. */
+/**
+ * Resolves with the head of the answer; rejects with a ConnectionFailure, or with the signal's reason. After a 401 the request is sent once more if
+ * the access can replace the refused ticket.
+ */
 export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
   const { access, signal } = options;
   if (access?.refresh !== undefined) await orAborted(access.refresh(), signal);
+  const presented = access?.authorization?.();
+  const response = await send(options);
+  if (response.status !== 401 || access?.renew === undefined) return response;
+  const isRenewed = await orAborted(access.renew(presented), signal).catch((error: unknown) => {
+    response.body.destroy();
+    throw error;
+  });
+  if (!isRenewed) return response;
+  response.body.resume();
   return send(options);
 }
 
 /** What others wait for as well goes on. */
-function orAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+function orAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
   signal.throwIfAborted();
   return new Promise((resolve, reject) => {
@@ -123,7 +137,7 @@ function send(options: HttpRequest): Promise<HttpResponse> {
     });
     call.on('error', (error) => {
       settle();
-      reject(signal?.aborted === true ? signal.reason : watch.failureOf(error, call.reusedSocket));
+      reject(signal?.aborted === true ? watch.abortedBy(signal.reason) : watch.failureOf(error, call.reusedSocket));
     });
     call.end(body);
   });
@@ -170,6 +184,13 @@ class RequestWatch {
 
   close(): void {
     clearTimeout(this.#timer);
+  }
+
+  abortedBy(reason: unknown): unknown {
+    const { address, isChange } = this.#options;
+    const isLate = reason instanceof MesoError && reason.code === 'TIMEOUT';
+    if (!isLate || isChange !== true || !this.#isConnected) return reason;
+    return new ConnectionFailure(address, reason.message, true, reason);
   }
 
   failureOf(error: Error, wasReused: boolean): ConnectionFailure {

@@ -144,7 +144,9 @@ export class LeaderRoute {
     const connectTimeoutMs = this.#longerConnectMs.get(name) ?? this.#connectTimeoutMs;
     let response: HttpResponse;
     try {
-      response = await sendRequest({ ...request, access: this.#access, address, connectTimeoutMs });
+      // Callers that take a 503 look up the outcome of their change themselves.
+      const isChange = !request.isRepeatable && request.takesUnavailable !== true;
+      response = await sendRequest({ ...request, access: this.#access, address, connectTimeoutMs, isChange });
     } catch (error) {
       if (!(error instanceof ConnectionFailure)) throw error;
       if (error instanceof LateHandshake && connectTimeoutMs < LONGEST_HANDSHAKE_MS)

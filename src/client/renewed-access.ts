@@ -1,6 +1,6 @@
 /**
  * Access by what lasts for minutes only: a ticket. It is asked for when the first request needs it, and again before it ends; several requests
- * at once ask once.
+ * at once ask once. A ticket that a server refuses is replaced immediately: a clock may have stepped, or its CA may have been retired.
  */
 import { MesoError } from '../base/error.js';
 import { systemClock } from '../base/system/clock.js';
@@ -20,6 +20,8 @@ const SPARE_MS = 60_000;
 /** Clocks differ: whatever a ticket says, it is neither asked for with each request nor kept for long. */
 const SHORTEST_MS = 30_000;
 const LONGEST_MS = 240_000;
+/** The minimum time between renewals that refusals cause, in case the server refuses every ticket. */
+const REFUSAL_INTERVAL_MS = 1_000;
 
 export class RenewedAccess implements Access {
   readonly authorities: readonly string[] | undefined;
@@ -27,6 +29,7 @@ export class RenewedAccess implements Access {
   #authorization: string | undefined;
   /** Of the monotonic clock: that of the machine may be set anew. */
   #renewAtMs = Number.NEGATIVE_INFINITY;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
   #renewing: Promise<void> | undefined;
 
   constructor(authorities: readonly string[] | undefined, fetch: () => Promise<Shown>) {
@@ -45,6 +48,17 @@ export class RenewedAccess implements Access {
     await this.#renewing;
   };
 
+  readonly renew = async (refused: string | undefined): Promise<boolean> => {
+    const { monotonicMs } = systemClock.now();
+    if (refused === this.#authorization && monotonicMs - this.#refusedAtMs >= REFUSAL_INTERVAL_MS) {
+      this.#refusedAtMs = monotonicMs;
+      this.#renewAtMs = Number.NEGATIVE_INFINITY;
+    }
+    // The caller reports the refusal, and the next request tries to renew again.
+    await this.refresh().catch(() => undefined);
+    return refused !== this.#authorization;
+  };
+
   async #renew(): Promise<void> {
     const { monotonicMs, unixMs } = systemClock.now();
     const { authorization, expiresAt } = await this.#fetch();
@@ -56,7 +70,7 @@ export class RenewedAccess implements Access {
 
 /** Agents never see access tokens: a master gives a ticket, which counts at one agent alone. */
 export function accessByTicket(master: Access, fetch: () => Promise<Ticket>): Access {
-  const { authorization, refresh } = new RenewedAccess(undefined, async () => {
+  const { authorization, refresh, renew } = new RenewedAccess(undefined, async () => {
     try {
       const { expires_at: expiresAt, ticket } = await fetch();
       return { authorization: bearer(ticket), expiresAt };
@@ -71,6 +85,7 @@ export function accessByTicket(master: Access, fetch: () => Promise<Ticket>): Ac
     },
     authorization,
     refresh,
+    renew,
   };
 }
 

@@ -53,7 +53,8 @@ export function errorOfAnswer(answer: Answer, what: string, role: NodeRole = 'ma
   const reason = shown === '' ? `HTTP status ${status}` : shown;
   const unknown = errorOfStranger(answer, { what, reason, role });
   if (unknown !== undefined) return unknown;
-  return new MesoError(CODE_OF_STATUS[status] ?? 'PROTOCOL', `${formatAddress(address)} refused ${what}: ${reason}`, {
+  const verb = status === 504 ? 'could not confirm' : 'refused';
+  return new MesoError(CODE_OF_STATUS[status] ?? 'PROTOCOL', `${formatAddress(address)} ${verb} ${what}: ${reason}`, {
     details: { status, address: formatAddress(address), call: what, reason },
     // Who one is there, and of which level.
     suggestions: status === 403 && reason.startsWith(USUAL_403) ? ['mesoctl whoami'] : [],

@@ -297,7 +297,11 @@ export class SchedulerClient {
     let answer: PipedAnswer;
     try {
       const headers = what === 'ACCEPT' ? this.#withLease(stream.headers) : stream.headers;
-      answer = await stream.pipe.send({ path: PATH, headers, body: encodeMessage(scheduler.Call, call, this.#format) });
+      const piped = { path: PATH, headers, body: encodeMessage(scheduler.Call, call, this.#format) };
+      const { access } = this.#route;
+      const presented = access?.authorization?.();
+      answer = await stream.pipe.send(piped);
+      if (answer.status === 401 && (await access?.renew?.(presented)) === true) answer = await stream.pipe.send(piped);
     } catch (error) {
       throw errorOfFailure(error, what, REPEATABLE.has(what));
     }

@@ -82,13 +82,14 @@ function fail(error: unknown): void {
 }
 
 function accessByMaster(keys: KeyRing | undefined): Access {
-  const { authorization, refresh } = new RenewedAccess(undefined, askForTicket);
+  const { authorization, refresh, renew } = new RenewedAccess(undefined, askForTicket);
   return {
     get authorities() {
       return keys?.identity.authorities;
     },
     authorization,
     refresh,
+    renew,
   };
 }
 
