@@ -3,6 +3,7 @@
  * whether the client is still there shows only then.
  */
 import { present } from '../../base/assert.js';
+import { reject } from '../../base/rejection.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { MessageFormat } from '../../wire/media-type.js';
 import type { RequestId } from './core/protocol.js';
@@ -15,7 +16,14 @@ export interface PendingExchange {
   readonly purpose:
     | { readonly kind: 'call' | 'operator-stream' | 'watch-stream' }
     | { readonly kind: 'scheduler-stream'; readonly streamId: string };
+  /** True for an operator's change, which the registry may keep although this master never answers it. */
+  readonly isChange?: boolean | undefined;
 }
+
+const OUTCOME_UNKNOWN = reject(
+  'unknown-outcome',
+  'This master stopped leading before it could confirm the change, so the change may or may not take effect. Check the current state before you repeat it',
+);
 
 export class PendingExchanges {
   #pending = new Map<RequestId, PendingExchange>();
@@ -52,5 +60,13 @@ export class PendingExchanges {
     const all = [...this.#pending.values()];
     this.#pending.clear();
     return all;
+  }
+
+  /** Answers all of them at the end of a term: changes with 504, and the others with 503 and `why`, which clients retry. */
+  rejectAll(why: string): void {
+    const all = [...this.#pending.values()];
+    this.#pending.clear();
+    for (const { exchange, isChange } of all)
+      exchange.reject(isChange === true ? OUTCOME_UNKNOWN : reject('unavailable', why));
   }
 }

@@ -125,7 +125,7 @@ describe('RESIZE_TASK', () => {
     agent.hears = false;
     const outcome = ask(harness, { cpus: 2 });
     agent.disconnect();
-    expect(outcome()?.status).toBe(503);
+    expect(outcome()?.status).toBe(504);
     expect(bookedOf(harness, agent)).toEqual([2, 512]);
     agent.connect().reregister();
     expect(bookedOf(harness, agent)).toEqual([1, 512]);

@@ -238,7 +238,7 @@ export type MasterEffect =
 export type HttpOutcome =
   | { readonly status: 200 | 202; readonly response?: master.Response | undefined }
   | { readonly status: 200; readonly extension: extension.Response }
-  | { readonly status: 403 | 400 | 404 | 409 | 501 | 503; readonly rejection: Rejection };
+  | { readonly status: 403 | 400 | 404 | 409 | 501 | 503 | 504; readonly rejection: Rejection };
 
 /** A MasterFrame without its envelope: exactly one member is set. */
 export type AgentMessage = Omit<link.MasterFrame, 'channel' | 'sequence' | 'term'>;

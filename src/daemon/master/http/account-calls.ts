@@ -2,7 +2,7 @@
  * Calls of the extension API about accounts and tokens, and tickets for agents. Whoever is known may ask who they are, for tickets, and for what is
  * their account's; all else takes level admin, also as long as a cluster asks nobody yet (`--security optional`). See docs/extension-api.md#accounts.
  */
-import { messageOf } from '../../../base/error.js';
+
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import { type Caller, SERVICES } from '../../../security/caller.js';
@@ -13,6 +13,7 @@ import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import { wireLevelOf } from '../accounts/kept-accounts.js';
 import type { MasterAccounts } from '../accounts/master-accounts.js';
+import { rejectionOfFailure } from '../registry/registry-result.js';
 import type { MasterSite } from './site.js';
 
 /** What a master has when its cluster is secured. */
@@ -92,8 +93,7 @@ export async function answerAccountCall(
     const answer = await answerOf(site, desk, call, caller);
     return isRejection(answer) ? answer : { type: call.type, ...answer };
   } catch (error) {
-    // Another master leads by now, or nobody does. To do it again does no harm, but for a token that nobody knows the secret of.
-    return reject('unavailable', messageOf(error));
+    return rejectionOfFailure(error);
   }
 }
 

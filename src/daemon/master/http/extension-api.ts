@@ -65,7 +65,12 @@ async function answer(
     const { subscribe = {} } = call;
     site.post({ kind: 'watch', requestId, connectionId, caller, subscribe, info: describeCluster(site) });
   } else if (call.type === 'KILL_TASK' || call.type === 'RESIZE_TASK' || call.type === 'CHECK') {
-    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'call' } });
+    const requestId = site.pending.add({
+      exchange,
+      format,
+      purpose: { kind: 'call' },
+      isChange: call.type !== 'CHECK',
+    });
     site.post({ kind: 'extension-call', requestId, caller, call });
   } else return read(site, call);
   return undefined;

@@ -69,6 +69,11 @@ export function leaderOnly(handler: MasterHandler): MasterHandler {
   return (site, exchange) => (leadsOrAnswers(site, exchange) ? handler(site, exchange) : undefined);
 }
 
+/** `GET /ready`, for load balancers: 200 if this master leads or follows a leader. A master that is cut off from the majority answers 503. */
+export function handleReady(site: Pick<MasterSite, 'leader'>, exchange: Exchange): void {
+  if (site.leader().kind === 'following' || leadsOrAnswers(site, exchange)) exchange.send({ status: 200 });
+}
+
 /**
  * `GET /redirect`: 307 to the leader, also when that is this very master; some clients ask it first. Nothing is below it: whoever asked
  * for `/redirect/state` would come to `/` and not know.

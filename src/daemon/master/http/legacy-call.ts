@@ -33,7 +33,7 @@ export async function postCall(
   if (!leadsOrAnswers(site, exchange)) return;
   const { type = 'UNKNOWN' } = call;
   exchange.tellAuditor(() => lineOfCall(type, OPERATOR_CALL_NEEDS[type], call));
-  const requestId = site.pending.add({ exchange, format: 'json', purpose: { kind: 'call' } });
+  const requestId = site.pending.add({ exchange, format: 'json', purpose: { kind: 'call' }, isChange: true });
   site.post({ kind: 'operator-call', requestId, caller: exchange.caller, call });
 }
 

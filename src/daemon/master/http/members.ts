@@ -53,6 +53,7 @@ const KIND_OF_ERROR: Partial<Record<MesoErrorCode, RejectionCode>> = {
   NOT_FOUND: 'not-found',
   BAD_INPUT: 'invalid',
   REFUSED: 'conflict',
+  OUTCOME_UNKNOWN: 'unknown-outcome',
 };
 
 function kindOf(error: unknown): RejectionCode {

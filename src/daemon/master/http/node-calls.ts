@@ -1,7 +1,6 @@
 /** Calls of the extension API about masters and agents of a secured cluster, and whose certificates count. See docs/extension-api.md#nodes. */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../base/clock.js';
-import { messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { splitAddress } from '../../../net/address.js';
 import type { MemberPicture } from '../../../raft/node/protocol.js';
@@ -10,6 +9,7 @@ import type * as security from '../../../wire/gen/mesoctl-security.js';
 import { fingerprintOfPem } from '../authority/authority-chain.js';
 import { authorityRecords, nodeRecords } from '../authority/node-records.js';
 import type { RecordBook } from '../registry/record-book.js';
+import { rejectionOfFailure } from '../registry/registry-result.js';
 import type { NodeDesk } from './site.js';
 
 type Desk = Pick<NodeDesk, 'keeper' | 'keys' | 'openClients'>;
@@ -38,7 +38,7 @@ export async function answerNodeCall(site: NodeSite, call: NodeCall): Promise<ap
     const refusal = await carryOut(site, desk, call);
     return refusal ?? { type: call.type, nodes: await listNodes(site, desk) };
   } catch (error) {
-    return reject('unavailable', messageOf(error));
+    return rejectionOfFailure(error);
   }
 }
 

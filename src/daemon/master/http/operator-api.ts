@@ -105,7 +105,7 @@ async function answer(site: MasterSite, received: ReceivedCall<master.Call>): Pr
     const requestId = site.pending.add({ exchange, format, purpose: { kind: 'operator-stream' } });
     site.post({ kind: 'operator-subscribe', requestId, connectionId, caller });
   } else if (CHANGES.has(type)) {
-    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'call' } });
+    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'call' }, isChange: true });
     site.post({ kind: 'operator-call', requestId, caller, call });
   } else if (type === 'GET_LOGGING_LEVEL' || type === 'SET_LOGGING_LEVEL')
     return answerAboutVerbosity(site.verbosity, received);

@@ -8,7 +8,7 @@ import { callRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
 import { createExtensionApi } from './extension-api.js';
 import { addJoiningRoutes } from './joining.js';
-import { afterVacancy, handleRedirect, leaderOnly } from './leader-only.js';
+import { afterVacancy, handleReady, handleRedirect, leaderOnly } from './leader-only.js';
 import {
   handleFrameworks,
   handleRoles,
@@ -45,6 +45,7 @@ import { createSnapshotDownload } from './snapshot-download.js';
 const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: MasterHandler]>> = {
   '/redirect': [OPEN, handleRedirect],
   '/leader': [OPEN, handleLeader],
+  '/ready': [OPEN, handleReady],
   '/state': [FILTERED, leaderOnly(handleState)],
   '/state-summary': [FILTERED, leaderOnly(handleStateSummary)],
   '/slaves': [FILTERED, leaderOnly(handleSlaves)],

@@ -31,9 +31,10 @@ export function isStoreCall(call: api.Call): call is StoreCall {
   return Object.hasOwn(PAYLOADS, call.type);
 }
 
-/** Any master answers, and everybody may ask: it is how a service is found. */
+/** Needs no login, because it is how a service is found. A master without a leader answers 503, so that the client asks one with current knowledge. */
 export async function findHolder(site: MasterSite, call: api.Call): Promise<api.Response | Rejection> {
   const { name = '', namespace = '' } = call.lease_get ?? {};
+  if (site.leader().kind === 'no-leader') return reject('unavailable', 'No leader elected');
   try {
     return { type: 'LEASE_GET', lease: await site.store.holderOf({ namespace, name }) };
   } catch (error) {

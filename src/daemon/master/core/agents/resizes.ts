@@ -57,6 +57,6 @@ export function endLostResizes({ outbox }: Context, agent: AgentRecord): void {
     if (asked === agent.link) continue;
     agent.resizes.delete(key);
     const reason = `agent '${agent.id}' was lost before it answered: what task '${task.id}' has shows when it is back`;
-    outbox.refuse(requestId, 503, reject('unavailable', reason));
+    outbox.refuse(requestId, 504, reject('unknown-outcome', reason));
   }
 }
