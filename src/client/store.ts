@@ -69,6 +69,13 @@ export interface LeaseHolder {
   readonly value: string;
 }
 
+/** How much a namespace may hold in all, given what the other namespaces hold now. */
+export interface StoreCapacity {
+  /** The size of keys and values. */
+  readonly bytes: number;
+  readonly keys: number;
+}
+
 export interface StoreOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** `HOST:PORT[,HOST:PORT...]`, or parsed. */
   readonly masters: string | readonly Address[];
@@ -135,6 +142,13 @@ export class Store implements StoreClient {
     const answer = await this.#ask({ type: 'STORE_WRITE', store_write }, WRITE_TIMEOUT_MS);
     if (answer.store_written === undefined) throw withoutAnswer('STORE_WRITE');
     return Number(answer.store_written.revision);
+  }
+
+  /** Resolves to undefined if the leading master is of a release that does not report it. */
+  async capacity(): Promise<StoreCapacity | undefined> {
+    const store_read = { namespace: this.#options.namespace, limit: 1, keys_only: true, with_capacity: true };
+    const capacity = (await this.#ask({ type: 'STORE_READ', store_read })).store_entries?.capacity;
+    return capacity && { bytes: Number(capacity.bytes), keys: capacity.keys };
   }
 
   /** What is below `prefix`, and what becomes of it; ends with `signal`. */

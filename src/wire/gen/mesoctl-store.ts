@@ -13,6 +13,8 @@ export interface Read {
   limit?: number | undefined;
   /** leaves out the values */
   keys_only?: boolean | undefined;
+  /** also report the capacity of the namespace */
+  with_capacity?: boolean | undefined;
 }
 export const Read: MessageType<Read> = messageType('mesoctl.store.v1.Read', () => [
   { no: 1, name: "namespace", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -21,6 +23,7 @@ export const Read: MessageType<Read> = messageType('mesoctl.store.v1.Read', () =
   { no: 4, name: "after", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 5, name: "limit", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 1000 },
   { no: 6, name: "keys_only", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
+  { no: 7, name: "with_capacity", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface Entry {
@@ -43,11 +46,25 @@ export interface Entries {
   more?: boolean | undefined;
   /** of the whole store when it was read */
   revision: Int64;
+  /** set for `with_capacity` */
+  capacity?: Capacity | undefined;
 }
 export const Entries: MessageType<Entries> = messageType('mesoctl.store.v1.Entries', () => [
   { no: 1, name: "entries", label: 'repeated', kind: 'message', message: Entry },
   { no: 2, name: "more", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 3, name: "revision", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 4, name: "capacity", label: 'optional', kind: 'message', message: Capacity },
+]);
+
+/** How much a namespace may hold in all, given what the other namespaces hold now. */
+export interface Capacity {
+  /** the size of keys and values */
+  bytes: Int64;
+  keys: number;
+}
+export const Capacity: MessageType<Capacity> = messageType('mesoctl.store.v1.Capacity', () => [
+  { no: 1, name: "bytes", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 2, name: "keys", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** All changes or none. */

@@ -1,5 +1,6 @@
 /** Bounds of the store (docs/extension-api.md#the-store). Those of a single call are in wire/validation/store-call.ts. */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
+import type * as store from '../../../wire/gen/mesoctl-store.js';
 
 const MIB = 1024 * 1024;
 
@@ -12,6 +13,30 @@ export function storeLimits(totalBytes: number): registry.StoreLimits {
     total_bytes: totalBytes,
     leases: 1_000,
   };
+}
+
+/**
+ * The limits for the built-in scheduler, which itself refuses changes that do not fit. A refused write would stop it from scheduling, even if another
+ * framework filled the store. Deleting an app also needs up to three more copies of its definition for a moment.
+ */
+export function withOverdraft(limits: registry.StoreLimits): registry.StoreLimits {
+  const overdraftBytes = 3 * Number(limits.namespace_bytes);
+  return {
+    ...limits,
+    namespace_bytes: Number(limits.namespace_bytes) + overdraftBytes,
+    namespace_keys: 2 * limits.namespace_keys,
+    total_bytes: Number(limits.total_bytes) + overdraftBytes,
+  };
+}
+
+export function capacityOf(
+  namespace: string,
+  all: readonly registry.StoreNamespace[],
+  limits: registry.StoreLimits,
+): store.Capacity {
+  const othersBytes = all.reduce((sum, { bytes, name }) => sum + (name === namespace ? 0 : Number(bytes)), 0);
+  const bytes = Math.min(Number(limits.namespace_bytes), Number(limits.total_bytes) - othersBytes);
+  return { bytes: Math.max(0, bytes), keys: limits.namespace_keys };
 }
 
 /** Of one namespace. The log keeps 64 MiB, so a master that was away for 15 s needs no snapshot. */

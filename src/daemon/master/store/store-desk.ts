@@ -11,12 +11,12 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Caller } from '../../../security/caller.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
-import { type LeaseKey, parseLease } from '../../../wire/validation/store-call.js';
+import { type LeaseKey, parseLease, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { Registry } from '../registry/registry.js';
 import { rejectionOf } from '../registry/registry-result.js';
 import { mayUse, refuseOthers } from '../registry/store-operations.js';
 import { LeaseDesk } from './lease-desk.js';
-import { MAX_READS } from './limits.js';
+import { capacityOf, MAX_READS, withOverdraft } from './limits.js';
 import { StoreWatches, type WatchRequest } from './store-watches.js';
 import { WriteRates } from './write-rates.js';
 
@@ -62,7 +62,10 @@ export class StoreDesk {
     this.#reads += 1;
     try {
       await this.#options.registry.readBarrier();
-      return await this.#page(read, writer);
+      const page = await this.#page(read, writer);
+      if (isRejection(page) || read.with_capacity !== true) return page;
+      const { namespaces = [] } = await this.#options.registry.askStore({ all_namespaces: true });
+      return { ...page, capacity: capacityOf(read.namespace, namespaces, this.#options.limits) };
     } finally {
       this.#reads -= 1;
     }
@@ -82,7 +85,7 @@ export class StoreDesk {
       changes,
       lease: lease === undefined ? undefined : parseLease(lease),
       writer,
-      limits,
+      limits: namespace === SERVICES_NAMESPACE && lease !== undefined ? withOverdraft(limits) : limits,
     };
     const term = this.#term;
     const told = registry.proposeToStore([{ write_store: operation }]).catch((error: unknown) => {
