@@ -2,7 +2,7 @@
  * The scheduler of services as the masters see it: their events become events of the core, what the core wants becomes calls.
  *
  * Invariants: the id of the framework is stored before the masters hear of it, and kept until they say that it was removed; a call whose answer was lost
- * is never repeated here, the core hears of it where it matters.
+ * is not repeated here, and the core hears of it where it matters. DECLINE and REVIVE are the exceptions, because nothing else would make up for them.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -60,6 +60,10 @@ const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESO
 /** Hexadecimal, and all random at the end of a UUID. */
 const ID_DIGITS = 12;
 const RETRY_MS = 1_000;
+/** How often a DECLINE or REVIVE is sent while the subscription lasts and the call fails. */
+const MAX_ATTEMPTS = 60;
+/** For how long the resources of a failed ACCEPT are not offered again. */
+const REFUSE_SECONDS = 1;
 
 export class Framework {
   readonly #options: FrameworkOptions;
@@ -74,6 +78,8 @@ export class Framework {
   #client: SchedulerClient | undefined;
   /** What the masters have been told of them. */
   #toldRoles: readonly string[] = [];
+  /** Counts connections and disconnections. Each one voids all offers. */
+  #connection = 0;
 
   constructor(options: FrameworkOptions) {
     this.#options = options;
@@ -125,10 +131,27 @@ export class Framework {
     else if (effect.kind === 'suppress' || effect.kind === 'revive') {
       // Without any it would be about all.
       const roles = this.#onlyListed(effect.roles);
-      if (client !== undefined && roles.length > 0) this.#send(effect.kind, call(client, { ...effect, roles }));
+      if (client !== undefined && roles.length > 0) this.#call(client, { ...effect, roles });
+    } else if (client !== undefined) this.#call(client, effect);
+  }
+
+  /** Other calls that fail need no retry here: the masters repeat updates, and the core repeats kills and reconciliations. */
+  #call(client: SchedulerClient, effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'roles' }>): void {
+    const send = () => call(client, effect);
+    this.#send(effect.kind, effect.kind === 'decline' || effect.kind === 'revive' ? this.#retry(send) : send());
+  }
+
+  async #retry(send: () => Promise<void>): Promise<void> {
+    const { signal } = this.#options;
+    const connection = this.#connection;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await send();
+      } catch (error) {
+        await pause(RETRY_MS, signal);
+        if (attempt === MAX_ATTEMPTS || signal.aborted || connection !== this.#connection) throw error;
+      }
     }
-    // Whatever of these is lost comes again: offers are void after a reconnection, updates and kills are repeated.
-    else if (client !== undefined) this.#send(effect.kind, call(client, effect));
   }
 
   /** Ours, not one of the masters: with each answer that is lost they would make another framework, and keep it for its failover timeout. */
@@ -185,6 +208,7 @@ export class Framework {
       );
     const told = eventOf(event);
     if (told === undefined) return;
+    if (told.kind === 'connected' || told.kind === 'disconnected') this.#connection += 1;
     post(told.kind === 'connected' ? { ...told, principal: this.#principal } : told);
     if (told.kind !== 'connected') return;
     this.#id = told.frameworkId;
@@ -213,6 +237,8 @@ export class Framework {
       const outcome = error instanceof MesoError && error.code === 'OUTCOME_UNKNOWN' ? 'unknown' : 'refused';
       const reason = messageOf(error);
       this.#options.logger.info({ tasks: taskIds.length, outcome, reason }, 'tasks were not accepted');
+      // The master still counts the offers as ours unless it carried out the call, and then it ignores the DECLINE.
+      this.perform({ type: 'now', kind: 'decline', offerIds, refuseSeconds: REFUSE_SECONDS });
       this.#options.post({ kind: 'not-accepted', taskIds, outcome, reason });
     }
   }
