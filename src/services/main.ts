@@ -6,7 +6,7 @@ import { MesoError } from '../base/error.js';
 import { systemClock } from '../base/system/clock.js';
 import type { Logger } from '../base/system/logger.js';
 import type { Access } from '../client/access.js';
-import type { StoreClient } from '../client/store.js';
+import type { Store } from '../client/store.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { Leadership } from './shell/leadership.js';
 import { runTerm, type ServicesMachine } from './shell/scheduling-term.js';
@@ -26,7 +26,7 @@ interface WhoSchedules {
 }
 
 export interface ServicesParts {
-  readonly store: StoreClient;
+  readonly store: Store;
   readonly createCore: () => ServicesMachine;
   /** Rejects with PORT_IN_USE. */
   readonly openDoor: (door: WhoSchedules & { readonly port: number }) => Promise<Door>;

@@ -3,7 +3,7 @@ import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { ChangeNote } from '../core/model.js';
-import type { Services } from '../shell/services.js';
+import type { OnAccepted, Services } from '../shell/services.js';
 import { MESSAGE_HEADER, readMessage } from './change-message.js';
 import { isRefusal, notAnObject, Refusal } from './reply.js';
 import type { Guarded, Rights } from './rights.js';
@@ -12,6 +12,10 @@ import type { Guarded, Rights } from './rights.js';
 export type Fields = Readonly<Record<string, unknown>>;
 
 export class ApiRequest {
+  /** Set by `durableReply`. Routes pass it on with their change. */
+  onAccepted: OnAccepted | undefined;
+  #body: ReturnType<Exchange['readBody']> | undefined;
+
   constructor(
     readonly exchange: Exchange,
     readonly services: Services,
@@ -52,6 +56,12 @@ export class ApiRequest {
     return why === undefined ? undefined : new Refusal(403, why);
   }
 
+  /** May be called more than once. */
+  readBody(): ReturnType<Exchange['readBody']> {
+    this.#body ??= this.exchange.readBody();
+    return this.#body;
+  }
+
   async readFields(): Promise<Fields | Refusal> {
     const read = await this.readJson();
     if (isRefusal(read)) return read;
@@ -59,7 +69,7 @@ export class ApiRequest {
   }
 
   async readJson(): Promise<{ readonly value: unknown } | Refusal> {
-    const bytes = await this.exchange.readBody();
+    const bytes = await this.readBody();
     if (isRejection(bytes)) return new Refusal(HTTP_STATUS_OF_REJECTION[bytes.code], bytes.message);
     const text = decodeText(bytes);
     if (isRejection(text)) return new Refusal(400, 'Invalid JSON', { details: text.message });

@@ -15,6 +15,7 @@ import type { Trust } from '../../net/trust.js';
 import type { Services } from '../shell/services.js';
 import { ApiRequest } from './api-request.js';
 import { NOT_ASKED, WhoAsks } from './authenticate.js';
+import { durableReply } from './durable-reply.js';
 import { EventStreams } from './event-stream.js';
 import { AppTexts } from './marathon/app-texts.js';
 import type { AboutScheduler } from './marathon/info.js';
@@ -26,7 +27,7 @@ import { NameStreams } from './name-streams.js';
 import { answerOwn } from './own-api.js';
 import { json, type Reply } from './reply.js';
 import { Rights } from './rights.js';
-import { passOn, type StandbyOptions } from './standby.js';
+import { passOn, readiness, type StandbyOptions } from './standby.js';
 
 export interface ServicesHttpOptions {
   /** undefined: this process does not schedule. */
@@ -142,6 +143,11 @@ class ServicesPort {
       access: OPEN,
       handle: (exchange) => send(exchange, ping(exchange.header('accept')), this.#scheduling && this.#leaderHeader),
     });
+    router.add('/ready', {
+      methods: ['GET'],
+      access: OPEN,
+      handle: (exchange) => send(exchange, readiness(this.#standby)),
+    });
     for (const [path, write] of [
       ['/metrics', metricsAsJson],
       ['/metrics/prometheus', metricsAsText],
@@ -184,8 +190,10 @@ class ServicesPort {
         const services = await this.#servicesFor(exchange);
         if (services === undefined) return;
         const rights = new Rights(exchange.caller, this.#options.defaultUser);
-        const request = new ApiRequest(exchange, services, rights, (type, body) => this.#events.tell(type, body));
-        const reply = await handler(request, pathBelow(at, exchange.path));
+        const request = new ApiRequest(exchange, services, rights, (type, body) => {
+          void services.whenDurable().then((isDurable) => isDurable && this.#events.tell(type, body));
+        });
+        const reply = await durableReply(request, () => handler(request, pathBelow(at, exchange.path)));
         if (reply !== undefined) send(exchange, reply, this.#leaderHeader);
       },
     };

@@ -2,7 +2,8 @@
  * What a process does with requests while another one schedules: it passes them on, and the answer back. Clients are given the addresses of all
  * and expect each to answer.
  *
- * Invariant: a request passes each process once at most.
+ * Invariants: a request passes each process once at most. A change that the scheduler may have seen is never sent again; if its answer is lost, the
+ * status is 504.
  */
 import type { ClientRequest, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,9 +12,10 @@ import type { Exchange } from '../../http/exchange.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { dialHttp } from '../../net/dial.js';
 import type { Trust } from '../../net/trust.js';
+import { json, type Reply } from './reply.js';
 
 export const VIA = 'X-Marathon-Via';
-const CONNECT_MS = 5_000;
+const CONNECT_MS = 3_000;
 /** A change may wait for the store; a large list takes its time. */
 const ANSWER_MS = 30_000;
 const LOOK_MS = 100;
@@ -21,6 +23,8 @@ const LOOK_MS = 100;
 const PATIENCE_MS = 8_000;
 
 const NOBODY_SCHEDULES = 'Could not determine the current leader';
+const OUTCOME_UNKNOWN =
+  'The connection to the scheduler was lost before it answered, so the change may or may not take effect. Check the current state, or repeat the request if it had an Idempotency-Key';
 const SOON = { 'Retry-After': '1' };
 
 /** Of one connection (RFC 9110, 7.6.1), or written anew here. */
@@ -79,6 +83,12 @@ export async function passOn(exchange: Exchange, options: StandbyOptions): Promi
   return 'answered';
 }
 
+/** `GET /ready`, for load balancers: 200 if this process schedules or knows which process does. */
+export function readiness({ holder, isScheduling }: StandbyOptions): Reply {
+  if (isScheduling() || holder() !== undefined) return json({ message: 'ready' });
+  return json({ message: NOBODY_SCHEDULES }, { status: 503, headers: SOON });
+}
+
 export function viaOf(self: string): string {
   return `1.1 ${self}`;
 }
@@ -101,7 +111,7 @@ async function findHolder(
   return undefined;
 }
 
-/** To whoever schedules next, where nobody takes the connection: then nothing of the request was seen. */
+/** Tries the next scheduler if the request only reads, or if this one cannot have seen it. */
 async function forward(exchange: Exchange, first: Address, options: StandbyOptions, untilMs: number): Promise<void> {
   const body = await exchange.readBody();
   if (isRejection(body)) {
@@ -112,11 +122,11 @@ async function forward(exchange: Exchange, first: Address, options: StandbyOptio
   exchange.onAbandoned(() => current?.destroy());
   for (let holder: Address | undefined = first; holder !== undefined; ) {
     current = requestTo(holder, exchange, options, body.length);
-    if ((await send(exchange, current, options, body)) === 'answered') return;
+    if ((await send(exchange, current, { ...options, target: holder }, body)) === 'answered') return;
     await sleep(LOOK_MS);
     holder = await findHolder(options, options.self(), exchange, untilMs);
-    if (options.isScheduling()) {
-      // The body is read: it cannot be answered here any more.
+    // Once the body is read, the request cannot be answered here any more.
+    if (options.isScheduling() || options.holder() === undefined) {
       exchange.sendMessage(503, NOBODY_SCHEDULES, SOON);
       return;
     }
@@ -137,27 +147,45 @@ function requestTo(
 function send(
   exchange: Exchange,
   call: ClientRequest,
-  { self }: StandbyOptions,
+  { holder, self, target, trust }: StandbyOptions & { readonly target: Address },
   body: Buffer,
-): Promise<'answered' | 'refused'> {
-  const timer = setTimeout(() => call.destroy(new Error('timeout')), CONNECT_MS + ANSWER_MS);
+): Promise<'answered' | 'retry'> {
+  let isConnected = false;
+  const timeOut = () => call.destroy(new Error('timeout'));
+  let timer = setTimeout(timeOut, CONNECT_MS);
+  const onConnected = () => {
+    isConnected = true;
+    clearTimeout(timer);
+    timer = setTimeout(timeOut, ANSWER_MS);
+  };
+  // A partition closes no connection. It shows as the masters naming another scheduler, or none.
+  const watch = setInterval(() => {
+    const current = holder();
+    if (current === undefined || formatAddress(current) !== formatAddress(target)) call.destroy(new Error('replaced'));
+  }, LOOK_MS);
+  const stopTimers = () => {
+    clearTimeout(timer);
+    clearInterval(watch);
+  };
   return new Promise((resolve) => {
+    call.once('socket', (socket) => {
+      if (!socket.connecting) onConnected();
+      else socket.once(trust === undefined ? 'connect' : 'secureConnect', () => socket.destroyed || onConnected());
+    });
     call.once('response', (answer) => {
-      clearTimeout(timer);
+      stopTimers();
       exchange.relay(answer.statusCode ?? 502, answerHeaders(answer.headers, self()), answer);
       resolve('answered');
     });
-    call.on('error', (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer);
-      if (error.code === 'ECONNREFUSED') {
-        resolve('refused');
-        return;
+    call.on('error', ({ message }) => {
+      stopTimers();
+      const isRead = exchange.method === 'GET' || exchange.method === 'HEAD';
+      if (exchange.isAnswered) resolve('answered');
+      else if (!isConnected || (isRead && message !== 'timeout')) resolve('retry');
+      else {
+        exchange.sendMessage(504, isRead ? 'Connection to leader timed out.' : OUTCOME_UNKNOWN);
+        resolve('answered');
       }
-      if (!exchange.isAnswered && error.message === 'timeout')
-        exchange.sendMessage(504, 'Connection to leader timed out.');
-      else if (!exchange.isAnswered)
-        exchange.sendMessage(502, 'The connection to whoever schedules was lost: a change may have been made or not');
-      resolve('answered');
     });
     call.end(body.length === 0 ? undefined : body);
   });

@@ -8,25 +8,35 @@ import type { ChangeNote } from '../core/model.js';
 import type { Answer, Change, ServicesEvent, Told } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobAnswer, JobChange, JobsView } from '../jobs/protocol.js';
+import { costOfChange, costOfJobChange } from '../store/change-cost.js';
 import { isStorable } from '../store/kept-records.js';
-import type { ShellEffect } from './event-loop.js';
+import type { Receipt } from '../store/receipts.js';
+import type { Cost } from '../store/store-space.js';
+import type { KeyChanges } from '../store/value-parts.js';
+import type { AnswerEffect } from './event-loop.js';
 import { whyNotListed } from './listed-roles.js';
-import type { Services } from './services.js';
+import type { OnAccepted, Services } from './services.js';
+import type { TermStore } from './term-store.js';
 
 export interface DeskOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
+  /** Undefined for a core whose records are not stored. */
+  readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
   /** undefined: the masters take any. */
   listedRoles(): ReadonlySet<string> | undefined;
   post(event: ServicesEvent): void;
 }
 
 interface Waiting {
+  readonly onAccepted: OnAccepted | undefined;
   resolve(answer: Answer | JobAnswer): void;
   reject(error: MesoError): void;
 }
 
 /** More would only wait for the store. */
 const MAX_WAITING = 10_000;
+/** The answers after which nothing has changed. */
+const REFUSALS: ReadonlySet<(Answer | JobAnswer)['type']> = new Set(['stale', 'locked', 'unknown', 'refused'] as const);
 const TOO_LARGE = 'is too large to be kept: 256 KiB as packed JSON is the most';
 
 export class Desk implements Services {
@@ -48,7 +58,7 @@ export class Desk implements Services {
     return this.#options.machine.jobs;
   }
 
-  async ask(change: Change, by: ChangeNote): Promise<Answer> {
+  async ask(change: Change, by: ChangeNote, onAccepted?: OnAccepted): Promise<Answer> {
     const tooLarge = change.type === 'apps' ? change.apps.find(({ spec }) => !isStorable({ spec, by })) : undefined;
     if (tooLarge !== undefined) return { type: 'refused', status: 422, message: `${tooLarge.id} ${TOO_LARGE}` };
     const listed = this.#options.listedRoles();
@@ -56,10 +66,11 @@ export class Desk implements Services {
       const message = whyNotListed(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    return (await this.#wait((id) => ({ kind: 'request', id, change, by }))) as Answer;
+    const cost = costOfChange(change, this.view);
+    return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as Answer;
   }
 
-  async askJobs(change: JobChange): Promise<JobAnswer> {
+  async askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobAnswer> {
     if (change.type === 'put-job') {
       const { id, run } = change.spec;
       const message = isStorable(change.spec)
@@ -67,7 +78,16 @@ export class Desk implements Services {
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    return (await this.#wait((id) => ({ kind: 'job-request', id, change }))) as JobAnswer;
+    const cost = costOfJobChange(change, this.jobs);
+    return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobAnswer;
+  }
+
+  whenDurable(): Promise<boolean> {
+    return this.#options.store?.whenDurable() ?? Promise.resolve(true);
+  }
+
+  findReceipt(key: string): Receipt | undefined {
+    return this.#options.store?.findReceipt(key);
   }
 
   onTold(listener: (event: Told) => void): () => void {
@@ -75,10 +95,15 @@ export class Desk implements Services {
     return () => this.#listeners.delete(listener);
   }
 
-  /** What the core says to a request. */
-  answer({ answer, id }: Extract<ShellEffect, { readonly kind: 'answer' | 'job-answer' }>): void {
-    this.#waiting.get(id)?.resolve(answer);
+  /** Hands the core's answer to its request. Returns the changes that store the request's receipt, if it has one. */
+  answer({ answer, id }: AnswerEffect): Promise<KeyChanges> | undefined {
+    const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
+    waiting?.resolve(answer);
+    if (REFUSALS.has(answer.type)) return undefined;
+    return waiting
+      ?.onAccepted?.()
+      ?.then((receipt) => (receipt && this.#options.store?.addReceipt(receipt)) ?? new Map());
   }
 
   tell(event: Told): void {
@@ -87,26 +112,33 @@ export class Desk implements Services {
 
   close(): void {
     this.#isClosed = true;
-    for (const { reject } of this.#waiting.values()) reject(ended('OUTCOME_UNKNOWN'));
+    for (const { reject } of this.#waiting.values()) reject(termEnded());
     this.#waiting.clear();
     this.#listeners.clear();
   }
 
-  #wait(eventOf: (id: number) => ServicesEvent): Promise<Answer | JobAnswer> {
-    if (this.#isClosed) return Promise.reject(ended('NOT_LEADER'));
+  async #submit(
+    cost: Cost,
+    eventOf: (id: number) => ServicesEvent,
+    onAccepted: OnAccepted | undefined,
+  ): Promise<Answer | JobAnswer> {
+    if (this.#isClosed) throw termEnded();
     if (this.#waiting.size >= MAX_WAITING)
-      return Promise.reject(new MesoError('OVERLOADED', 'too many changes of services are waiting: try again soon'));
+      throw new MesoError('OVERLOADED', 'too many changes of services are waiting: try again soon');
+    const release = this.#options.store?.space.reserve(cost);
+    if (typeof release === 'string') return { type: 'refused', status: 409, message: release };
     const id = ++this.#lastId;
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      this.#options.post(eventOf(id));
-    });
+    try {
+      return await new Promise((resolve, reject) => {
+        this.#waiting.set(id, { onAccepted, resolve, reject });
+        this.#options.post(eventOf(id));
+      });
+    } finally {
+      release?.();
+    }
   }
 }
 
-function ended(code: 'NOT_LEADER' | 'OUTCOME_UNKNOWN'): MesoError {
-  return new MesoError(
-    code,
-    'another process schedules services now: look at what became of the change, then try again',
-  );
+function termEnded(): MesoError {
+  return new MesoError('NOT_LEADER', 'this process stopped scheduling before it made the change: try again');
 }

@@ -2,23 +2,27 @@
  * Drives the services core: what it wants durable is written, all of a step at once, and what waits for that is done after it.
  *
  * Invariants: `now` is done in the turn of its step; `afterPersist` keeps its order over all steps; after `stop`, and after a write that
- * failed, nothing is done any more.
+ * failed, nothing is done any more. Answers are handed over in their step, and HTTP holds the replies back until the step is durable.
  */
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
 import type { ServicesEffect, ServicesEvent } from '../core/protocol.js';
 import type { KeptRecords, RecordChange } from '../store/kept-records.js';
+import type { KeyChanges } from '../store/value-parts.js';
 import type { StoreWriter } from './store-writer.js';
 
+export type AnswerEffect = Extract<ServicesEffect, { readonly kind: 'answer' | 'job-answer' }>;
 /** What the shell does by itself. */
-export type ShellEffect = Exclude<ServicesEffect, RecordChange>;
+export type ShellEffect = Exclude<ServicesEffect, RecordChange | AnswerEffect>;
 
 export interface EventLoopOptions {
   readonly core: Core<ServicesEvent, ServicesEffect>;
   readonly clock: Clock;
   readonly records: KeptRecords;
   readonly writer: StoreWriter;
+  /** Hands over the answer to a request. Returns further changes to write atomically with this step, if there are any. */
+  answer(effect: AnswerEffect): Promise<KeyChanges> | undefined;
   /** Performs one effect, synchronously. */
   perform(effect: ShellEffect): void;
   /** Called once: a core that throws is a bug of ours. */
@@ -58,13 +62,16 @@ export class EventLoop {
     const changes: RecordChange[] = [];
     const now: ShellEffect[] = [];
     const later: ShellEffect[] = [];
+    const answers: AnswerEffect[] = [];
     for (const effect of effects) {
       if (effect.type === 'persist') changes.push(effect);
+      else if (effect.kind === 'answer' || effect.kind === 'job-answer') answers.push(effect);
       else (effect.type === 'now' ? now : later).push(effect);
     }
+    const receipts = answers.flatMap((effect) => this.#options.answer(effect) ?? []);
     // The store gets its work first: it takes longest.
-    if (changes.length > 0 || (later.length > 0 && writer.isBusy))
-      writer.write(records.encode(changes), () => this.#perform(later));
+    if (changes.length > 0 || receipts.length > 0 || (later.length > 0 && writer.isBusy))
+      writer.write(records.encode(changes), () => this.#perform(later), receipts);
     else this.#perform(later);
     this.#perform(now);
   }

@@ -36,14 +36,17 @@ export class Leadership {
   readonly #options: LeadershipOptions;
   #isLeading = false;
   #holder: Address | undefined;
+  /** When the masters last said who holds the lease, in monotonic ms. */
+  #confirmedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeadershipOptions) {
     this.#options = options;
   }
 
-  /** Whoever schedules in our place; undefined: we do, or nobody that we know. */
+  /** The process that schedules instead of this one. Undefined if this one does, if none does, or if the masters have not confirmed it for a lease's lifetime. */
   get holder(): Address | undefined {
-    return this.#isLeading ? undefined : this.#holder;
+    const isStale = systemClock.now().monotonicMs - this.#confirmedAtMs > TTL_MS;
+    return this.#isLeading || isStale ? undefined : this.#holder;
   }
 
   /** Until the signal. Rejects with what is our own fault. */
@@ -99,8 +102,9 @@ export class Leadership {
           const found = await store.holderOf(NAME);
           const address = found && found.holder !== self ? parseAddress(found.value) : undefined;
           this.#holder = isRejection(address) ? undefined : address;
+          this.#confirmedAtMs = systemClock.now().monotonicMs;
         } catch {
-          // The last one known is the best guess: whoever passes on finds out.
+          // The last known holder stays in use during a short election.
         }
       await pause(LOOK_INTERVAL_MS, signal);
     }

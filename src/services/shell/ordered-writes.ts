@@ -4,10 +4,12 @@
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
-import type { Lease, StoreChange, StoreClient } from '../../client/store.js';
+import type { Lease, StoreChange, StoreClient, StoreEntry } from '../../client/store.js';
 
 /** Changed by every write; its value names the last one. */
 export const TURN_KEY = 'turn';
+/** Ends the value of `TURN_KEY` while a staged step is committed and not fully applied (store/staged-steps.ts). */
+const COMMITTED = ' committed';
 const RETRY_MS = 250;
 /** An election, a lost connection, too much at once. */
 const PASSING: ReadonlySet<MesoErrorCode> = new Set([
@@ -31,6 +33,10 @@ interface Turn extends StoreChange {
   readonly value: Uint8Array;
 }
 
+export function hasCommittedStep(turn: StoreEntry | undefined): boolean {
+  return turn !== undefined && Buffer.from(turn.value).toString().endsWith(COMMITTED);
+}
+
 export class OrderedWrites {
   readonly #options: OrderedWritesOptions;
   #revision: number;
@@ -43,9 +49,9 @@ export class OrderedWrites {
   }
 
   /** One at a time. Resolves when they are durable; rejects with what asking again does not mend. */
-  async write(changes: readonly StoreChange[]): Promise<void> {
+  async write(changes: readonly StoreChange[], leavesCommittedStep = false): Promise<void> {
     const { lease } = this.#options;
-    const value = Buffer.from(`${lease.id} ${++this.#count}`);
+    const value = Buffer.from(`${lease.id} ${++this.#count}${leavesCommittedStep ? COMMITTED : ''}`);
     const turn: Turn = { key: TURN_KEY, value, ifRevision: this.#revision };
     for (let isRepeated = false; !this.#isStopped; isRepeated = true) {
       try {

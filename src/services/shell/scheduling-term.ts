@@ -10,7 +10,7 @@ import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
-import type { Lease, StoreClient, StoreEntry } from '../../client/store.js';
+import type { Lease } from '../../client/store.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
@@ -19,10 +19,9 @@ import { Agents } from './agents.js';
 import { Desk } from './desk.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { Framework } from './framework.js';
-import { TURN_KEY } from './ordered-writes.js';
 import { Prober } from './prober.js';
 import type { Services } from './services.js';
-import { StoreWriter } from './store-writer.js';
+import { TermStore, type TermStoreOptions } from './term-store.js';
 
 /** What decides, and what may be read of it. */
 export interface ServicesMachine {
@@ -32,7 +31,7 @@ export interface ServicesMachine {
 }
 
 export interface TermOptions {
-  readonly store: StoreClient;
+  readonly store: TermStoreOptions['store'];
   readonly cluster: Pick<SchedulerClientOptions, 'access' | 'masters'>;
   readonly createCore: () => ServicesMachine;
   readonly clock: Clock;
@@ -63,14 +62,13 @@ export async function runTerm(
   const fail = (error: unknown) => over.abort(error);
 
   const records = new KeptRecords();
-  const entries = await readAll(store, signal);
-  const turn = entries.find(({ key }) => key === TURN_KEY)?.revision ?? 0;
-  const { leftovers, records: kept } = await inTurns(records.decode(entries.filter(({ key }) => key !== TURN_KEY)));
+  const { entries, termStore } = await TermStore.open({ store, lease, clock, signal, onFailure: fail });
+  const { leftovers, records: kept } = await inTurns(records.decode(entries));
   signal.throwIfAborted();
   logger.info({ records: kept.length }, 'this process schedules services');
 
   const machine = createCore();
-  const writer = new StoreWriter({ store, lease, turn, onFailure: fail });
+  const { writer } = termStore;
   const operator = new OperatorClient(cluster);
   const post = (event: ServicesEvent) => loop.post(event);
   const framework = new Framework({
@@ -91,12 +89,13 @@ export async function runTerm(
     ipOf: (id) => agents.ipOf(id),
     post: (results) => post({ kind: 'probed', results }),
   });
-  const desk = new Desk({ machine, listedRoles: () => framework.listedRoles, post });
+  const desk = new Desk({ machine, store: termStore, listedRoles: () => framework.listedRoles, post });
   const loop = new EventLoop({
     core: machine.core,
     clock,
     records,
     writer,
+    answer: (effect) => desk.answer(effect),
     perform: (effect) => performOne(effect, { desk, framework, logger, prober }),
     onFatal: fail,
   });
@@ -110,7 +109,7 @@ export async function runTerm(
     if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
     await framework.learnRoles();
     onReady(desk);
-    await Promise.race([failed, framework.run(frameworkIdIn(kept)), agents.run()]);
+    await Promise.race([failed, framework.run(frameworkIdIn(kept)), agents.run(), termStore.maintain()]);
   } catch (error) {
     if (!options.signal.aborted) throw lease.lost.aborted ? lostLease(error) : error;
   } finally {
@@ -132,10 +131,6 @@ interface Parts {
 
 function performOne(effect: ShellEffect, { desk, framework, logger, prober }: Parts): void {
   switch (effect.kind) {
-    case 'answer':
-    case 'job-answer':
-      desk.answer(effect);
-      return;
     case 'tell':
       desk.tell(effect.event);
       return;
@@ -148,15 +143,6 @@ function performOne(effect: ShellEffect, { desk, framework, logger, prober }: Pa
     default:
       framework.perform(effect);
   }
-}
-
-async function readAll(store: StoreClient, signal: AbortSignal): Promise<readonly StoreEntry[]> {
-  const entries: StoreEntry[] = [];
-  for await (const entry of store.list('')) {
-    signal.throwIfAborted();
-    entries.push(entry);
-  }
-  return entries;
 }
 
 /** What was posted by now has been stepped then. */

@@ -4,13 +4,24 @@ import type { ChangeNote } from '../core/model.js';
 import type { Answer, Change, Told } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobAnswer, JobChange, JobsView } from '../jobs/protocol.js';
+import type { Receipt } from '../store/receipts.js';
 
+/**
+ * Called in the step in which the core accepts a change. If it returns a promise, the write of that step waits for it and includes the receipt.
+ * The promise must not reject and must not wait for the store.
+ */
+export type OnAccepted = () => Promise<Receipt | undefined> | undefined;
+
+/** The views and the answers include changes that are not durable yet. Await `whenDurable` before sending anything derived from them to a client. */
 export interface Services {
   readonly view: ServicesView;
   readonly jobs: JobsView;
-  /** Resolves when the change is safe, not when it is carried out. Rejects with a MesoError when this process loses its office meanwhile. */
-  ask(change: Change, by: ChangeNote): Promise<Answer>;
-  askJobs(change: JobChange): Promise<JobAnswer>;
+  /** Resolves with the core's decision. Rejects with a MesoError if the core never saw the change. */
+  ask(change: Change, by: ChangeNote, onAccepted?: OnAccepted): Promise<Answer>;
+  askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobAnswer>;
+  /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
+  whenDurable(): Promise<boolean>;
+  findReceipt(key: string): Receipt | undefined;
   /** In the order in which things happened. Returns a function that ends it. */
   onTold(listener: (event: Told) => void): () => void;
 }

@@ -1,26 +1,25 @@
 /**
- * Writes what steps of the core want to be durable, one write at a time; what comes meanwhile goes with the next one.
+ * Writes what steps of the core want to be durable, one write at a time. Steps that arrive meanwhile share the next write.
  *
- * Invariants: steps are written in their order, and `then` of a step is called when it and all before it are durable; a step is in one write
- * unless it is larger than the store takes. Ends with the first failure that asking again does not mend.
+ * Invariants: steps are written in order, each entirely or not at all. A step's `then` is called once it and all earlier steps are durable. The writer
+ * stops at the first failure that a retry cannot fix.
  */
 import type { StoreChange } from '../../client/store.js';
+import { WriteSize, writesOf } from '../store/staged-steps.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import { OrderedWrites, type OrderedWritesOptions } from './ordered-writes.js';
 
-/** What the store takes at once, with the key that each write has beside its own. */
-const MAX_CHANGES = 1_023;
-const MAX_BYTES = 511 * 1024;
-/** Of a change, beside its key and value. */
-const OVERHEAD_BYTES = 32;
-
 export interface StoreWriterOptions extends OrderedWritesOptions {
-  /** Called once; nothing is written any more, and no `then` called. */
+  /** Called with everything that is queued for writing. */
+  onQueued?(changes: KeyChanges): void;
+  /** Called once. Nothing is written afterwards, and no `then` is called. */
   onFailure(error: unknown): void;
 }
 
 interface Step {
-  readonly changes: readonly StoreChange[];
+  changes: KeyChanges;
+  /** Set while the step waits for its late changes. */
+  completion?: Promise<void> | undefined;
   readonly then: () => void;
 }
 
@@ -28,6 +27,10 @@ export class StoreWriter {
   readonly #options: StoreWriterOptions;
   readonly #writes: OrderedWrites;
   #steps: Step[] = [];
+  /** The newest step that is not durable yet. */
+  #newest: Step | undefined;
+  /** The results of `whenDurable`, by the step that they wait for. */
+  readonly #barriers = new Map<Step, { readonly promise: Promise<boolean>; resolve(isDurable: boolean): void }>();
   #isWriting = false;
   #isStopped = false;
 
@@ -36,30 +39,59 @@ export class StoreWriter {
     this.#writes = new OrderedWrites(options);
   }
 
-  /** Something that was handed in before is not durable yet. */
+  /** True while an earlier step is not durable yet. */
   get isBusy(): boolean {
     return this.#isWriting;
   }
 
-  write(changes: KeyChanges, then: () => void): void {
+  /** `late`: further changes of the same step, which is not written before they resolve. They must not reject. */
+  write(changes: KeyChanges, then: () => void, late: readonly Promise<KeyChanges>[] = []): void {
     if (this.#isStopped) return;
-    this.#steps.push({ changes: [...changes].map(([key, value]) => ({ key, value })), then });
+    this.#options.onQueued?.(changes);
+    const step: Step = { changes, then };
+    if (late.length > 0) step.completion = this.#complete(step, late);
+    this.#steps.push(step);
+    this.#newest = step;
     if (!this.#isWriting) void this.#run();
+  }
+
+  /** Resolves to true once all steps so far are durable, or to false if the writer stops first. */
+  whenDurable(): Promise<boolean> {
+    const step = this.#newest;
+    if (this.#isStopped || step === undefined) return Promise.resolve(!this.#isStopped);
+    const known = this.#barriers.get(step);
+    if (known !== undefined) return known.promise;
+    let resolve: (isDurable: boolean) => void = () => undefined;
+    const promise = new Promise<boolean>((settle) => {
+      resolve = settle;
+    });
+    this.#barriers.set(step, { promise, resolve });
+    return promise;
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#writes.stop();
     this.#steps = [];
+    for (const { resolve } of this.#barriers.values()) resolve(false);
+    this.#barriers.clear();
+  }
+
+  async #complete(step: Step, late: readonly Promise<KeyChanges>[]): Promise<void> {
+    const more = new Map((await Promise.all(late)).flatMap((changes) => [...changes]));
+    this.#options.onQueued?.(more);
+    step.changes = new Map([...step.changes, ...more]);
+    step.completion = undefined;
   }
 
   async #run(): Promise<void> {
     this.#isWriting = true;
     try {
-      while (this.#steps.length > 0) {
+      for (let [first] = this.#steps; first !== undefined; [first] = this.#steps) {
+        if (first.completion !== undefined) await first.completion;
         const steps = this.#takeSteps();
-        for (const changes of inWrites(merge(steps))) await this.#writes.write(changes);
-        for (const { then } of steps) if (!this.#isStopped) then();
+        for (const write of writesOf(merge(steps))) await this.#writes.write(write.changes, write.leavesCommittedStep);
+        for (const step of steps) if (!this.#isStopped) this.#finish(step);
       }
     } catch (error) {
       if (this.#isStopped) return;
@@ -70,46 +102,24 @@ export class StoreWriter {
     }
   }
 
-  /** As many as fit into one write; one at least. */
+  #finish(step: Step): void {
+    if (this.#newest === step) this.#newest = undefined;
+    this.#barriers.get(step)?.resolve(true);
+    this.#barriers.delete(step);
+    step.then();
+  }
+
+  /** Takes as many complete steps as fit into one write, and at least one. */
   #takeSteps(): readonly Step[] {
-    let count = 0;
-    let size = 0;
-    let bytes = 0;
-    for (const { changes } of this.#steps) {
-      size += changes.length;
-      bytes += bytesOf(changes);
-      if (count > 0 && (size > MAX_CHANGES || bytes > MAX_BYTES)) break;
-      count += 1;
-    }
-    return this.#steps.splice(0, count);
+    const size = new WriteSize();
+    const end = this.#steps.findIndex((step) => step.completion !== undefined || !size.add(merge([step])));
+    return this.#steps.splice(0, end === -1 ? this.#steps.length : Math.max(1, end));
   }
 }
 
-/** The last change of a key counts. */
+/** The last change of a key wins. */
 function merge(steps: readonly Step[]): readonly StoreChange[] {
   const [only] = steps;
-  if (only !== undefined && steps.length === 1) return only.changes;
-  return [...new Map(steps.flatMap(({ changes }) => changes.map((change) => [change.key, change]))).values()];
-}
-
-function* inWrites(changes: readonly StoreChange[]): Generator<readonly StoreChange[]> {
-  let from = 0;
-  let bytes = 0;
-  for (const [at, change] of changes.entries()) {
-    const size = bytesOf([change]);
-    if (at > from && (at - from === MAX_CHANGES || bytes + size > MAX_BYTES)) {
-      yield changes.slice(from, at);
-      from = at;
-      bytes = 0;
-    }
-    bytes += size;
-  }
-  if (from < changes.length) yield changes.slice(from);
-}
-
-function bytesOf(changes: readonly StoreChange[]): number {
-  return changes.reduce(
-    (sum, { key, value }) => sum + Buffer.byteLength(key) + (value?.length ?? 0) + OVERHEAD_BYTES,
-    0,
-  );
+  const merged = only && steps.length === 1 ? only.changes : new Map(steps.flatMap(({ changes }) => [...changes]));
+  return Array.from(merged, ([key, value]) => ({ key, value }));
 }

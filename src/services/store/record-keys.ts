@@ -3,6 +3,13 @@ import { createHash } from 'node:crypto';
 import type { RecordName } from '../core/protocol.js';
 
 export const FRAMEWORK_KEY = 'framework';
+/**
+ * Keys that hold no record of the core. They are below `part/` because an earlier release deletes unreferenced parts, and would fail on any other
+ * key that it does not know. The parts of values have numbers from 0 up.
+ */
+export const STAGED_VALUE_PREFIX = 'part/-1/';
+export const STAGED_DELETIONS_PREFIX = 'part/-2/';
+export const RECEIPT_PREFIX = 'part/-3/';
 /** Keys hold 512 bytes; what stands around an id takes less than the rest. */
 const MAX_ID_BYTES = 400;
 const KEPT_CHARS = 200;

@@ -13,7 +13,7 @@ const put = (id: string): ServicesEffect => ({
   kind: 'put',
   record: { kind: 'group', group: { id, dependencies: [], enforceRole: false, version: '' } },
 });
-const answer = (id: number): ServicesEffect => ({ type: 'afterPersist', kind: 'answer', id, answer: { type: 'done' } });
+const kill = (id: number): ServicesEffect => ({ type: 'afterPersist', kind: 'kill', taskId: String(id) });
 const log = (message: string): ServicesEffect => ({ type: 'now', kind: 'log', level: 'info', message, fields: {} });
 const request = (id: number): ServicesEvent => ({
   kind: 'request',
@@ -58,8 +58,9 @@ function run(script: (events: readonly ServicesEvent[]) => readonly ServicesEffe
     clock: systemClock,
     records: new KeptRecords(),
     writer,
+    answer: () => undefined,
     perform: (effect: ShellEffect) => {
-      if (effect.kind === 'answer') done.push(effect.id);
+      if (effect.kind === 'kill') done.push(Number(effect.taskId));
       if (effect.kind === 'log') done.push(effect.message);
     },
     onFatal: (error) => failures.push(error),
@@ -71,12 +72,12 @@ function run(script: (events: readonly ServicesEvent[]) => readonly ServicesEffe
 describe('the event loop of services', () => {
   test('does at once what waits for nothing, and the rest when the store has it', async () => {
     const store = new SlowStore();
-    const { done, loop } = run(() => [put('/a'), answer(1), log('now')], store);
+    const { done, loop } = run(() => [put('/a'), kill(1), log('now')], store);
     loop.post(request(1));
     await until('a write', () => store.writes.length === 1);
     expect(done).toEqual(['now']);
     store.writes[0]?.end();
-    await until('the answer', () => done.length === 2);
+    await until('the kill', () => done.length === 2);
     expect(done).toEqual(['now', 1]);
   });
 
@@ -85,7 +86,7 @@ describe('the event loop of services', () => {
     const { done, loop } = run(
       (events) =>
         events.flatMap((event) =>
-          event.kind === 'request' ? [...(event.id === 1 ? [put('/a')] : []), answer(event.id)] : [],
+          event.kind === 'request' ? [...(event.id === 1 ? [put('/a')] : []), kill(event.id)] : [],
         ),
       store,
     );
@@ -95,7 +96,7 @@ describe('the event loop of services', () => {
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
     expect(done).toEqual([]);
     store.writes[0]?.end();
-    await until('both answers', () => done.length === 2);
+    await until('both kills', () => done.length === 2);
     expect(done).toEqual([1, 2]);
   });
 
@@ -104,7 +105,7 @@ describe('the event loop of services', () => {
     const { done, loop } = run(
       (events) =>
         events.flatMap((event) =>
-          event.kind === 'request' ? [put(event.id === 1 ? '/a' : '/b'), answer(event.id)] : [],
+          event.kind === 'request' ? [put(event.id === 1 ? '/a' : '/b'), kill(event.id)] : [],
         ),
       store,
     );
@@ -117,12 +118,12 @@ describe('the event loop of services', () => {
     await until('the second write', () => store.writes.length === 2);
     expect(store.writes[1]?.changes.map(({ key }) => key)).toEqual(['group/b']);
     store.writes[1]?.end();
-    await until('all answers', () => done.length === 3);
+    await until('all kills', () => done.length === 3);
   });
 
   test('asks again while nobody leads the masters, and gives up where it is refused', async () => {
     const store = new SlowStore();
-    const { done, failures, loop } = run(() => [put('/a'), answer(1)], store);
+    const { done, failures, loop } = run(() => [put('/a'), kill(1)], store);
     loop.post(request(1));
     await until('a write', () => store.writes.length === 1);
     store.writes[0]?.end(new MesoError('NO_LEADER', 'an election'));
@@ -133,17 +134,19 @@ describe('the event loop of services', () => {
     expect(done).toEqual([]);
   });
 
-  test('cuts a step that is larger than the store takes, and answers when all of it is there', async () => {
+  test('stages a step that is too large for one write, and waits until all of it is applied', async () => {
     const store = new SlowStore();
     const step = Array.from({ length: 2_500 }, (_, at) => put(`/group${at}`));
-    const { done, loop } = run(() => [...step, answer(1)], store);
+    const { done, loop } = run(() => [...step, kill(1)], store);
     loop.post(request(1));
-    for (const at of [0, 1, 2]) {
+    for (const at of [0, 1, 2, 3, 4, 5, 6, 7]) {
       await until(`write ${at}`, () => store.writes.length === at + 1);
       expect(done).toEqual([]);
       store.writes[at]?.end();
     }
-    await until('the answer', () => done.length === 1);
-    expect(store.writes.map(({ changes }) => changes.length)).toEqual([1_023, 1_023, 454]);
+    await until('the kill', () => done.length === 1);
+    expect(store.writes.map(({ changes }) => changes.length)).toEqual([
+      1_023, 1_023, 454, 1_022, 1_022, 1_022, 1_022, 912,
+    ]);
   });
 });

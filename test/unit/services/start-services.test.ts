@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { Logger } from '../../../src/base/system/logger.js';
-import type { StoreClient } from '../../../src/client/store.js';
+import type { Store } from '../../../src/client/store.js';
 import { type ServicesOptions, startServices } from '../../../src/services/main.js';
 
 /** Nobody schedules: the port is all there is. */
@@ -9,7 +9,7 @@ const store = {
   lease: (_name: string, { signal }: { readonly signal?: AbortSignal }) =>
     new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason))),
   holderOf: () => Promise.resolve(undefined),
-} as unknown as StoreClient;
+} as unknown as Store;
 
 function start(over: Pick<ServicesOptions, 'isPortWanted' | 'port'>) {
   const messages: string[] = [];

@@ -229,13 +229,13 @@ export function specOf(
 }
 
 export async function askFor(
-  { services }: ApiRequest,
+  { onAccepted, services }: ApiRequest,
   change: JobChange,
   status = 200,
   write: (answer: JobAnswer) => Reply = (answer) => writeAnswer(answer, status),
 ): Promise<Reply> {
   try {
-    const answer = await services.askJobs(change);
+    const answer = await services.askJobs(change, onAccepted);
     if (answer.type === 'unknown') return new Refusal(404, `${answer.what} not found`);
     return answer.type === 'refused' ? new Refusal(answer.status, answer.message) : write(answer);
   } catch (error) {

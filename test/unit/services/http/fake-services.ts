@@ -98,6 +98,14 @@ export class FakeServices implements Services {
     return change.type === 'run-job' ? { type: 'run', run: this.startRun(job) } : { type: 'done' };
   }
 
+  whenDurable(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  findReceipt(): undefined {
+    return undefined;
+  }
+
   /** Newest first, as jobs keep them. */
   startRun({ spec }: Job, more: Partial<Run> = {}): Run {
     const runs = this.runs.get(spec.id) ?? [];

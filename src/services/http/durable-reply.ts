@@ -1,0 +1,106 @@
+/**
+ * Runs a route so that its reply stays true if another process takes over.
+ *
+ * Invariants: a reply leaves only after everything that the route could have seen is stored. A change that may have been stored is answered with 504,
+ * never with a refusal. The reply to a request with an idempotency key is stored atomically with its change, and a repetition gets that reply.
+ */
+import { createHash } from 'node:crypto';
+import { isRejection } from '../../base/rejection.js';
+import { joinParts } from '../../http/body-parts.js';
+import type { Exchange } from '../../http/exchange.js';
+import type { OnAccepted, Services } from '../shell/services.js';
+import type { Receipt } from '../store/receipts.js';
+import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from './idempotency-headers.js';
+import { Refusal, type Reply } from './reply.js';
+
+export interface DurableRequest {
+  readonly exchange: Exchange;
+  readonly method: string;
+  readonly services: Services;
+  /** Set here. The route passes it on with its change. */
+  onAccepted: OnAccepted | undefined;
+  /** The route must be able to read the body again. */
+  readBody(): ReturnType<Exchange['readBody']>;
+}
+
+/** Returns undefined if the route has sent its own response, such as a stream. */
+type Route = () => Reply | Promise<Reply | undefined> | undefined;
+type RequestIdentity = Pick<Receipt, 'fingerprint' | 'key'>;
+
+const MAX_KEY_CHARS = 255;
+const BAD_KEY = new Refusal(400, `The ${IDEMPOTENCY_KEY} header must have 1 to ${MAX_KEY_CHARS} characters`);
+const REUSED_KEY = new Refusal(
+  422,
+  `This ${IDEMPOTENCY_KEY} was already used for a different request. Use a new key for each change`,
+);
+const NOT_APPLIED = new Refusal(
+  503,
+  'The scheduler lost contact with the masters. This request changed nothing; try again',
+  {},
+  { 'Retry-After': '1' },
+);
+const OUTCOME_UNKNOWN = new Refusal(
+  504,
+  `The scheduler lost contact with the masters while it stored this change, so the change may or may not take effect. Check the current state, or repeat the request if it had an ${IDEMPOTENCY_KEY}`,
+);
+
+/** The requests with a key that each scheduling term is handling now. */
+const inFlight = new WeakMap<Services, Map<string, Promise<unknown>>>();
+
+export async function durableReply(request: DurableRequest, route: Route): Promise<Reply | undefined> {
+  const key = request.exchange.header(IDEMPOTENCY_KEY.toLowerCase());
+  if (key === undefined) return run(request, route);
+  const reply = await (request.method === 'GET' ? run(request, route) : runOnce(request, route, key));
+  return reply && { ...reply, headers: { [IDEMPOTENCY_STATUS]: 'supported', ...reply.headers } };
+}
+
+async function runOnce(request: DurableRequest, route: Route, givenKey: string): Promise<Reply | undefined> {
+  if (givenKey === '' || givenKey.length > MAX_KEY_CHARS) return BAD_KEY;
+  const { exchange, method, services } = request;
+  const body = await request.readBody();
+  // The route reports an unreadable body, unless it needs none.
+  const fingerprint = digest([method, exchange.originalTarget], isRejection(body) ? undefined : body);
+  const key = digest([exchange.caller.principal ?? '', givenKey]);
+  const running = inFlight.get(services) ?? new Map<string, Promise<unknown>>();
+  inFlight.set(services, running);
+  while (running.has(key)) await running.get(key);
+  const receipt = services.findReceipt(key);
+  if (receipt !== undefined) return receipt.fingerprint === fingerprint ? replay(services, receipt) : REUSED_KEY;
+  const reply = run(request, route, { fingerprint, key });
+  const release = () => running.delete(key);
+  running.set(key, reply.then(release, release));
+  return reply;
+}
+
+async function run(request: DurableRequest, route: Route, identity?: RequestIdentity): Promise<Reply | undefined> {
+  let isAccepted = false;
+  request.onAccepted = () => {
+    isAccepted = true;
+    return (
+      identity &&
+      routed.then(
+        (reply) => reply && receiptOf(identity, reply),
+        // The change is made although the route failed. A repetition must not make it again.
+        () => receiptOf(identity, { status: 500 }),
+      )
+    );
+  };
+  const routed = Promise.resolve().then(route);
+  const reply = await routed;
+  if (reply === undefined || (await request.services.whenDurable())) return reply;
+  return isAccepted ? OUTCOME_UNKNOWN : NOT_APPLIED;
+}
+
+async function replay(services: Services, { body, contentType, headers, status }: Receipt): Promise<Reply> {
+  if (!(await services.whenDurable())) return OUTCOME_UNKNOWN;
+  return { status, body, contentType, headers: { ...headers, [IDEMPOTENCY_STATUS]: 'replayed' } };
+}
+
+function receiptOf(identity: RequestIdentity, { body, contentType, headers, status }: Reply): Receipt {
+  const text = typeof body === 'object' ? joinParts(body).toString('utf8') : body;
+  return { ...identity, status, headers, contentType, body: text };
+}
+
+function digest(texts: readonly string[], bytes: Uint8Array = new Uint8Array()): string {
+  return createHash('sha256').update(JSON.stringify(texts)).update(bytes).digest('base64url');
+}

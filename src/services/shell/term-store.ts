@@ -1,0 +1,113 @@
+/** The masters' store as one scheduling term uses it: what earlier terms left, the writer, the free space and the receipts of requests. */
+import type { Clock } from '../../base/clock.js';
+import { pause } from '../../client/back-off.js';
+import type { Lease, Store, StoreEntry } from '../../client/store.js';
+import { type Receipt, Receipts } from '../store/receipts.js';
+import { RECEIPT_PREFIX } from '../store/record-keys.js';
+import { isStaged, recover } from '../store/staged-steps.js';
+import { StoreSpace } from '../store/store-space.js';
+import type { KeyChanges } from '../store/value-parts.js';
+import { hasCommittedStep, OrderedWrites, TURN_KEY } from './ordered-writes.js';
+import { StoreWriter } from './store-writer.js';
+
+export interface TermStoreOptions {
+  readonly store: Pick<Store, 'capacity' | 'list' | 'read' | 'write'>;
+  readonly lease: Lease;
+  readonly clock: Clock;
+  /** Aborted when the term ends. */
+  readonly signal: AbortSignal;
+  onFailure(error: unknown): void;
+}
+
+/** How often the capacity is read again and receipts expire. Other frameworks share the store, and another leader may have another limit. */
+const MAINTENANCE_MS = 5_000;
+
+export class TermStore {
+  readonly writer: StoreWriter;
+  readonly space = new StoreSpace();
+  readonly #options: TermStoreOptions;
+  readonly #receipts: Receipts;
+
+  /** `entries`: the keys that hold records of the core. */
+  static async open(
+    options: TermStoreOptions,
+  ): Promise<{ readonly termStore: TermStore; readonly entries: readonly StoreEntry[] }> {
+    const all = await readRecovered(options);
+    const termStore = new TermStore(options, all);
+    await termStore.#readCapacity();
+    return { termStore, entries: all.filter((entry) => entry.key !== TURN_KEY && !isReceipt(entry)) };
+  }
+
+  private constructor(options: TermStoreOptions, entries: readonly StoreEntry[]) {
+    this.#options = options;
+    this.space.record(new Map(entries.map(({ key, value }) => [key, value])));
+    const receipts = entries.filter(isReceipt).sort((a, b) => a.revision - b.revision);
+    this.#receipts = new Receipts(receipts, this.#nowMs);
+    const turn = turnIn(entries)?.revision ?? 0;
+    this.writer = new StoreWriter({ ...options, turn, onQueued: (changes) => this.space.record(changes) });
+  }
+
+  /** Also false once the lease has run out: a process that was suspended must not answer from what it knew before. */
+  whenDurable(): Promise<boolean> {
+    return this.#options.lease.lost.aborted ? Promise.resolve(false) : this.writer.whenDurable();
+  }
+
+  findReceipt(key: string): Receipt | undefined {
+    return this.#receipts.find(key);
+  }
+
+  /** Returns what to write together with the change. */
+  addReceipt(receipt: Receipt): KeyChanges {
+    return this.#receipts.add(receipt, this.space.receiptBudgetBytes, this.#nowMs);
+  }
+
+  /** Runs until the term ends. Never rejects. */
+  async maintain(): Promise<void> {
+    const { signal } = this.#options;
+    for (await pause(MAINTENANCE_MS, signal); !signal.aborted; await pause(MAINTENANCE_MS, signal)) {
+      const expired = this.#receipts.expire(this.#nowMs);
+      if (expired.size > 0) this.writer.write(expired, () => undefined);
+      // During an election the last known capacity stays in force.
+      await this.#readCapacity().catch(() => undefined);
+    }
+  }
+
+  async #readCapacity(): Promise<void> {
+    this.space.capacity = (await this.#options.store.capacity()) ?? this.space.capacity;
+  }
+
+  get #nowMs(): number {
+    return this.#options.clock.now().monotonicMs;
+  }
+}
+
+/** Reads all keys, after completing or discarding a step that the previous scheduler left in the middle. */
+async function readRecovered(options: TermStoreOptions): Promise<readonly StoreEntry[]> {
+  const entries = await readAll(options);
+  const staged = entries.filter(isStaged);
+  if (staged.length === 0) return entries;
+  const turn = turnIn(entries);
+  const writes = new OrderedWrites({ ...options, turn: turn?.revision ?? 0 });
+  for (const { changes, leavesCommittedStep } of recover(staged, hasCommittedStep(turn))) {
+    options.signal.throwIfAborted();
+    await writes.write(changes, leavesCommittedStep);
+  }
+  return readAll(options);
+}
+
+async function readAll({ signal, store }: TermStoreOptions): Promise<readonly StoreEntry[]> {
+  const entries: StoreEntry[] = [];
+  for await (const entry of store.list('')) {
+    signal.throwIfAborted();
+    entries.push(entry);
+  }
+  return entries;
+}
+
+function turnIn(entries: readonly StoreEntry[]): StoreEntry | undefined {
+  return entries.find(({ key }) => key === TURN_KEY);
+}
+
+function isReceipt({ key }: StoreEntry): boolean {
+  return key.startsWith(RECEIPT_PREFIX);
+}

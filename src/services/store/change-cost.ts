@@ -1,0 +1,52 @@
+/** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
+import { isSame } from '../core/configuration.js';
+import type { Change } from '../core/protocol.js';
+import type { ServicesView } from '../core/view.js';
+import type { JobChange, JobsView } from '../jobs/protocol.js';
+import { giveServicePorts } from '../placement/service-ports.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { encodeValue } from './codec.js';
+import type { Cost } from './store-space.js';
+
+const FREE: Cost = { bytes: 0, keys: 0 };
+/** What a record holds in addition to a definition: its key, versions, the rollout and its part of a deployment. */
+const RECORD_BYTES = 512;
+/** Instances are deflated together, and they are nearly equal. */
+const INSTANCE_BYTES = 100;
+/** The app, its history and the first page of its instances. */
+const KEYS_OF_AN_APP = 3;
+/** The job and its history. */
+const KEYS_OF_A_JOB = 2;
+
+export function costOfChange(change: Change, view: Pick<ServicesView, 'apps' | 'groups'>): Cost {
+  if (change.type !== 'apps') return FREE;
+  const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
+  return [
+    ...change.apps.map(({ id, spec }) => (spec === null ? FREE : costOfApp(spec, view.apps.get(id)?.spec))),
+    ...newGroups.map((group) => ({ bytes: sizeOf(group), keys: 1 })),
+  ].reduce((sum, cost) => ({ bytes: sum.bytes + cost.bytes, keys: sum.keys + cost.keys }), FREE);
+}
+
+export function costOfJobChange(change: JobChange, { jobs }: Pick<JobsView, 'jobs'>): Cost {
+  if (change.type === 'put-job') {
+    const before = jobs.get(change.spec.id)?.spec;
+    if (before === undefined) return { bytes: sizeOf(change.spec), keys: KEYS_OF_A_JOB };
+    return { bytes: Math.max(0, sizeOf(change.spec) - sizeOf(before)), keys: 0 };
+  }
+  if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
+  // A run has its own copy of the definition.
+  return { bytes: sizeOf([change, jobs.get(change.jobId)?.spec]), keys: 1 };
+}
+
+function costOfApp(spec: AppSpec, before: AppSpec | undefined): Cost {
+  const instanceBytes = Math.max(0, spec.instances - (before?.instances ?? 0)) * INSTANCE_BYTES;
+  if (before === undefined) return { bytes: sizeOf(spec) + instanceBytes, keys: KEYS_OF_AN_APP };
+  const withPorts = giveServicePorts({ ...spec, instances: before.instances }, before, new Set(), { next: () => 0 });
+  if (isSame(withPorts, before)) return { bytes: instanceBytes, keys: 0 };
+  // The old definition moves to the history, and the deployment keeps a second copy until it ends.
+  return { bytes: sizeOf(spec) + sizeOf(before) + instanceBytes, keys: 0 };
+}
+
+function sizeOf(definition: unknown): number {
+  return encodeValue(definition).length + RECORD_BYTES;
+}
