@@ -44,7 +44,8 @@ export function withServices<T>(
       ));
     const lookAgain =
       given === undefined ? (signal: AbortSignal) => lookForServices(cluster.client, signal) : undefined;
-    const services = new ServicesClient({ address, access: cluster.access, message, lookAgain });
+    const waitsForTakeover = given === undefined;
+    const services = new ServicesClient({ address, access: cluster.access, message, lookAgain, waitsForTakeover });
     return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });
   });
 }

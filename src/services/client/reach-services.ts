@@ -16,5 +16,5 @@ export async function reachServices(
   signal: AbortSignal,
 ): Promise<ServicesClient | undefined> {
   const address = await lookForServices(client, signal);
-  return address && new ServicesClient({ address, access });
+  return address && new ServicesClient({ address, access, lookAgain: (again) => lookForServices(client, again) });
 }

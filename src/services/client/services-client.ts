@@ -3,19 +3,12 @@
  * says what to do.
  */
 import { MesoError } from '../../base/error.js';
-import { type Access, accessTo } from '../../client/access.js';
-import {
-  ConnectionFailure,
-  type HttpRequest,
-  type HttpResponse,
-  readBody,
-  sendRequest,
-} from '../../client/http-request.js';
-import { type Address, formatAddress } from '../../net/address.js';
-import { MESSAGE_HEADER, writeMessage } from '../http/change-message.js';
+import type { HttpResponse } from '../../client/http-request.js';
+import type { Address } from '../../net/address.js';
 import type { AppHistory, AppReport, FirstApps, JobReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { GroupNote } from '../spec/read-group.js';
+import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 import { errorOfServices } from './services-error.js';
 
 export interface Deployed {
@@ -35,41 +28,28 @@ export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
 /** What one may do to the schedules of a job. */
 export type ScheduleStep = 'suspend' | 'resume';
 
-export interface ServicesClientOptions {
-  readonly address: Address;
-  readonly access?: Access | undefined;
-  /** Why it changes apps: kept in their histories. */
-  readonly message?: string | undefined;
-  /** Who schedules now; asked before each request as long as nobody answers at the address. */
-  readonly lookAgain?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
+export interface ChangeAppOptions {
+  readonly force: boolean;
+  /** The version that the change was worked out from. The change is refused if the app has another one by now. */
+  readonly version?: string | undefined;
+  /** Keep the current instance count when going back to an earlier version. */
+  readonly keepInstances?: boolean | undefined;
 }
 
-type Request = Pick<HttpRequest, 'path' | 'method'> & {
-  /** Sent as JSON. */
-  readonly json?: unknown;
-  readonly headers?: Readonly<Record<string, string>> | undefined;
-};
-
-const CONNECT_MS = 3_000;
-const ANSWER_MS = 30_000;
-const MAX_BYTES = 256 * 2 ** 20;
 /** The stream says something each five seconds. */
 const SILENCE_MS = 20_000;
 /** An event is a line; none of them is longer. */
 const MAX_EVENT_CHARS = 2 ** 24;
 
 export class ServicesClient {
-  readonly #options: ServicesClientOptions;
-  #address: Address;
-  #isLost = false;
+  readonly #connection: SchedulerConnection;
 
-  constructor(options: ServicesClientOptions) {
-    this.#options = options;
-    this.#address = options.address;
+  constructor(options: SchedulerConnectionOptions) {
+    this.#connection = new SchedulerConnection(options);
   }
 
   get address(): string {
-    return formatAddress(this.#address);
+    return this.#connection.address;
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
@@ -115,15 +95,16 @@ export class ServicesClient {
     return deployments[0]?.id ?? '';
   }
 
-  /** Only what `change` names. `version`: that the change was worked out from; refused where it is another by now. */
+  /** Changes only what `change` names. */
   changeApp(
     id: string,
     change: object,
-    { force, version }: { readonly force: boolean; readonly version?: string | undefined },
+    { force, keepInstances, version }: ChangeAppOptions,
     signal: AbortSignal,
   ): Promise<Deployed> {
     const headers = version === undefined ? {} : { 'If-Match': `"${version}"` };
-    return this.#change({ path: `/v2/apps${pathOf(id)}?force=${force}`, method: 'PUT', json: change, headers }, signal);
+    const path = `/v2/apps${pathOf(id)}?force=${force}${keepInstances === true ? '&keepInstances=true' : ''}`;
+    return this.#change({ path, method: 'PUT', json: change, headers }, signal);
   }
 
   restartApp(id: string, force: boolean, signal: AbortSignal): Promise<Deployed> {
@@ -131,8 +112,8 @@ export class ServicesClient {
   }
 
   /** REFUSED where nothing is under way that it fits. */
-  async steerRollout(id: string, action: RolloutStep, signal: AbortSignal): Promise<void> {
-    await this.#ask({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
+  steerRollout(id: string, action: RolloutStep, signal: AbortSignal): Promise<Partial<Deployed>> {
+    return this.#change({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
   }
 
   /** Of which the tasks are; undefined: it has not subscribed yet. */
@@ -233,17 +214,17 @@ export class ServicesClient {
   /** The process that does not schedule names the one that does. */
   async #openEvents(signal: AbortSignal): Promise<HttpResponse> {
     const request = { path: '/mesoctl/v1/events', headers: { Accept: 'text/event-stream' } };
-    const first = await this.#send(request, signal);
+    const first = await this.#connection.send(request, signal);
     if (first.status === 200) return first;
     const target = first.status === 302 ? addressOf(first.headers.location) : undefined;
     if (target === undefined) throw await errorOfServices(first, 'the stream of events');
     first.body.destroy();
-    const second = await this.#send(request, signal, target);
+    const second = await this.#connection.send(request, signal, target);
     if (second.status === 200) return second;
     throw await errorOfServices(second, 'the stream of events');
   }
 
-  async #change(request: Request, signal: AbortSignal): Promise<Deployed> {
+  async #change(request: SchedulerRequest, signal: AbortSignal): Promise<Deployed> {
     return (await this.#ask(request, signal)) as Deployed;
   }
 
@@ -257,65 +238,8 @@ export class ServicesClient {
     }
   }
 
-  async #ask(request: Request, signal: AbortSignal): Promise<unknown> {
-    const response = await this.#send(request, signal);
-    if (response.status >= 300) throw await errorOfServices(response, `${request.method ?? ''} ${request.path}`.trim());
-    const text = (await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: ANSWER_MS })).toString('utf8');
-    try {
-      return JSON.parse(text);
-    } catch (cause) {
-      throw new MesoError('PROTOCOL', `${this.address} answered with something that is no JSON`, { cause });
-    }
-  }
-
-  /** Who takes over has another address, and the old one may never answer again. */
-  async #currentAddress(signal: AbortSignal): Promise<Address> {
-    // The masters may be electing a leader: the request fails once more, and the next one asks again.
-    const found = this.#isLost ? await this.#options.lookAgain?.(signal).catch(() => undefined) : undefined;
-    if (found === undefined) return this.#address;
-    this.#isLost = false;
-    this.#address = found;
-    return found;
-  }
-
-  async #send({ json, ...request }: Request, signal: AbortSignal, target?: Address): Promise<HttpResponse> {
-    const address = target ?? (await this.#currentAddress(signal));
-    const isChange = json !== undefined || request.method !== undefined;
-    const { message } = this.#options;
-    try {
-      return await sendRequest({
-        ...request,
-        address,
-        headers: {
-          Accept: 'application/json',
-          'Mesoctl-Pods': 'as-apps',
-          ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
-          ...(isChange && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
-          ...request.headers,
-        },
-        // Bytes: with a text Node would encode the headers as it does the text.
-        body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
-        connectTimeoutMs: CONNECT_MS,
-        responseTimeoutMs: ANSWER_MS,
-        signal,
-        access: accessTo('master', this.#options.access),
-      });
-    } catch (error) {
-      if (!(error instanceof ConnectionFailure)) throw error;
-      this.#isLost = true;
-      if (isChange && error.maybeSeen)
-        throw new MesoError(
-          'OUTCOME_UNKNOWN',
-          `${formatAddress(address)} was lost (${error.reason}): the change may or may not have happened`,
-          {
-            cause: error,
-            suggestions: [/^\/(mesoctl\/)?v1\/jobs\//.test(request.path) ? 'mesoctl job list' : 'mesoctl app list'],
-          },
-        );
-      throw new MesoError('NO_LEADER', `services do not answer at ${formatAddress(address)}: ${error.reason}`, {
-        cause: error,
-      });
-    }
+  #ask(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    return this.#connection.ask(request, signal);
   }
 }
 

@@ -17,7 +17,11 @@ const CODES: Readonly<Record<number, MesoErrorCode>> = {
   429: 'OVERLOADED',
   502: 'NO_LEADER',
   503: 'NO_LEADER',
+  504: 'NO_LEADER',
 };
+
+/** The words in which earlier releases report an unknown outcome, with status 502 or 503. */
+const UNKNOWN_IN_EARLIER_RELEASES = /look at what became of the change|a change may have been made or not/;
 
 /** Where the answer does not say which app. */
 const UNNAMED = 'one of these apps';
@@ -53,6 +57,11 @@ export async function errorOfServices(response: HttpResponse, what: string): Pro
   const faults = faultsOf(refused.details);
   const message = faults.length > 0 ? faults.join('\n') : String(refused.message ?? `${what}: HTTP status ${status}`);
   return new MesoError(code, message, { details, suggestions: status === 403 ? ['mesoctl whoami'] : [] });
+}
+
+/** Whether a change may have been applied although it was answered with this error of `errorOfServices`. */
+export function isOutcomeUnknown({ details: { status }, message }: MesoError): boolean {
+  return status === 500 || status === 504 || (Number(status) > 500 && UNKNOWN_IN_EARLIER_RELEASES.test(message));
 }
 
 function refusedOf(text: string): Refused {

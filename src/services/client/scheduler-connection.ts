@@ -1,0 +1,217 @@
+/** Sends HTTP requests to whichever process schedules now. It follows a takeover, and repeats a change under one idempotency key. */
+import { MesoError } from '../../base/error.js';
+import { randomUuid } from '../../base/system/random.js';
+import { type Access, accessTo } from '../../client/access.js';
+import { pause } from '../../client/back-off.js';
+import {
+  ConnectionFailure,
+  type HttpRequest,
+  type HttpResponse,
+  readBody,
+  sendRequest,
+} from '../../client/http-request.js';
+import { type Address, formatAddress } from '../../net/address.js';
+import { MESSAGE_HEADER, writeMessage } from '../http/change-message.js';
+import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from '../http/idempotency-headers.js';
+import { isTimeout, withRetries } from './retries.js';
+import { errorOfServices, isOutcomeUnknown } from './services-error.js';
+
+export interface SchedulerConnectionOptions {
+  readonly address: Address;
+  readonly access?: Access | undefined;
+  /** The reason for the changes, which is kept in the histories of the apps. */
+  readonly message?: string | undefined;
+  /** Asks the masters who schedules now. Called after a failure, and periodically while an answer is late. */
+  readonly lookAgain?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
+  /** Retry while no scheduler can be reached. A change with an unknown outcome is retried in any case. */
+  readonly waitsForTakeover?: boolean | undefined;
+}
+
+export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
+  /** Sent as JSON. */
+  readonly json?: unknown;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+};
+
+const CONNECT_MS = 3_000;
+const ANSWER_MS = 30_000;
+const MAX_BYTES = 256 * 2 ** 20;
+/** An election and a takeover together take about 10 s. This is below the default `--timeout` of commands. */
+const TAKEOVER_MS = 25_000;
+/** While an answer is late, the masters are asked this often whether another process has taken over. */
+const LOOK_AGAIN_MS = 2_000;
+const TAKEN_OVER = 'another process has taken over';
+const STATUS_HEADER = IDEMPOTENCY_STATUS.toLowerCase();
+
+export class SchedulerConnection {
+  readonly #options: SchedulerConnectionOptions;
+  #address: Address;
+  #isLost = false;
+  /** Whether the current scheduler honours idempotency keys. Undefined until it has answered. */
+  #honoursKeys: boolean | undefined;
+  /** The errors that come from an answer for which the scheduler had looked up the key. */
+  readonly #finalErrors = new WeakSet<MesoError>();
+
+  constructor(options: SchedulerConnectionOptions) {
+    this.#options = options;
+    this.#address = options.address;
+  }
+
+  get address(): string {
+    return formatAddress(this.#address);
+  }
+
+  /** Resolves with the JSON of a successful answer. Rejects with OUTCOME_UNKNOWN if a change may have been applied. */
+  ask(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY]: randomUuid() } };
+    return withRetries({
+      send: () => this.#askOnce(keyed, signal),
+      honoursKeys: isChange(request) ? () => this.#probe(signal) : undefined,
+      isFinal: (error) => this.#finalErrors.has(error),
+      unreachableMs: this.#options.waitsForTakeover === true ? TAKEOVER_MS : 0,
+      unknownMs: TAKEOVER_MS,
+      signal,
+    });
+  }
+
+  /** Makes one attempt, and resolves with the head of the answer whatever its status. */
+  async send(request: SchedulerRequest, signal: AbortSignal, target?: Address): Promise<HttpResponse> {
+    const address = target ?? (await this.#currentAddress(signal));
+    const abandon = new AbortController();
+    // `sendRequest` reports whether a change had left when this kind of error aborts it.
+    const onAbort = () => {
+      const { reason } = signal;
+      const isForeignTimeout = isTimeout(reason) && !(reason instanceof MesoError) && isChange(request);
+      abandon.abort(isForeignTimeout ? new MesoError('TIMEOUT', 'the answer did not come in time') : reason);
+    };
+    signal.throwIfAborted();
+    signal.addEventListener('abort', onAbort, { once: true });
+    void this.#abandonOnTakeover(address, abandon);
+    try {
+      return await sendRequest({ ...this.#httpRequestOf(request), address, signal: abandon.signal });
+    } catch (error) {
+      const isAbandoned = error === abandon.signal.reason && !signal.aborted;
+      throw this.#errorOf(isAbandoned ? new ConnectionFailure(address, TAKEN_OVER, false) : error, request);
+    } finally {
+      signal.removeEventListener('abort', onAbort);
+      abandon.abort();
+    }
+  }
+
+  async #askOnce(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    const response = await this.send(request, signal);
+    this.#note(response);
+    if (response.status >= 300) throw await this.#refusalOf(response, request);
+    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: ANSWER_MS }).catch((error: unknown) => {
+      throw this.#errorOf(error, request);
+    });
+    // A reply that was too large to store is replayed without its body.
+    if (body.length === 0 && response.headers[STATUS_HEADER] === 'replayed')
+      throw this.#final(outcomeUnknown('the change was applied, but its answer was lost in a takeover', request));
+    try {
+      return JSON.parse(body.toString('utf8'));
+    } catch (cause) {
+      throw new MesoError('PROTOCOL', `${this.address} answered with something that is no JSON`, { cause });
+    }
+  }
+
+  /** Asking first also keeps a change from being sent to a scheduler that is already gone. */
+  async #probe(signal: AbortSignal): Promise<boolean> {
+    if (this.#honoursKeys !== undefined) return this.#honoursKeys;
+    const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY]: randomUuid() } };
+    const response = await this.send(request, signal);
+    this.#note(response);
+    if (response.status >= 500) throw await this.#refusalOf(response, request);
+    response.body.resume();
+    return STATUS_HEADER in response.headers;
+  }
+
+  #note({ headers, status }: HttpResponse): void {
+    if (status >= 500) this.#lose();
+    else this.#honoursKeys = STATUS_HEADER in headers;
+  }
+
+  #lose(): void {
+    this.#isLost = true;
+    this.#honoursKeys = undefined;
+  }
+
+  async #refusalOf(response: HttpResponse, request: SchedulerRequest): Promise<MesoError> {
+    const error = await errorOfServices(response, `${request.method ?? ''} ${request.path}`.trim());
+    if (isChange(request) && isOutcomeUnknown(error))
+      return outcomeUnknown(
+        `${this.address} could not confirm the change: it may or may not have happened`,
+        request,
+        error,
+      );
+    return response.status < 500 && STATUS_HEADER in response.headers ? this.#final(error) : error;
+  }
+
+  #final(error: MesoError): MesoError {
+    this.#finalErrors.add(error);
+    return error;
+  }
+
+  #errorOf(error: unknown, request: SchedulerRequest): unknown {
+    if (!(error instanceof ConnectionFailure)) return error;
+    this.#lose();
+    const { maybeSeen, reason } = error;
+    const address = formatAddress(error.address);
+    return isChange(request) && maybeSeen
+      ? outcomeUnknown(`${address} was lost (${reason}): the change may or may not have happened`, request, error)
+      : new MesoError('NO_LEADER', `services do not answer at ${address}: ${reason}`, { cause: error });
+  }
+
+  /** Who takes over has another address, and the old one may never answer again. */
+  async #currentAddress(signal: AbortSignal): Promise<Address> {
+    // The masters may be electing a leader: the request fails once more, and the next one asks again.
+    const found = this.#isLost ? await this.#options.lookAgain?.(signal).catch(() => undefined) : undefined;
+    if (found === undefined) return this.#address;
+    this.#isLost = false;
+    this.#address = found;
+    return found;
+  }
+
+  /** A scheduler that is cut off may accept a connection and then stay silent. */
+  async #abandonOnTakeover(address: Address, abandon: AbortController): Promise<void> {
+    const { lookAgain } = this.#options;
+    const { signal } = abandon;
+    if (lookAgain === undefined) return;
+    for (await pause(LOOK_AGAIN_MS, signal); !signal.aborted; await pause(LOOK_AGAIN_MS, signal)) {
+      const found = await lookAgain(signal).catch(() => undefined);
+      if (found !== undefined && formatAddress(found) !== formatAddress(address))
+        abandon.abort(new MesoError('TIMEOUT', TAKEN_OVER));
+    }
+  }
+
+  #httpRequestOf(request: SchedulerRequest): Omit<HttpRequest, 'address'> {
+    const { headers, json, method, path } = request;
+    const { access, message } = this.#options;
+    return {
+      method,
+      path,
+      headers: {
+        Accept: 'application/json',
+        'Mesoctl-Pods': 'as-apps',
+        ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
+        ...(isChange(request) && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
+        ...headers,
+      },
+      // Bytes: with a text Node would encode the headers as it does the text.
+      body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
+      connectTimeoutMs: CONNECT_MS,
+      responseTimeoutMs: ANSWER_MS,
+      isChange: isChange(request),
+      access: accessTo('master', access),
+    };
+  }
+}
+
+function isChange({ json, method }: SchedulerRequest): boolean {
+  return json !== undefined || method !== undefined;
+}
+
+function outcomeUnknown(message: string, { path }: SchedulerRequest, cause?: unknown): MesoError {
+  const suggestions = [/^\/(mesoctl\/)?v1\/jobs\//.test(path) ? 'mesoctl job list' : 'mesoctl app list'];
+  return new MesoError('OUTCOME_UNKNOWN', message, { cause, suggestions });
+}
