@@ -27,9 +27,9 @@ export async function change(
   return new Refusal(503, 'Others change the same apps all the time: try again');
 }
 
-async function ask({ note, services }: ApiRequest, planned: Change): Promise<Answer | Refusal> {
+async function ask({ note, onAccepted, services }: ApiRequest, planned: Change): Promise<Answer | Refusal> {
   try {
-    return await services.ask(planned, note);
+    return await services.ask(planned, note, onAccepted);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     return new Refusal(503, error.message);
