@@ -5,7 +5,6 @@
  */
 import { unreachable } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
-import { reject } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import { TEXT_PLAIN } from '../../http/exchange.js';
 import type { Allocator } from '../../offers/allocator/allocator.js';
@@ -164,7 +163,7 @@ export class MasterTerm {
     this.loop.stop();
     this.streams.endAll();
     this.drivers?.close();
-    for (const { exchange } of this.pending.takeAll()) exchange.reject(reject('unavailable', why));
+    this.pending.rejectAll(why);
     this.links.close();
   }
 

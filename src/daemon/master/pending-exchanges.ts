@@ -55,13 +55,6 @@ export class PendingExchanges {
     return pending;
   }
 
-  /** Takes all of them out, to answer them otherwise. */
-  takeAll(): readonly PendingExchange[] {
-    const all = [...this.#pending.values()];
-    this.#pending.clear();
-    return all;
-  }
-
   /** Answers all of them at the end of a term: changes with 504, and the others with 503 and `why`, which clients retry. */
   rejectAll(why: string): void {
     const all = [...this.#pending.values()];
