@@ -9,8 +9,9 @@ import type { Schedule } from '../job-spec.js';
 
 export type When = Pick<Schedule, 'cron' | 'timezone'>;
 
-/** Making one takes as long as asking it. */
-const known = new WeakMap<When, Cron>();
+/** Parsed patterns by zone and text, least recently used first. Each takes about 100 kB, so jobs must not have one each. */
+const patterns = new Map<string, Cron>();
+const MAX_PATTERNS = 100;
 /** Names of time zones that exist; asking takes as long as a due time. */
 const zones = new Set<string>();
 const MOST_ZONES = 1_000;
@@ -38,12 +39,15 @@ export function faultOf(when: When, after: number): Rejection | undefined {
 }
 
 function patternOf(when: When): Cron {
-  const pattern = known.get(when);
-  if (pattern !== undefined) return pattern;
-  const fixedTimeRule = TIMES_WRITTEN_OUT.test(when.cron) ? 'no-wildcard' : 'single-value';
-  const made = new Cron(when.cron, { timezone: when.timezone, mode: '5-part', fixedTimeRule, paused: true });
-  known.set(when, made);
-  return made;
+  const { cron, timezone } = when;
+  const key = `${timezone} ${cron}`;
+  const fixedTimeRule = TIMES_WRITTEN_OUT.test(cron) ? 'no-wildcard' : 'single-value';
+  const pattern = patterns.get(key) ?? new Cron(cron, { timezone, mode: '5-part', fixedTimeRule, paused: true });
+  patterns.delete(key);
+  patterns.set(key, pattern);
+  const [oldest = ''] = patterns.keys();
+  if (patterns.size > MAX_PATTERNS) patterns.delete(oldest);
+  return pattern;
 }
 
 function isTimezone(name: string): boolean {
