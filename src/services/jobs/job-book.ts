@@ -110,7 +110,8 @@ export class JobBook implements JobsView {
   }
 }
 
-function tellRun({ id, jobId, state }: Run, host: JobsHost): void {
-  const event = { isOurs: true, type: 'run_changed_event', at: host.now.unixMs, body: { jobId, runId: id, state } };
+function tellRun({ id, jobId, spec, state }: Run, host: JobsHost): void {
+  const body = { jobId, runId: id, state };
+  const event = { isOurs: true, type: 'run_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
   host.push({ type: 'afterPersist', kind: 'tell', event });
 }
