@@ -57,6 +57,8 @@ export interface LinuxContainerizerOptions
    * namespaces/mnt is on. None may hold a sandbox.
    */
   readonly maskedDirs?: readonly string[] | undefined;
+  /** Finds further directories to hide at each launch. They belong to other processes and may disappear at any time. */
+  readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
   /** What containers may ask for by name; undefined: they have the network of the machine. */
   readonly networks?: Networks | undefined;
   /** Absolute directories in which what volumes name of the machine is made if it is missing (--host-path-volume-force-creation). */

@@ -7,6 +7,7 @@ import { openRuntimeDir } from '../../runtime/runtime-dir.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { findKeptKeys, ownKeyDirectories } from './access/key-keepers.js';
 import { checkpointDirectory } from './checkpoint/location.js';
+import { masterDirectoryFinder } from './master-directories.js';
 
 interface Surroundings extends Pick<LinuxContainerizerOptions, 'events' | 'logger' | 'networks'> {
   /** An earlier process has used the work directory. */
@@ -58,6 +59,7 @@ export function containerizerOptions(
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,
     maskedDirs: [checkpointDirectory(config.workDir), ...ownKeyDirectories(config.workDir)],
+    findForeignMaskedDirs: masterDirectoryFinder(config.workDir, systemClock),
     volumeCreationDirs: config.volumeCreationDirs,
     // One in the work directory is locked with that.
     ownDirs: config.dockerStoreDir === undefined ? [] : [absolute(config.dockerStoreDir)],

@@ -48,6 +48,7 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
   /** undefined: gpu/nvidia is not asked for. */
   readonly gpus?: GpuSettings | undefined;
   readonly maskedDirs: readonly string[];
+  readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
   readonly isAgentRoot: boolean;
   readonly volumeDrivers: VolumeDrivers;
   /** undefined: containers have no cgroup. */

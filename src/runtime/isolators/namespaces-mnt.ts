@@ -10,30 +10,38 @@ import { CLONE_NEWNS, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-
 import { type Isolator, isolator } from './isolator.js';
 
 const MASK = 'mask';
+/** The supervisor skips a mask with this source if the target is gone or the container cannot reach it (supervisor/init.c). */
+const OPTIONAL_MASK = 'optional-mask';
 const MASK_FLAGS = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
 
-export function namespacesMnt(options: { readonly maskedDirs: readonly string[] }): Isolator {
-  const mounts = options.maskedDirs.map((target) => ({
-    source: MASK,
-    target,
-    type: 'tmpfs',
-    flags: MASK_FLAGS,
-    data: 'size=4k,mode=755',
-  }));
+interface MaskSettings {
+  readonly maskedDirs: readonly string[];
+  readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
+}
+
+export function namespacesMnt({ findForeignMaskedDirs, maskedDirs }: MaskSettings): Isolator {
+  const own = maskedDirs.map((target) => maskOf(MASK, target));
   return isolator('namespaces/mnt', {
-    prepare(spec) {
-      if (spec.root !== undefined) return Promise.resolve({ cloneFlags: CLONE_NEWNS, hiding: mounts });
-      const hiding = options.maskedDirs.find((dir) => isBelow(spec.sandboxDir, dir));
+    async prepare(spec) {
+      const foreign = ((await findForeignMaskedDirs?.()) ?? []).filter((dir) => !isBelow(spec.sandboxDir, dir));
+      const mounts = [...own, ...foreign.map((target) => maskOf(OPTIONAL_MASK, target))];
+      if (spec.root !== undefined) return { cloneFlags: CLONE_NEWNS, hiding: mounts };
+      const hiding = maskedDirs.find((dir) => isBelow(spec.sandboxDir, dir));
       if (hiding !== undefined)
-        return Promise.reject(
-          new MesoError('LAUNCH_FAILED', `the sandbox ${spec.sandboxDir} is in ${hiding}, which is hidden from tasks`),
+        throw new MesoError(
+          'LAUNCH_FAILED',
+          `the sandbox ${spec.sandboxDir} is in ${hiding}, which is hidden from tasks`,
         );
-      return Promise.resolve({ cloneFlags: CLONE_NEWNS, mounts });
+      return { cloneFlags: CLONE_NEWNS, mounts };
     },
   });
 }
 
-/** Whether it hides a directory of the agent. */
+function maskOf(source: string, target: string): MountStep {
+  return { source, target, type: 'tmpfs', flags: MASK_FLAGS, data: 'size=4k,mode=755' };
+}
+
+/** Whether the mount hides a directory of the agent or of a master. */
 export function isMask({ source, type }: MountStep): boolean {
-  return source === MASK && type === 'tmpfs';
+  return (source === MASK || source === OPTIONAL_MASK) && type === 'tmpfs';
 }

@@ -94,6 +94,11 @@ static int mount_one(const struct plan *plan, const struct mount_step *step) {
   return result;
 }
 
+/* A directory of another process need not be hidden if it is gone, or if the container cannot reach it. */
+static bool is_needless_mask(const struct mount_step *step) {
+  return (errno == ENOENT || errno == EACCES) && strcmp(step->source, "optional-mask") == 0;
+}
+
 static void make_root(const struct plan *plan, struct init_pipes *pipes) {
   char wrong[248] = "";
   const char *step = wrong;
@@ -117,7 +122,8 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
     /* Before these hide parts of the machine, ours among them; volumes are not to show those. */
     if (plan->root.layer_count > 0) make_root(plan, pipes);
     for (size_t i = 0; i < plan->mount_count; i++)
-      if (mount_one(plan, &plan->mounts[i]) < 0) fail(setup, STAGE_MOUNT, plan->mounts[i].target);
+      if (mount_one(plan, &plan->mounts[i]) < 0 && !is_needless_mask(&plan->mounts[i]))
+        fail(setup, STAGE_MOUNT, plan->mounts[i].target);
     if (plan->root.layer_count > 0) enter_root(plan, pipes);
   }
   if (plan->hostname != NULL && sethostname(plan->hostname, strlen(plan->hostname)) < 0)
