@@ -1,15 +1,13 @@
 /** What the agent of a task that does not run yet is fetching for it: its image, or a file. */
-import { formatBytes, formatPercent } from '../../base/text/format.js';
 import { accessTo } from '../../client/access.js';
 import { type ReachedAgent, reachAgent } from '../../client/agent-place.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import type { DescribedFetch } from '../../daemon/agent/http/fetches.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import type { TaskMatch } from '../../views/facts/task-detail.js';
+import { fetchText } from '../../wire/download-progress.js';
 import type { Session } from '../cluster/session.js';
 
-/** Of the URIs by which agents name images. */
-const IMAGE_SCHEME = 'docker://';
 const PATIENCE_MS = 1_000;
 const MAX_BYTES = 16 << 20;
 
@@ -50,12 +48,4 @@ export async function askForFetch(
   } catch {
     return undefined;
   }
-}
-
-/** `https://host/model.tgz, 12M of 300M (4%), file 1 of 2`; `image alpine:3.20, 12M` */
-export function fetchText({ bytes, files, files_done, total_bytes, uri }: DescribedFetch): string {
-  const total =
-    total_bytes === undefined ? '' : ` of ${formatBytes(total_bytes)} (${formatPercent(bytes, total_bytes)})`;
-  const what = uri.startsWith(IMAGE_SCHEME) ? `image ${uri.slice(IMAGE_SCHEME.length)}` : uri;
-  return `${what}, ${formatBytes(bytes)}${total}${files === 1 ? '' : `, file ${files_done + 1} of ${files}`}`;
 }

@@ -42,6 +42,8 @@ export interface PullProgress {
   readonly bytes: number;
   /** undefined: not known yet. */
   readonly totalBytes?: number | undefined;
+  /** Set while a Docker Engine unpacks layers, which it does after downloading them. */
+  readonly unpackedBytes?: number | undefined;
 }
 
 export interface ProvidedImage {

@@ -18,6 +18,7 @@ import { endBuiltIn } from './executors/end.js';
 import { settleGroups } from './executors/groups.js';
 import { onCheckEnded } from './executors/health.js';
 import { onKillDeadline, onSignalled } from './executors/kill.js';
+import { onDownloadProgress } from './executors/launch.js';
 import { onTaskResized, resizeTask } from './executors/resize-task.js';
 import { stopTask } from './executors/stop.js';
 import { onHeartbeat, onSilence, onStreamClosed } from './executors/subscription.js';
@@ -111,6 +112,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'frame':
         this.#onFrame(event.frame);
+        break;
+      case 'download-progress':
+        onDownloadProgress(context, event.containerId, event.message);
         break;
       case 'container-starting':
         onStarting(context, event.checkpoint, event.networks);

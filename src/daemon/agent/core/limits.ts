@@ -4,6 +4,9 @@
 export const UPDATE_RETRY_MIN_MS = 10_000;
 export const UPDATE_RETRY_MAX_MS = 600_000;
 
+/** Minimum interval between two status updates that report a task's download progress. Faster downloads cause none. */
+export const DOWNLOAD_UPDATE_INTERVAL_MS = 5_000;
+
 /** Operations that wait for directories of volumes; further ones are dropped. */
 export const MAX_WAITING_OPERATIONS = 10_000;
 

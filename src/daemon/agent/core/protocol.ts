@@ -131,6 +131,8 @@ export type AgentEvent =
       ContainerProcess,
       'pid' | 'networks' | 'description'
     >)
+  /** The image or the files that a launch waits for have advanced. `message` describes how far they are. */
+  | { readonly kind: 'download-progress'; readonly containerId: string; readonly message: string }
   /** Nothing is left of it. */
   | { readonly kind: 'container-launch-failed'; readonly containerId: string; readonly message: string }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }

@@ -148,6 +148,7 @@ export class AgentShell {
       containerizer,
       maxConcurrent: MAX_CONCURRENT_LAUNCHES,
       fetch: (request, signal) => this.#fetch(request, signal),
+      downloads: options,
       prepare: (request) => this.#prepare(request),
       post: (event) => this.#onLaunchEvent(event),
     });

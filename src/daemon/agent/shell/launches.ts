@@ -9,6 +9,7 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
+import { type DownloadSources, DownloadWatch } from './downloads.js';
 import { findNetworks } from './found-networks.js';
 
 export interface LaunchesOptions {
@@ -16,6 +17,8 @@ export interface LaunchesOptions {
   readonly maxConcurrent: number;
   /** Brings the task's files, before anything else and beside all launches that need none; undefined: it has none. */
   fetch?(request: LaunchRequest, signal: AbortSignal): Promise<unknown> | undefined;
+  /** Where the progress of `fetch` is read. */
+  readonly downloads?: DownloadSources | undefined;
   /** Makes the sandbox and says what to run; a rejection fails the launch. */
   prepare(request: LaunchRequest): Promise<ContainerSpec>;
   post(event: AgentEvent): void;
@@ -33,12 +36,14 @@ interface Launch {
 export class Launches {
   readonly #options: LaunchesOptions;
   readonly #byContainer = new Map<string, Launch>();
+  readonly #downloads: DownloadWatch | undefined;
   #queue: Launch[] = [];
   #running = 0;
   #closed = false;
 
   constructor(options: LaunchesOptions) {
     this.#options = options;
+    this.#downloads = options.downloads && new DownloadWatch(options.downloads, (event) => this.#post(event));
   }
 
   /** Not yet answered. */
@@ -51,12 +56,15 @@ export class Launches {
     const launch: Launch = { request, fetching, gate: undefined, aborted: false, released: false };
     this.#byContainer.set(request.containerId, launch);
     const fetched = this.#options.fetch?.(request, fetching.signal);
-    if (fetched === undefined) this.#enqueue(launch);
-    else
-      void fetched.then(
-        () => this.#enqueue(launch),
-        (error: unknown) => this.#fail(launch, error),
-      );
+    if (fetched === undefined) {
+      this.#enqueue(launch);
+      return;
+    }
+    this.#downloads?.watch(request.containerId, fetched);
+    void fetched.then(
+      () => this.#enqueue(launch),
+      (error: unknown) => this.#fail(launch, error),
+    );
   }
 
   release(containerId: string): void {

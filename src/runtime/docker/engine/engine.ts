@@ -134,7 +134,11 @@ export interface EnginePull {
   /** For its registry; undefined: none are known. */
   readonly credentials?: EngineCredentials | undefined;
   readonly onProgress?:
-    | ((progress: { readonly bytes: number; readonly totalBytes?: number | undefined }) => void)
+    | ((progress: {
+        readonly bytes: number;
+        readonly totalBytes?: number | undefined;
+        readonly unpackedBytes?: number | undefined;
+      }) => void)
     | undefined;
 }
 

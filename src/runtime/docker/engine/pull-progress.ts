@@ -20,6 +20,8 @@ const MAX_LINE_CHARS = 1 << 20;
 
 export class PullProgress {
   readonly #layers = new Map<string, Layer>();
+  /** Bytes unpacked so far, by layer. */
+  readonly #unpacked = new Map<string, number>();
   readonly #decoder = new TextDecoder();
   #rest = '';
 
@@ -48,6 +50,7 @@ export class PullProgress {
     return {
       bytes: add(layers.map(({ bytes }) => bytes)),
       totalBytes: isKnown ? add(layers.map(({ totalBytes = 0 }) => totalBytes)) : undefined,
+      unpackedBytes: this.#unpacked.size === 0 ? undefined : add([...this.#unpacked.values()]),
     };
   }
 
@@ -60,12 +63,12 @@ export class PullProgress {
     if (news.id !== undefined) this.#note(news.id, news);
   }
 
-  /** Of a layer it is the download that counts: what follows is work of the engine's own. */
   #note(id: string, { progressDetail: detail, status }: PullNews): void {
     const known = this.#layers.get(id);
     if (status === 'Pulling fs layer') this.#layers.set(id, { bytes: 0, totalBytes: undefined });
     else if (status === 'Downloading')
       this.#layers.set(id, { bytes: detail?.current ?? 0, totalBytes: positive(detail?.total) });
+    else if (status === 'Extracting') this.#unpacked.set(id, detail?.current ?? 0);
     else if (status === 'Download complete' && known !== undefined) {
       const size = known.totalBytes ?? known.bytes;
       this.#layers.set(id, { bytes: size, totalBytes: size });

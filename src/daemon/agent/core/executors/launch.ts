@@ -6,19 +6,19 @@ import { present } from '../../../../base/assert.js';
 import { checkpointedOf } from '../../../../offers/resources/checkpointed.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { EXECUTOR_REGISTRATION_TIMEOUT_MS } from '../limits.js';
+import { DOWNLOAD_UPDATE_INTERVAL_MS, EXECUTOR_REGISTRATION_TIMEOUT_MS } from '../limits.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorProgram } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import { freshContainerId } from '../step/context.js';
-import { executorOf, liveTasksOf, tasksIn } from '../step/live.js';
+import { executorOf, liveTasksOf, programIn, tasksIn } from '../step/live.js';
 import { placeOf } from '../step/place.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
 import { droppedState, type Outcome } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import { report, reportAgain } from '../tasks/report.js';
 import { endContainer } from './end.js';
 import { failedLaunch } from './kill.js';
 
@@ -89,7 +89,28 @@ export function missingResources(
   };
 }
 
-/** Everything that it takes to make the container counts, as in Mesos. */
+/**
+ * Keeps a launch from timing out while its downloads advance. A custom executor's registration timeout restarts. Other tasks repeat TASK_STARTING
+ * with the progress, so that their scheduler can restart its own timeout.
+ */
+export function onDownloadProgress(context: TaskContext, containerId: string, message: string): void {
+  const { now, state, streams } = context;
+  const container = state.liveContainers.get(containerId);
+  if (container?.phase !== 'launching' || container.kill !== undefined) return;
+  const program = programIn(state, container);
+  if (program !== undefined) {
+    awaitProgram(context, executorOf(state, container), program);
+    return;
+  }
+  for (const task of tasksIn(state, container)) {
+    // The clock may have been set back since the last update.
+    const ageMs = Math.abs(now.unixMs - (task.statuses.at(-1)?.timestamp ?? 0) * 1000);
+    const isDue = task.state === 'TASK_STARTING' && ageMs >= DOWNLOAD_UPDATE_INTERVAL_MS;
+    if (isDue && streams.countOf(task.frameworkId, task.taskId) === 0) reportAgain(context, task, { message });
+  }
+}
+
+/** Starts or restarts the registration timeout. As in Mesos, it includes the time to create the container. */
 function awaitProgram({ now, options, timers }: TaskContext, executor: ExecutorRun, program: ExecutorProgram): void {
   const waitMs = options.config.executorRegistrationTimeoutMs ?? EXECUTOR_REGISTRATION_TIMEOUT_MS;
   timers.cancel(program.timer);

@@ -1,0 +1,78 @@
+/**
+ * Watches the images and files that launches wait for, and reports to the core while they make progress.
+ *
+ * A download can wait for another one: for a free slot, a shared layer or a cached file. All waiting launches are therefore reported while any of
+ * them advances. A download that has stalled fails by its own stall timeout.
+ */
+import type { FetchProgress } from '../../../runtime/fetcher/messages.js';
+import { type DownloadProgress, downloadMessage, IMAGE_SCHEME } from '../../../wire/download-progress.js';
+import type { AgentEvent } from '../core/protocol.js';
+import type { ImageProgress } from '../images/container-images.js';
+
+/** Shorter than the shortest --executor-registration-timeout. */
+const POLL_INTERVAL_MS = 500;
+
+export interface DownloadSources {
+  readonly images: { progressOf(containerId: string): ImageProgress | undefined };
+  readonly fetcher: { progressOf(containerId: string): FetchProgress | undefined };
+}
+
+/** The image comes before the files, because it usually takes longer. */
+export function downloadsOf({ fetcher, images }: DownloadSources, containerId: string): readonly DownloadProgress[] {
+  const [image, file] = [images.progressOf(containerId), fetcher.progressOf(containerId)];
+  const downloads: DownloadProgress[] = [];
+  if (image !== undefined) {
+    const { bytes, name, totalBytes } = image;
+    downloads.push({ uri: `${IMAGE_SCHEME}${name}`, files_done: 0, files: 1, bytes, total_bytes: totalBytes });
+  }
+  if (file !== undefined) {
+    const { bytes, count, done, totalBytes, uri } = file;
+    downloads.push({ uri, files_done: done, files: count, bytes, total_bytes: totalBytes });
+  }
+  return downloads;
+}
+
+export class DownloadWatch {
+  readonly #sources: DownloadSources;
+  readonly #post: (event: AgentEvent) => void;
+  /** The progress at the last poll, by container id. */
+  readonly #last = new Map<string, string>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(sources: DownloadSources, post: (event: AgentEvent) => void) {
+    this.#sources = sources;
+    this.#post = post;
+  }
+
+  /** Watches the container's downloads until `done` settles. */
+  watch(containerId: string, done: Promise<unknown>): void {
+    this.#last.set(containerId, this.#sample(containerId));
+    this.#timer ??= setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
+    const stop = () => {
+      this.#last.delete(containerId);
+      if (this.#last.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    };
+    done.then(stop, stop);
+  }
+
+  #poll(): void {
+    let hasAdvanced = false;
+    for (const [containerId, last] of this.#last) {
+      const sample = this.#sample(containerId);
+      hasAdvanced ||= sample !== last;
+      this.#last.set(containerId, sample);
+    }
+    if (!hasAdvanced) return;
+    for (const containerId of this.#last.keys()) {
+      const [download] = downloadsOf(this.#sources, containerId);
+      this.#post({ kind: 'download-progress', containerId, message: downloadMessage(download) });
+    }
+  }
+
+  #sample(containerId: string): string {
+    const [image, file] = [this.#sources.images.progressOf(containerId), this.#sources.fetcher.progressOf(containerId)];
+    return [image?.bytes, image?.unpackedBytes, file?.done, file?.bytes].map((count) => count ?? 0).join();
+  }
+}

@@ -1,0 +1,33 @@
+/** The progress of a download that a task waits for, and the message of the TASK_STARTING updates that report it. */
+import { formatBytes, formatPercent } from '../base/text/format.js';
+
+export interface DownloadProgress {
+  /** `docker://NAME` for an image. */
+  readonly uri: string;
+  /** Number of files that are complete, and of all files that the task asked for. */
+  readonly files_done: number;
+  readonly files: number;
+  /** Bytes received of the current file, and its size if the source reports one. */
+  readonly bytes: number;
+  readonly total_bytes?: number | undefined;
+}
+
+export const IMAGE_SCHEME = 'docker://';
+const MESSAGE_PREFIX = 'Downloading ';
+
+/** `https://host/model.tgz, 12M of 300M (4%), file 1 of 2`; `image alpine:3.20, 12M` */
+export function fetchText({ bytes, files, files_done, total_bytes, uri }: DownloadProgress): string {
+  const total =
+    total_bytes === undefined ? '' : ` of ${formatBytes(total_bytes)} (${formatPercent(bytes, total_bytes)})`;
+  const what = uri.startsWith(IMAGE_SCHEME) ? `image ${uri.slice(IMAGE_SCHEME.length)}` : uri;
+  return `${what}, ${formatBytes(bytes)}${total}${files === 1 ? '' : `, file ${files_done + 1} of ${files}`}`;
+}
+
+/** `progress` is undefined while the task's download is queued behind others. */
+export function downloadMessage(progress: DownloadProgress | undefined): string {
+  return `${MESSAGE_PREFIX}${progress === undefined ? 'is queued behind other downloads on the agent' : fetchText(progress)}`;
+}
+
+export function isDownloadMessage(message: string | undefined): message is string {
+  return message?.startsWith(MESSAGE_PREFIX) === true;
+}
