@@ -26,6 +26,8 @@ export interface ServicesSettings {
   readonly ownNames: readonly string[];
   /** Of tasks that name none. */
   readonly user: string;
+  /** The value of --task-launch-timeout. */
+  readonly launchTimeoutMs?: number | undefined;
   /** Before it tries to schedule. */
   readonly delayMs: number;
   readonly logLevel: LogLevel;

@@ -28,6 +28,8 @@ export interface PartsOptions {
   readonly secure?: SecurePort | undefined;
   /** Of tasks that name none. */
   readonly user: string;
+  /** The value of --task-launch-timeout. */
+  readonly launchTimeoutMs?: number | undefined;
   /** undefined: none. */
   readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
   readonly logger: Logger;
@@ -45,6 +47,7 @@ export function createParts(options: PartsOptions): ServicesParts {
         uuid: randomUuid,
         match: matchInSlices,
         giveServicePorts,
+        launchTimeoutMs: options.launchTimeoutMs,
         jobs: new Jobs({ random, nextDue }),
       });
       return { core, view: core.view, jobs: core.jobs };

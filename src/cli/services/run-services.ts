@@ -1,10 +1,14 @@
 /** `mesoctl services start`: what masters start beside themselves, by hand, on any machine. */
 import { accountName } from '../../base/system/account.js';
 import { randomUuid } from '../../base/system/random.js';
+import { formatDuration } from '../../base/text/duration.js';
+import { MIN_LAUNCH_TIMEOUT_MS } from '../../daemon/config/services-flags.js';
 import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
 import { externalIp, isWildcard } from '../../net/ip.js';
 import { startServices } from '../../services/main.js';
 import { createParts } from '../../services/parts.js';
+import { badFlag } from '../bad-flag.js';
+import { durationFrom } from '../client-flags.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
 import { reachCluster } from '../context/reach-cluster.js';
 import { endpointOf, type ListenFlags } from '../listen-address.js';
@@ -13,6 +17,7 @@ import { createDaemonLogger } from '../terminal-logger.js';
 export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly user?: string | undefined;
   readonly 'dns-port'?: number | undefined;
+  readonly 'task-launch-timeout': string;
   readonly debug: boolean;
 }
 
@@ -21,6 +26,9 @@ const NOBODY = 'nobody';
 /** Until a signal comes, or it cannot go on. */
 export async function runServices(flags: ServicesFlags): Promise<void> {
   const { ip, port } = endpointOf(flags, 'whoever reaches it could read passwords and tokens on their way');
+  const launchTimeoutMs = durationFrom('--task-launch-timeout', flags['task-launch-timeout']);
+  if (launchTimeoutMs < MIN_LAUNCH_TIMEOUT_MS)
+    throw badFlag('--task-launch-timeout', `it must be at least ${formatDuration(MIN_LAUNCH_TIMEOUT_MS)}`);
   const { access, masters } = await reachCluster(flags, process.env);
   const dnsPort = flags['dns-port'];
   const options = {
@@ -37,6 +45,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     // Several of one machine are several.
     holder: randomUuid(),
     delayMs: 0,
+    launchTimeoutMs,
     logger: createDaemonLogger('mesoctl-services', flags.debug ? 'debug' : 'info'),
   };
   await runDaemon(async (signal) => {

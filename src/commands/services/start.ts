@@ -32,6 +32,11 @@ export default class ServicesStart extends BaseCommand {
       summary: 'user of tasks that name none (nobody, or you if you are not root)',
       helpValue: 'USER',
     }),
+    'task-launch-timeout': Flags.string({
+      summary: 'time that a task may take to start; download progress restarts it',
+      helpValue: 'DURATION',
+      default: '5mins',
+    }),
   };
 
   async run(): Promise<void> {

@@ -3,6 +3,8 @@ import { flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 
 const group = 'services';
+/** Twice the interval at which agents report download progress. */
+export const MIN_LAUNCH_TIMEOUT_MS = 10_000;
 
 export const SERVICES_FLAGS = {
   services: optionalFlag<boolean>({
@@ -33,6 +35,15 @@ export const SERVICES_FLAGS = {
     kind: kinds.text,
     group,
   }),
+  taskLaunchTimeoutMs: flag<number>(
+    {
+      name: 'task-launch-timeout',
+      summary: 'time that a task of an app or job may take to start; download progress restarts it',
+      kind: kinds.duration({ min: MIN_LAUNCH_TIMEOUT_MS }),
+      group,
+    },
+    '5mins',
+  ),
   dnsPort: optionalFlag<number>({
     name: 'dns-port',
     summary:
@@ -50,6 +61,7 @@ export interface ServicesConfig {
   readonly servicesMemoryBytes: number;
   /** undefined: nobody, or ourselves where we are not root. */
   readonly servicesUser?: string | undefined;
+  readonly taskLaunchTimeoutMs: number;
   /** undefined: no DNS. */
   readonly dnsPort?: number | undefined;
 }

@@ -82,6 +82,7 @@ async function settingsOf(surroundings: ServicesSurroundings): Promise<ServicesS
     hostname: surroundings.hostname,
     ownNames: ownNames(config),
     user: servicesUser ?? (process.geteuid?.() === 0 ? NOBODY : accountName()),
+    launchTimeoutMs: config.taskLaunchTimeoutMs,
     delayMs: isLeading() ? 0 : DELAY_MS,
     logLevel,
     tls: secure && {

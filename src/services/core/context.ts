@@ -12,6 +12,7 @@ import type { AppBook } from './app-book.js';
 import { Books } from './books.js';
 import { type JobsHost, type JobsPart, jobsHostOf } from './jobs-part.js';
 import { Kills } from './kills.js';
+import { DEFAULT_LAUNCH_TIMEOUT_MS } from './launch-timeout.js';
 import type { Rollout } from './model.js';
 import { Outbox } from './outbox.js';
 import { Placing } from './placing.js';
@@ -34,6 +35,8 @@ export interface ServicesCoreOptions {
   readonly jobs?: JobsPart | undefined;
   /** Units of work in one step at most: apps that are looked at, offers that are compared. */
   readonly stepBudget?: number | undefined;
+  /** How long a task may take to start without any status update. */
+  readonly launchTimeoutMs?: number | undefined;
 }
 
 export class Context {
@@ -55,6 +58,10 @@ export class Context {
   /** Until all is loaded: jobs get theirs at once. */
   readonly jobRecords: JobRecord[] = [];
   asksAgain: TimerHandle | undefined;
+  /** The reconciliation that follows when agents return to a new leader. */
+  lateReconciliation: TimerHandle | undefined;
+  /** Monotonic time of the last SUBSCRIBED. */
+  connectedAtMs = 0;
   /** Instances with tasks of which the master has been asked, and has said nothing since. */
   readonly unanswered = new Set<string>();
   readonly jobsHost: JobsHost;
@@ -81,6 +88,15 @@ export class Context {
     this.#now = now;
     this.books.monotonicMs = now.monotonicMs;
     this.books.unixMs = now.unixMs;
+  }
+
+  /** How long the current connection to the master has lasted; 0 while there is none. Status updates cannot arrive without one. */
+  get connectedForMs(): number {
+    return this.books.framework.isConnected ? this.#now.monotonicMs - this.connectedAtMs : 0;
+  }
+
+  get launchTimeoutMs(): number {
+    return this.options.launchTimeoutMs ?? DEFAULT_LAUNCH_TIMEOUT_MS;
   }
 
   after(delayMs: number, run: () => void): TimerHandle {

@@ -10,12 +10,10 @@ import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
 import type { Context } from './context.js';
 import { instanceIdOf } from './instance-id.js';
+import { launchTimeoutMessage } from './launch-timeout.js';
 import { type Instance, type Place, type Reservation, taskIdOf, taskIdsOf } from './model.js';
 import { endProbes } from './probes.js';
 import { tellInstance } from './tell.js';
-
-/** Between ACCEPT and RUNNING. */
-const OVERDUE_MS = 300_000;
 
 /** Replaces the record; its app will be looked at. */
 export function put(context: Context, book: AppBook, instance: Instance): Instance {
@@ -73,14 +71,32 @@ export function placeIn(context: Context, book: AppBook, waiting: Instance, plac
   watchStart(context, book, placed);
 }
 
-/** Who does not run in time is stopped. */
-export function watchStart(context: Context, book: AppBook, { id }: Instance): void {
-  context.wake(id, OVERDUE_MS, () => {
+/** Starts or restarts the launch timeout. It also restarts with each connection to the master, because no update can arrive without one. */
+export function watchStart(context: Context, book: AppBook, { id }: Instance, waitMs = context.launchTimeoutMs): void {
+  context.wake(id, waitMs, () => {
     const instance = book.instances.get(id);
     if (instance === undefined) return;
-    context.outbox.log('warn', 'a task did not start in time', { task_id: taskIdOf(instance) });
-    stop(context, book, instance, 0);
+    const leftMs = context.launchTimeoutMs - context.connectedForMs;
+    if (leftMs >= 1) watchStart(context, book, instance, leftMs);
+    else abandonLaunch(context, book, instance);
   });
+}
+
+function abandonLaunch(context: Context, book: AppBook, instance: Instance): void {
+  const { appId, place, task, version } = instance;
+  const taskId = taskIdOf(instance);
+  context.outbox.log('warn', 'a task did not start in time', { task_id: taskId });
+  book.lastFailure = {
+    appId,
+    taskId,
+    agentId: place?.agentId,
+    host: place?.host ?? '',
+    state: 'TASK_KILLED',
+    message: launchTimeoutMessage(context.launchTimeoutMs, task?.message),
+    version,
+    at: context.now.unixMs,
+  };
+  stop(context, book, instance, 0);
 }
 
 /** It is to end: out of sight at once, and stopped after `drainMs`. Where nothing can run, or nobody can hear it, it is forgotten. */

@@ -14,6 +14,9 @@ import type { Reject } from './view.js';
 /** What the jobs may ask of the core while they are called. */
 export interface JobsHost {
   readonly now: Instant;
+  /** How long the current connection to the master has lasted; 0 while there is none. */
+  readonly connectedForMs: number;
+  readonly launchTimeoutMs: number;
   put(record: JobRecord): void;
   remove(name: JobRecordName): void;
   /** Sent again until a status says that the task has ended; so many at once as the kills of apps allow. */
@@ -32,6 +35,10 @@ export function jobsHostOf(context: Context): JobsHost {
     get now() {
       return context.now;
     },
+    get connectedForMs() {
+      return context.connectedForMs;
+    },
+    launchTimeoutMs: context.launchTimeoutMs,
     put: (record) => context.outbox.put(record),
     remove: (name) => context.outbox.remove(name),
     kill: (kill) => context.kills.order(kill),

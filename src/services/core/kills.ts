@@ -1,11 +1,13 @@
 /**
- * Tasks that are to end. At most 100 KILLs are under way, and each is sent again after 30 s, behind those that wait: who does not answer holds up
- * nobody. What is ordered while there is no connection leaves with the next one.
+ * Tasks that have to be killed. A KILL is repeated every 30 s until its task has ended, and at once when the connection to the master or the task's
+ * agent comes back: a new leader drops KILLs for agents that have not re-registered with it.
+ *
+ * At most 100 KILLs are in flight for connected agents, and another 100 for disconnected ones, so a lost agent does not delay kills elsewhere.
  */
 import type { TimerHandle } from '../../base/timers.js';
 import type { Context } from './context.js';
 
-const MAX_UNDER_WAY = 100;
+const MAX_IN_FLIGHT = 100;
 const RETRY_MS = 30_000;
 
 export interface Kill {
@@ -14,39 +16,71 @@ export interface Kill {
   readonly graceSeconds?: number | undefined;
 }
 
+/** Both maps are keyed by task id. */
+class KillQueue {
+  readonly waiting = new Map<string, Kill>();
+  readonly inFlight = new Map<string, { readonly kill: Kill; readonly retry: TimerHandle }>();
+}
+
 export class Kills {
-  readonly #waiting = new Map<string, Kill>();
-  readonly #underWay = new Map<string, { readonly kill: Kill; readonly retry: TimerHandle }>();
+  readonly #connected = new KillQueue();
+  readonly #disconnected = new KillQueue();
+  readonly #queues = [this.#connected, this.#disconnected];
 
   order(kill: Kill): void {
-    if (!this.#underWay.has(kill.taskId)) this.#waiting.set(kill.taskId, kill);
+    if (this.#queues.some(({ inFlight }) => inFlight.has(kill.taskId))) return;
+    this.#disconnected.waiting.delete(kill.taskId);
+    this.#connected.waiting.set(kill.taskId, kill);
   }
 
   ended(context: Context, taskId: string): void {
-    this.#waiting.delete(taskId);
-    context.timers.cancel(this.#underWay.get(taskId)?.retry);
-    this.#underWay.delete(taskId);
-  }
-
-  /** A new connection: nobody knows what became of those that were under way. */
-  restart(context: Context): void {
-    for (const { kill } of [...this.#underWay.values()]) this.#again(context, kill);
-  }
-
-  /** Once in each step. */
-  send(context: Context): void {
-    if (!context.books.framework.isConnected) return;
-    for (const kill of this.#waiting.values()) {
-      if (this.#underWay.size >= MAX_UNDER_WAY) return;
-      this.#waiting.delete(kill.taskId);
-      const retry = context.after(RETRY_MS, () => this.#again(context, kill));
-      this.#underWay.set(kill.taskId, { kill, retry });
-      context.outbox.push({ type: 'afterPersist', kind: 'kill', ...kill });
+    for (const { inFlight, waiting } of this.#queues) {
+      waiting.delete(taskId);
+      context.timers.cancel(inFlight.get(taskId)?.retry);
+      inFlight.delete(taskId);
     }
+  }
+
+  /** Queues all KILLs again, because it is unknown which of those in flight have arrived. */
+  restart(context: Context): void {
+    for (const kill of this.#sentOrDeferred()) this.#again(context, kill);
+  }
+
+  /** Queues the KILLs of agents that have connected or disconnected again. */
+  restartFor(context: Context, agentIds: ReadonlySet<string>): void {
+    for (const kill of this.#sentOrDeferred()) if (agentIds.has(kill.agentId ?? '')) this.#again(context, kill);
+  }
+
+  /** Called once in each step. */
+  send(context: Context): void {
+    const { agents, framework } = context.books;
+    if (!framework.isConnected) return;
+    for (const kill of this.#connected.waiting.values()) {
+      if (agents.get(kill.agentId ?? '')?.isAway === true) {
+        this.#connected.waiting.delete(kill.taskId);
+        this.#disconnected.waiting.set(kill.taskId, kill);
+      } else if (!this.#sendOne(context, this.#connected, kill)) break;
+    }
+    for (const kill of this.#disconnected.waiting.values())
+      if (!this.#sendOne(context, this.#disconnected, kill)) break;
+  }
+
+  /** Returns false if the queue already has its maximum in flight. */
+  #sendOne(context: Context, { inFlight, waiting }: KillQueue, kill: Kill): boolean {
+    if (inFlight.size >= MAX_IN_FLIGHT) return false;
+    waiting.delete(kill.taskId);
+    inFlight.set(kill.taskId, { kill, retry: context.after(RETRY_MS, () => this.#again(context, kill)) });
+    context.outbox.push({ type: 'afterPersist', kind: 'kill', ...kill });
+    return true;
+  }
+
+  #sentOrDeferred(): readonly Kill[] {
+    const sent = this.#queues.flatMap(({ inFlight }) => Array.from(inFlight.values(), ({ kill }) => kill));
+    return [...sent, ...this.#disconnected.waiting.values()];
   }
 
   #again(context: Context, kill: Kill): void {
     this.ended(context, kill.taskId);
-    this.#waiting.set(kill.taskId, kill);
+    this.#connected.waiting.set(kill.taskId, kill);
   }
 }

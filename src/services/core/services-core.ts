@@ -7,6 +7,7 @@ import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import type { JobsView } from '../jobs/protocol.js';
+import { handleAgentReturns } from './agent-returns.js';
 import { Context, type ServicesCoreOptions } from './context.js';
 import { handleProbe } from './health.js';
 import { changeAgents } from './leaving.js';
@@ -92,6 +93,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         load(context, event.records, event.hasMore === true);
         break;
       case 'connected':
+        context.connectedAtMs = context.now.monotonicMs;
         handleConnected(context, event.frameworkId, event.region);
         books.principal = event.principal;
         volumes.connected(context);
@@ -122,6 +124,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleNotAccepted(context, event);
         break;
       case 'agents':
+        handleAgentReturns(context, event);
         volumes.agentsChange(context, event);
         changeAgents(context, event);
         break;

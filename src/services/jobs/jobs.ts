@@ -105,11 +105,14 @@ export class Jobs implements JobsPart {
     if (meaning === 'ended') host.killed(taskId);
     if (run === undefined || run.taskId !== taskId || run.state === 'waiting') {
       if (meaning === 'ended') this.#book.correct(taskId, jobIdOf(runId), (ended) => complete(ended, status), host);
-      else if (meaning !== 'unreachable') host.kill({ taskId, agentId: status.agent_id?.value });
+      // The master reports the task again if its agent returns. Until then every KILL would be dropped.
+      else if (meaning === 'unreachable') host.killed(taskId);
+      else host.kill({ taskId, agentId: status.agent_id?.value });
       return;
     }
     this.#unheard.delete(runId);
-    const later = hearOf(run, status, host.now.unixMs);
+    const stall = status.state === 'TASK_KILLED' ? this.#keeper.stallOf(runId) : undefined;
+    const later = hearOf(run, stall === undefined ? status : { ...status, message: stall }, host.now.unixMs);
     if (later !== run) this.#keeper.put(later, host);
     if (!isOver(later)) this.#keeper.reach(later, meaning !== 'unreachable', host);
   }

@@ -1,4 +1,5 @@
 /** What the jobs add to events, effects and records of the services core. */
+import type { EndedTask } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
 import type { JobSpec } from './job-spec.js';
 
@@ -36,6 +37,10 @@ export interface Run {
   readonly taskId: string;
   /** Its agent has told of the task: the command may have begun. */
   readonly isSeen?: boolean | undefined;
+  /** The agent has reported download progress for the current task, which has not started yet. `message` has the last report. */
+  readonly isDownloading?: boolean | undefined;
+  /** The tasks of earlier attempts, newest first. */
+  readonly earlierTasks?: readonly EndedTask[] | undefined;
   /** Stored before its task leaves for the agent. */
   readonly place?: Place | undefined;
   /** Unix ms. Of a run that waits: it may be placed from then on, and until then. */

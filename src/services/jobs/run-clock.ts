@@ -36,9 +36,11 @@ function isAheadOfClock({ spec, startedAt = 0, state }: Run, now: number): boole
   return state === 'running' && spec.run.timeoutSeconds !== undefined && startedAt > now;
 }
 
-/** Of all attempts together. */
-function limitOf({ place, spec, startedAt = place?.launchedAt }: Run): number {
+/** When the timeout of all attempts together expires. While the first attempt downloads its image or files, only the launch timeout applies. */
+function limitOf(run: Run): number {
+  const { isDownloading, place, spec } = run;
   const { timeoutSeconds } = spec.run;
+  const startedAt = run.startedAt ?? (isDownloading === true ? undefined : place?.launchedAt);
   return timeoutSeconds === undefined || startedAt === undefined
     ? Number.POSITIVE_INFINITY
     : startedAt + timeoutSeconds * 1000;

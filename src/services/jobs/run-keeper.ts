@@ -4,6 +4,7 @@
  */
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { JobsHost } from '../core/jobs-part.js';
+import { launchTimeoutMessage } from '../core/launch-timeout.js';
 import type { TaskToReconcile } from '../core/protocol.js';
 import type { Reject } from '../core/view.js';
 import type { Demand } from '../placement/placement.js';
@@ -18,6 +19,8 @@ import { whyWaiting } from './why-waiting.js';
 const MOST_DEMANDS = 1_000;
 /** So long nobody gives up a task whose agent is out of reach. */
 const UNREACHABLE_MS = 10 * 60_000;
+/** After a reconnection the master has this long to report that the agent is back. */
+const RECONCILIATION_MS = 60_000;
 
 export class RunKeeper {
   readonly #book: JobBook;
@@ -27,8 +30,10 @@ export class RunKeeper {
   readonly #ready = new Set<string>();
   /** Since when; monotonic ms. */
   readonly #unreachable = new Map<string, number>();
-  /** Between ACCEPT and RUNNING. */
-  readonly #coming = new Set<string>();
+  /** Runs between ACCEPT and RUNNING, with the monotonic time of their last status update. */
+  readonly #coming = new Map<string, number>();
+  /** Runs whose task is being killed because its launch timed out, with the message to record. */
+  readonly #stalled = new Map<string, string>();
   /** Of runs that wait, what the last pass found. */
   readonly #why = new Map<string, readonly Reject[]>();
   /** Somebody new waits, or nobody does. */
@@ -50,9 +55,9 @@ export class RunKeeper {
   /** One that is in the book. */
   follow(run: Run, host: JobsHost): void {
     const { id, jobId } = run;
-    if (run.state === 'starting') this.#coming.add(id);
-    else this.#coming.delete(id);
-    if (run.state === 'waiting' || isOver(run)) this.#unreachable.delete(id);
+    if (run.state !== 'starting') this.#coming.delete(id);
+    else if (!this.#coming.has(id)) this.#coming.set(id, host.now.monotonicMs);
+    if (run.state === 'waiting' || isOver(run)) for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
     this.#arm(run, host);
     this.#offer(run, host);
     if (isOver(run)) for (const other of this.#book.liveOf(jobId).values()) this.#offer(other, host);
@@ -70,7 +75,8 @@ export class RunKeeper {
   drop(run: Run, host: JobsHost): void {
     if (run.state !== 'waiting') this.#kill(run, host);
     this.#alarms.cancel(this.#handles.get(run.id));
-    for (const runs of [this.#handles, this.#ready, this.#unreachable, this.#coming, this.#why]) runs.delete(run.id);
+    for (const runs of [this.#handles, this.#ready, this.#unreachable, this.#coming, this.#stalled, this.#why])
+      runs.delete(run.id);
     this.hasNewDemand = true;
   }
 
@@ -79,7 +85,14 @@ export class RunKeeper {
     this.#kill(run, host);
   }
 
+  /** Why the run's task was killed, if its launch timed out. */
+  stallOf(runId: string): string | undefined {
+    return this.#stalled.get(runId);
+  }
+
+  /** Called for each status update of a live task. */
   reach(run: Run, isReachable: boolean, host: JobsHost): void {
+    if (this.#coming.has(run.id)) this.#coming.set(run.id, host.now.monotonicMs);
     if (isReachable) this.#unreachable.delete(run.id);
     else if (!this.#unreachable.has(run.id)) this.#unreachable.set(run.id, host.now.monotonicMs);
     this.#arm(run, host);
@@ -134,11 +147,17 @@ export class RunKeeper {
 
   #look(run: Run, host: JobsHost): void {
     const now = host.now.unixMs;
-    const silentSince = this.#unreachable.get(run.id) ?? Number.POSITIVE_INFINITY;
-    if (host.now.monotonicMs >= silentSince + UNREACHABLE_MS) {
+    if (this.#unreachableLeftMs(run, host) < 1) {
       const lost = { ...run, message: 'its agent is out of reach' };
-      this.put(run.ending === undefined ? fail(lost, now) : end(lost, run.ending, now), host);
+      // If the agent returns, the task is unknown and is killed then.
+      host.killed(run.taskId);
+      const state = 'TASK_UNREACHABLE';
+      this.put(run.ending === undefined ? fail(lost, now, { state }) : end(lost, run.ending, now), host);
       return;
+    }
+    if (this.#launchLeftMs(run, host) < 1) {
+      this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
+      this.#kill(run, host);
     }
     const later = afterTime(run, now, whyWaiting(this.#why.get(run.id) ?? []));
     if (later === run) this.follow(run, host);
@@ -152,9 +171,24 @@ export class RunKeeper {
     this.#handles.delete(run.id);
     if (isOver(run)) return;
     const changesInMs = (nextChangeOf(run, unixMs) ?? Number.POSITIVE_INFINITY) - unixMs;
-    const givenUpAt = (this.#unreachable.get(run.id) ?? Number.POSITIVE_INFINITY) + UNREACHABLE_MS;
-    const at = Math.min(monotonicMs + Math.max(0, changesInMs), givenUpAt);
-    if (at < Number.POSITIVE_INFINITY) this.#handles.set(run.id, this.#alarms.arm(at, run.id));
+    const waitMs = Math.min(changesInMs, this.#unreachableLeftMs(run, host), this.#launchLeftMs(run, host));
+    if (waitMs < Number.POSITIVE_INFINITY)
+      this.#handles.set(run.id, this.#alarms.arm(monotonicMs + Math.max(0, waitMs), run.id));
+  }
+
+  /** Time until an unreachable task is given up. That never happens without a connection to the master, because the agent may be back. */
+  #unreachableLeftMs({ id }: Run, { connectedForMs, now }: JobsHost): number {
+    const since = this.#unreachable.get(id) ?? Number.POSITIVE_INFINITY;
+    return Math.max(since + UNREACHABLE_MS - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
+  }
+
+  /** Time until the launch times out. It counts from the last status update, or from the connection to the master if that is more recent. */
+  #launchLeftMs({ ending, id, isSeen }: Run, { connectedForMs, launchTimeoutMs, now }: JobsHost): number {
+    // Reconciliation settles a task that its agent has not confirmed, without using up an attempt.
+    const updatedAt = isSeen === true ? this.#coming.get(id) : undefined;
+    if (updatedAt === undefined || ending !== undefined || this.#stalled.has(id) || this.#unreachable.has(id))
+      return Number.POSITIVE_INFINITY;
+    return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }
 
   /** Or takes it back. */

@@ -3,7 +3,9 @@
  * one is made only when the command of the first has certainly not begun, or the job wants it again after a failure.
  */
 import { findProcessEnd } from '../../client/task-end.js';
+import { isDownloadMessage } from '../../wire/download-progress.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { withEndedTasks } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
 import { meaningOf } from '../core/statuses.js';
 import type { JobSpec } from './job-spec.js';
@@ -54,14 +56,20 @@ export function hearOf(run: Run, status: mesos.TaskStatus, at: number): Run {
     case 'unreachable':
       return run;
     case 'coming':
+      if (run.state === 'starting' && isDownloadMessage(status.message))
+        return { ...run, isSeen: true, isDownloading: true, message: status.message };
       // The master alone says STAGING; it may not have reached the agent.
       return status.state === 'TASK_STAGING' || run.isSeen === true ? run : { ...run, isSeen: true };
     case 'running':
       if (run.state === 'running') return run;
-      return { ...run, state: 'running', isSeen: true, startedAt: run.startedAt ?? at };
+      return { ...withoutDownload(run), state: 'running', isSeen: true, startedAt: run.startedAt ?? at };
     case 'ended':
-      return endOfTask(run, status, at);
+      return endOfTask(withoutDownload(run), status, at);
   }
+}
+
+function withoutDownload(run: Run): Run {
+  return run.isDownloading === true ? { ...run, isDownloading: undefined, message: undefined } : run;
 }
 
 function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
@@ -69,7 +77,7 @@ function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
   if (status.state === 'TASK_FINISHED') return end({ ...run, ...said, exitStatus: 0 }, 'succeeded', at);
   if (run.ending !== undefined) return end({ ...run, ...said }, run.ending, at);
   if (hasNeverRun(run, status)) return again(run, at + pauseAfter(run), at);
-  return fail({ ...run, ...said }, at);
+  return fail({ ...run, ...said }, at, status);
 }
 
 /** It has, unless the agent never told of it and is there to say so. */
@@ -80,10 +88,12 @@ function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): bool
   return state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION';
 }
 
-/** What it has come to is said by `run.message`. */
-export function fail(run: Run, at: number): Run {
+/** Ends the current attempt, and the run if it has no retries left. `run.message` gives the cause. */
+export function fail(run: Run, at: number, { reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): Run {
   if (run.attempt > run.spec.run.retries) return end(run, 'failed', at);
-  return again({ ...run, attempt: run.attempt + 1 }, at + RETRY_MS, at);
+  const { earlierTasks: known = [], message, place, taskId } = run;
+  const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
+  return again({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, at + RETRY_MS, at);
 }
 
 /** The master has refused the ACCEPT: there is no task. */
@@ -94,11 +104,20 @@ export function refuse(run: Run, at: number): Run {
 function again(run: Run, notBefore: number, at: number): Run {
   const startBy = Math.max(notBefore, at) + run.spec.run.maxLaunchDelaySeconds * 1000;
   const taskId = `${run.id}.${countTasks(run) + 1}`;
-  return { ...run, state: 'waiting', taskId, notBefore, startBy, isSeen: undefined, place: undefined };
+  return {
+    ...run,
+    state: 'waiting',
+    taskId,
+    notBefore,
+    startBy,
+    isSeen: undefined,
+    isDownloading: undefined,
+    place: undefined,
+  };
 }
 
 export function end(run: Run, state: RunState, at: number): Run {
-  const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, ...kept } = run;
+  const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, isDownloading: _____, ...kept } = run;
   return { ...kept, state, endedAt: at };
 }
 

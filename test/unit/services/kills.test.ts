@@ -1,0 +1,106 @@
+/** A new leader drops KILLs for an agent that has not re-registered. The fake cluster does the same for a silent agent. */
+import { describe, expect, it } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import type { RunSpec } from '../../../src/services/jobs/job-spec.js';
+import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { appSpec } from '../../sim/services/specs.js';
+
+const MINUTE = 60_000;
+
+function setAway(world: JobWorld, id: string, isAway: boolean, isWhole = false): void {
+  present(world.cluster.agents.get(id), 'the agent exists').standing = isAway ? 'silent' : 'registered';
+  const facts = { id, host: id, isDraining: false, isAway, attributes: [] };
+  world.post({ kind: 'agents', changed: [facts], gone: [], isWhole });
+  world.advance(10);
+}
+
+function runJob(world: JobWorld, run: Partial<RunSpec> = {}) {
+  world.answerTo({ type: 'put-job', spec: jobSpec([], run) });
+  world.answerTo({ type: 'run-job', jobId: 'report' });
+  world.advance(2_000);
+  world.begin();
+  return present(world.cluster.tasks.get(world.runs[0]?.taskId ?? ''), 'the run has a task');
+}
+
+function deploy(world: JobWorld, instances: number | null): void {
+  const spec = instances === null ? null : { ...appSpec('/w'), cpus: 0.5, instances };
+  const basedOn = world.core.view.apps.get('/w')?.version ?? null;
+  world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn }], force: true });
+  world.advance(2_000);
+  for (const { id, state } of world.cluster.tasks.values())
+    if (state === 'TASK_STAGING') world.cluster.update(id, 'TASK_RUNNING');
+  world.settle();
+}
+
+describe('a KILL that the master has dropped', () => {
+  it('is sent again as soon as the agent of a timed-out run is back', () => {
+    const world = new JobWorld();
+    runJob(world, { timeoutSeconds: 5 });
+    setAway(world, 'a1', true);
+    world.advance(6_000);
+    expect(world.ends).toEqual(['running']);
+    setAway(world, 'a1', false);
+    expect(world.ends).toEqual(['timed-out']);
+  });
+
+  it('is sent again when a snapshot of agents follows a gap in the event stream', () => {
+    const world = new JobWorld();
+    deploy(world, 1);
+    present(world.cluster.agents.get('a1'), 'the agent exists').standing = 'silent';
+    deploy(world, null);
+    expect(world.cluster.tasks.size).toBe(1);
+    setAway(world, 'a1', false, true);
+    expect(world.cluster.tasks.size).toBe(0);
+  });
+
+  it('does not delay kills on other agents', () => {
+    const world = new JobWorld();
+    deploy(world, 200);
+    world.cluster.addAgent('a2', 1);
+    const task = runJob(world, { timeoutSeconds: 10 });
+    setAway(world, 'a1', true);
+    deploy(world, null);
+    world.advance(9_000);
+    expect(task).toMatchObject({ agentId: 'a2', state: 'TASK_KILLED' });
+  });
+
+  it('is made up for after a takeover, although the job has been deleted', () => {
+    const world = new JobWorld();
+    const task = runJob(world);
+    setAway(world, 'a1', true);
+    world.answerTo({ type: 'delete-job', jobId: 'report', stopsRuns: true });
+    world.restart();
+    setAway(world, 'a1', true, true);
+    setAway(world, 'a1', false);
+    world.advance(6_000);
+    expect(task.state).toBe('TASK_KILLED');
+  });
+
+  it('is not repeated for a run that was given up as unreachable', () => {
+    let kills = 0;
+    const world = new JobWorld({ onEffect: ({ kind }) => void (kills += kind === 'kill' ? 1 : 0) });
+    const task = runJob(world, { timeoutSeconds: 5 });
+    world.cluster.loseAgent('a1', 'unreachable');
+    world.advance(11 * MINUTE);
+    kills = 0;
+    world.advance(10 * MINUTE);
+    expect([world.ends, kills]).toEqual([['timed-out'], 0]);
+    world.cluster.returnAgent('a1');
+    world.settle();
+    expect(task.state).toBe('TASK_KILLED');
+  });
+});
+
+it('an unreachable run is not given up while the scheduler is disconnected, because its agent may be back', () => {
+  const world = new JobWorld();
+  runJob(world);
+  world.cluster.loseAgent('a1', 'unreachable');
+  world.advance(MINUTE);
+  world.cluster.disconnect();
+  world.post({ kind: 'disconnected' });
+  world.cluster.returnAgent('a1');
+  world.advance(20 * MINUTE);
+  world.connect();
+  world.advance(20 * MINUTE);
+  expect(world.ends).toEqual(['running']);
+});

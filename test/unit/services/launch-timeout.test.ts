@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import { downloadMessage } from '../../../src/wire/download-progress.js';
+import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { appSpec } from '../../sim/services/specs.js';
+
+const MINUTE = 60_000;
+
+function messageAt(megabytes: number): string {
+  const sizes = { bytes: megabytes * 2 ** 20, total_bytes: 100 * 2 ** 20 };
+  return downloadMessage({ uri: 'docker://big:1', files_done: 0, files: 1, ...sizes });
+}
+
+/** Launches one task of an app or of a job, and lets its agent confirm it. */
+function launch(kind: 'app' | 'job', options: { launchTimeoutMs?: number; timeoutSeconds?: number } = {}) {
+  const { launchTimeoutMs, timeoutSeconds } = options;
+  const world = new JobWorld({ core: { launchTimeoutMs } });
+  if (kind === 'app')
+    world.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w'), basedOn: null }], force: false });
+  else {
+    world.answerTo({ type: 'put-job', spec: jobSpec([], { timeoutSeconds }) });
+    world.answerTo({ type: 'run-job', jobId: 'report' });
+  }
+  world.advance(10);
+  const task = present([...world.cluster.tasks.values()][0], 'a task was launched');
+  world.cluster.update(task.id, 'TASK_STARTING');
+  world.settle();
+  const download = (minutes: number) => {
+    for (let minute = 1; minute <= minutes; minute++) {
+      world.cluster.update(task.id, 'TASK_STARTING', { message: messageAt(minute) });
+      world.advance(MINUTE);
+    }
+  };
+  const failure = () => (kind === 'app' ? world.core.view.lastFailureOf('/w') : world.runs[0])?.message;
+  return { download, failure, task, world };
+}
+
+describe.each(['app', 'job'] as const)('the launch timeout (%s)', (kind) => {
+  it('does not expire while a download advances, and expires five minutes after it stalls', () => {
+    const { download, failure, task, world } = launch(kind);
+    download(20);
+    world.advance(4 * MINUTE - 1_000);
+    expect(task.state).toBe('TASK_STARTING');
+    world.advance(2_000);
+    expect(task.state).toBe('TASK_KILLED');
+    expect(failure()).toMatch(/no progress for 5m.*image big:1, 20M of 100M.*--task-launch-timeout/);
+  });
+
+  it('is configurable', () => {
+    const { task, world } = launch(kind, { launchTimeoutMs: 30 * MINUTE });
+    world.advance(29 * MINUTE);
+    expect(task.state).toBe('TASK_STARTING');
+    world.advance(2 * MINUTE);
+    expect(task.state).toBe('TASK_KILLED');
+  });
+
+  it('does not expire while the scheduler is disconnected from the master', () => {
+    const { task, world } = launch(kind);
+    world.cluster.disconnect();
+    world.post({ kind: 'disconnected' });
+    world.cluster.update(task.id, 'TASK_RUNNING');
+    world.advance(10 * MINUTE);
+    world.connect();
+    world.advance(10 * MINUTE);
+    expect(task.state).toBe('TASK_RUNNING');
+  });
+});
+
+it("a download does not use up a job's own timeout", () => {
+  const { download, task, world } = launch('job', { timeoutSeconds: 30 });
+  download(10);
+  expect(world.runs[0]?.message).toBe(messageAt(10));
+  world.cluster.update(task.id, 'TASK_RUNNING');
+  world.advance(29_000);
+  expect(world.runs[0]).toMatchObject({ state: 'running', message: undefined });
+  world.advance(2_000);
+  expect(world.ends).toEqual(['timed-out']);
+});
