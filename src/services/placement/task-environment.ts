@@ -4,6 +4,7 @@
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { PORT_VARIABLES_LABEL } from '../spec/app-traits.js';
 import type { TaskPort } from './task-ports.js';
 
 export interface NamedTask {
@@ -96,15 +97,20 @@ function labelName(key: string): string {
   return key.replaceAll(/[^A-Za-z0-9_]+/g, '_').toUpperCase();
 }
 
-/** Each name once: two ports may be wanted by the same number. */
+/**
+ * As in Marathon, a variable holds the host port if there is one. A port with `PORT_VARIABLES_LABEL` has the port to listen on instead, except in
+ * the variable that is named after its number. Each name is set once, although two ports may have the same number.
+ */
 function portVariables(ports: readonly TaskPort[]): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   if (ports.length === 0) return variables;
-  const numbers = ports.map(({ hostPort, ownPort }) => String(hostPort ?? ownPort));
-  for (const [i, { declared, wanted }] of ports.entries()) {
+  const numbers = ports.map(({ declared, hostPort, ownPort }) =>
+    String(declared.labels?.[PORT_VARIABLES_LABEL] === 'container' ? ownPort : (hostPort ?? ownPort)),
+  );
+  for (const [i, { declared, hostPort, wanted }] of ports.entries()) {
     const number = numbers[i] ?? '';
     variables.set(`PORT${i}`, number);
-    variables.set(`PORT_${wanted || number}`, number);
+    variables.set(`PORT_${wanted || number}`, String(hostPort ?? number));
     if (declared.name !== undefined) variables.set(`PORT_${declared.name.toUpperCase()}`, number);
   }
   variables.set('PORT', numbers[0] ?? '');

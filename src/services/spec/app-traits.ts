@@ -1,6 +1,9 @@
 /** What follows from a definition, and much depends on. Pure. */
 import type { AppContainer, AppSpec, AppVolume } from './app-spec.js';
 
+/** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
+export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
+
 /** Its ports are those of the agent. */
 export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {
   return networks.every(({ mode }) => mode === 'host');

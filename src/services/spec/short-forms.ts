@@ -2,6 +2,7 @@
  * Short forms of files, expanded to what the API takes: named ports, sizes, volumes, one health check, where instances may run. A short form beside
  * the long one is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
  */
+import { PORT_VARIABLES_LABEL } from './app-traits.js';
 import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-shapes.js';
 import type { Fault } from './spec-errors.js';
 
@@ -91,7 +92,9 @@ function nameThePorts(
     return;
   }
   const container = json.container as Json;
-  const mappings = named.map(([name, containerPort]) => ({ name, containerPort }));
+  // A command can then listen on $PORT_NAME with or without an image.
+  const labels = { [PORT_VARIABLES_LABEL]: 'container' };
+  const mappings = named.map(([name, containerPort]) => ({ name, containerPort, labels }));
   if (container.portMappings === undefined) json.container = { ...container, portMappings: mappings };
   else set('container', mappings, 'ports');
   json.networks ??= [{ mode: 'container/bridge' }];
