@@ -4,6 +4,14 @@ import type { AppContainer, AppSpec, AppVolume } from './app-spec.js';
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
 
+/** The label of an app that must never run twice, not even while it is replaced. */
+export const SINGLE_INSTANCE = 'MARATHON_SINGLE_INSTANCE_APP';
+
+/** As in Marathon, the label has no meaning on a pod. */
+export function isSingleInstance({ labels, pod }: Pick<AppSpec, 'labels' | 'pod'>): boolean {
+  return labels[SINGLE_INSTANCE] === 'true' && pod === undefined;
+}
+
 /** Its ports are those of the agent. */
 export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {
   return networks.every(({ mode }) => mode === 'host');
