@@ -2,6 +2,7 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ContainerFacts, Instance, TaskFacts } from './model.js';
+import { agentLocalAddressesIn } from './task-addresses.js';
 
 export type Meaning = 'coming' | 'running' | 'unreachable' | 'ended';
 
@@ -74,6 +75,7 @@ export function factsOf(
     stagedAt: before?.stagedAt ?? toldAt,
     startedAt: before?.startedAt ?? (isRunning ? toldAt : undefined),
     addresses: addresses ?? before?.addresses ?? [],
+    agentLocalAddresses: addresses === undefined ? before?.agentLocalAddresses : agentLocalAddressesIn(status),
     message,
     checkResult: check_status === undefined ? before?.checkResult : { ...check_status },
   };

@@ -1,6 +1,6 @@
 /** Checks that the agent makes: one health check that may end the task, and one that only tells. */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isOurs } from '../core/probes.js';
+import { delegatedCheckOf, hasSchedulerProtocol } from '../core/check-targets.js';
 import type { AppCheck, AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { TaskPort } from './task-ports.js';
 
@@ -8,7 +8,7 @@ import type { TaskPort } from './task-ports.js';
 const NEVER = 2 ** 32 - 1;
 
 export function agentHealthCheckOf(spec: AppSpec, ports: readonly TaskPort[]): mesos.HealthCheck | undefined {
-  const check = spec.healthChecks.find((one) => !isOurs(one));
+  const check = spec.healthChecks.find((one) => !hasSchedulerProtocol(one)) ?? delegatedAsAgentCheck(spec, ports);
   if (check === undefined) return undefined;
   return {
     delay_seconds: check.delaySeconds,
@@ -18,6 +18,13 @@ export function agentHealthCheckOf(spec: AppSpec, ports: readonly TaskPort[]): m
     grace_period_seconds: check.gracePeriodSeconds,
     ...probeOf(check, ports),
   };
+}
+
+/** `delaySeconds` does not apply to the scheduler's protocols, so the agent begins at once. */
+function delegatedAsAgentCheck(spec: AppSpec, ports: readonly TaskPort[]): HealthCheck | undefined {
+  const hostPorts = ports.map(({ hostPort }) => hostPort ?? null);
+  const check = delegatedCheckOf(spec, hostPorts);
+  return check && { ...check, protocol: `MESOS_${check.protocol}` as HealthCheck['protocol'], delaySeconds: 0 };
 }
 
 function probeOf(check: HealthCheck, ports: readonly TaskPort[]): Partial<mesos.HealthCheck> {

@@ -1,0 +1,15 @@
+/** Decides whether the addresses of a container network are reachable from other machines. Agents and the built-in scheduler share this rule. */
+import type * as mesos from './gen/mesos.js';
+
+/** Label of a network. The value `agent` means that each agent has its own copy of the network; `cluster` means that its addresses are routed. */
+export const SCOPE_LABEL = 'mesoctl.scope';
+
+/** Without a label, only the network `bridge` is agent-local, both the built-in one and Docker's. */
+export function isAgentLocalNetwork(name: string | undefined, scope: string | undefined): boolean {
+  return scope === undefined ? name === 'bridge' : scope === 'agent';
+}
+
+/** Returns the value of the scope label, or undefined if the network has none. */
+export function scopeOf({ labels }: mesos.NetworkInfo): string | undefined {
+  return labels?.labels?.find(({ key }) => key === SCOPE_LABEL)?.value;
+}
