@@ -11,19 +11,13 @@ import { type CgroupFacts, readCgroupFacts } from '../fingerprint/cgroup-facts.j
 import { readMachineFacts, readTaskLimits } from '../fingerprint/machine.js';
 import { readMachineFacts as readIsolationFacts } from '../isolators/requirements.js';
 import { findMissingProgram } from '../lxc/programs.js';
-import { diagnoseBridge } from '../network/bridge/diagnose-bridge.js';
-import type { BridgeFinding } from '../network/bridge/firewalls.js';
+import { diagnoseBridge, diagnoseBridgeDns } from '../network/bridge/diagnose-bridge.js';
 import { cniNetworks } from '../network/cni/cni-networks.js';
-import { hasNameServers } from '../network/resolver.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/usual-places.js';
 import { parseOpenFilesLimit } from '../open-files.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import type { DoctorFacts, NetworkFacts } from './doctor-facts.js';
 
-const NO_NAMES: BridgeFinding = {
-  found: 'containers find no names: /etc/resolv.conf has no name server that answers others than this machine',
-  remedy: 'add one to /etc/resolv.conf',
-};
 /** Somebody sits and waits. */
 const ENGINE_PATIENCE = { answerMs: 5_000, pullMs: 5_000 };
 const COMPILERS = ['cc', 'gcc', 'clang'];
@@ -89,7 +83,7 @@ async function findEngine(socket: string): Promise<EngineFinding> {
 }
 
 async function readNetworkFacts(): Promise<NetworkFacts> {
-  const bridge = [...(await diagnoseBridge()), ...((await hasNameServers()) ? [] : [NO_NAMES])];
+  const bridge = [...(await diagnoseBridge()), ...(await diagnoseBridgeDns())];
   if (!(await canAccess(CNI_CONFIG_DIR, constants.R_OK))) return { bridge, faults: [] };
   const networks = cniNetworks({ configDir: CNI_CONFIG_DIR, pluginDirs: CNI_PLUGIN_DIRS });
   return { bridge, ofPlugins: await networks.names(), faults: await networks.faults() };

@@ -9,6 +9,7 @@ import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
+import { SCOPE_LABEL, scopeOf } from '../../wire/network-scope.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import type { ContainerNetworks, NetworkUser, OwnInterface } from '../network/container-networks.js';
@@ -99,7 +100,7 @@ class OwnNetworks {
     const interfaces = this.#containers.interfacesOf(containerId);
     const hosts = this.#hosts.join(memberOf(user, interfaces));
     const [hostname = containerId] = user.names;
-    const resolver = await resolverOf(interfaces.map(({ dns }) => dns));
+    const resolver = await resolverOf(interfaces);
     const files: readonly TextFile[] = [
       ['/etc/hostname', `${hostname}\n`],
       ...(resolver === undefined ? [] : [['/etc/resolv.conf', resolver] as const]),
@@ -162,12 +163,14 @@ function variablesOf(interfaces: readonly OwnInterface[]): Readonly<Record<strin
   return { LIBPROCESS_IP: '0.0.0.0', ...(address === undefined ? {} : { MESOS_CONTAINER_IP: address }) };
 }
 
-/** What was asked for, with the addresses that came of it. */
-function infoOf({ addresses, info }: OwnInterface): mesos.NetworkInfo {
+/** Returns the requested network with its addresses. An agent-local one gets the scope label, unless the task has set that itself. */
+function infoOf({ addresses, info, isAgentLocal }: OwnInterface): mesos.NetworkInfo {
   const told = addresses.map(({ address, version }) => {
     return { protocol: version === 4 ? ('IPv4' as const) : ('IPv6' as const), ip_address: address };
   });
-  return { ...info, ip_addresses: told };
+  if (isAgentLocal !== true || scopeOf(info) !== undefined) return { ...info, ip_addresses: told };
+  const labels = [...(info.labels?.labels ?? []), { key: SCOPE_LABEL, value: 'agent' }];
+  return { ...info, ip_addresses: told, labels: { labels } };
 }
 
 function cover([target, source]: readonly [target: string, source: string]): MountStep {

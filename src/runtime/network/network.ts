@@ -40,6 +40,10 @@ export interface AttachedInterface {
   readonly addresses: readonly { readonly version: 4 | 6; readonly address: string }[];
   /** undefined: those of the machine. */
   readonly dns?: NameServers | undefined;
+  /** The address at which the container reaches the machine's name servers on loopback. */
+  readonly dnsForwarder?: string | undefined;
+  /** True if the addresses are reachable only on this machine. The built-in bridge is recognized by its name and does not set it. */
+  readonly isAgentLocal?: boolean | undefined;
   /** What `detach` is to be told again, as JSON. */
   readonly result?: unknown;
 }

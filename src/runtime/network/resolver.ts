@@ -1,24 +1,46 @@
 /**
- * The /etc/resolv.conf of containers that have networks of their own: what their networks say, else that of the machine. Name servers that answer
- * only the machine itself are left out.
+ * The /etc/resolv.conf of containers that have networks of their own: what their networks specify, else that of the machine. A container cannot
+ * reach a name server on loopback, so the forwarder of its network takes that server's place. Without a forwarder the server is left out.
  */
 import { readFile } from 'node:fs/promises';
-import type { NameServers } from './network.js';
+import { isIpAddress } from '../../net/ip.js';
+import type { AttachedInterface, NameServers } from './network.js';
 
 const MACHINE = '/etc/resolv.conf';
 /** Where systemd-resolved says whom it asks itself. */
 const BEHIND_SYSTEMD = '/run/systemd/resolve/resolv.conf';
 const PATHS = [MACHINE, BEHIND_SYSTEMD];
-const LOCAL_SERVER = /^\s*nameserver\s+(127\.|::1(\s|$))/;
+const LOCAL_SERVER = /^\s*nameserver\s+(127\.|(::1|0\.0\.0\.0)(\s|$))/;
 const SERVER = /^\s*nameserver\s/m;
 
-/** undefined: the machine has none. */
-export async function resolverOf(networks: readonly (NameServers | undefined)[]): Promise<string | undefined> {
-  const told = networks.filter((dns) => dns !== undefined && dns.nameservers.length > 0) as readonly NameServers[];
-  return told.length > 0 ? textOf(told) : readReachable(PATHS);
+/** undefined: the machine has none. `paths`: the machine's file, then the files to use if that names no reachable server. */
+export async function resolverOf(
+  interfaces: readonly Pick<AttachedInterface, 'dns' | 'dnsForwarder'>[],
+  paths: readonly string[] = PATHS,
+): Promise<string | undefined> {
+  const specified = interfaces.flatMap(({ dns }) => (dns !== undefined && dns.nameservers.length > 0 ? [dns] : []));
+  if (specified.length > 0) return textOf(specified);
+  const [forwarder] = interfaces.flatMap(({ dnsForwarder }) => dnsForwarder ?? []);
+  const lines = forwarder === undefined ? [] : await readLines(paths[0]);
+  const first = lines.findIndex((line) => LOCAL_SERVER.test(line));
+  return first === -1 ? readReachable(paths) : withoutLocal(lines.with(first, `nameserver ${forwarder}`).join('\n'));
 }
 
-/** Whether containers find names where their networks say nothing of them. */
+/** Returns the addresses of the machine's name servers, in their order. */
+export async function readNameServers(): Promise<readonly string[]> {
+  return (await readLines()).flatMap((line) => /^\s*nameserver\s+(\S+)/.exec(line)?.[1] ?? []).filter(isIpAddress);
+}
+
+/** Whether the machine has a name server that containers reach only through a forwarder. */
+export async function needsForwarder(): Promise<boolean> {
+  return (await readLines()).some((line) => LOCAL_SERVER.test(line));
+}
+
+async function readLines(path = MACHINE): Promise<readonly string[]> {
+  return (await readFile(path, 'utf8').catch(() => '')).split('\n');
+}
+
+/** Whether a container without a forwarder gets any name server from the machine. */
 export async function hasNameServers(paths: readonly string[] = PATHS): Promise<boolean> {
   return SERVER.test((await readReachable(paths)) ?? '');
 }

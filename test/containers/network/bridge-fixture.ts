@@ -40,7 +40,7 @@ export class BridgeAgent {
   }
 
   async ask(
-    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose',
+    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'diagnoseDns',
     ...args: readonly unknown[]
   ): Promise<unknown> {
     this.#lastId += 1;
@@ -67,6 +67,7 @@ export class FakeContainer {
   readonly #servers: ChildProcess[] = [];
   plan: unknown;
   address = '';
+  dnsForwarder: string | undefined;
 
   private constructor(
     readonly network: FakeHost,
@@ -82,8 +83,9 @@ export class FakeContainer {
     const request = { ...container.request, portMappings, info };
     try {
       container.plan = await agent.ask('plan', request);
-      const { addresses } = (await agent.ask('attach', request, container.plan)) as AttachedInterface;
+      const { addresses, dnsForwarder } = (await agent.ask('attach', request, container.plan)) as AttachedInterface;
       container.address = addresses[0]?.address ?? '';
+      container.dnsForwarder = dnsForwarder;
       return container;
     } catch (error) {
       await container.close();

@@ -1,17 +1,17 @@
 /**
  * The network `bridge` of an agent that a test can kill, in the network where it runs. argv[2]: JSON of BridgeNetworkOptions but for the logger.
- * stdin: lines of JSON {id, verb, args}, where a verb is one of `Network`, or `diagnose`; stdout: {id, value} or {id, message}.
+ * stdin: lines of JSON {id, verb, args}, where a verb is one of `Network`, `diagnose` or `diagnoseDns`; stdout: {id, value} or {id, message}.
  */
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../src/base/error.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { bridgeNetwork } from '../../../src/runtime/network/bridge/bridge-network.js';
-import { diagnoseBridge } from '../../../src/runtime/network/bridge/diagnose-bridge.js';
+import { diagnoseBridge, diagnoseBridgeDns } from '../../../src/runtime/network/bridge/diagnose-bridge.js';
 
 const logger = createLogger({ name: 'agent', level: 'error' });
 const network = bridgeNetwork({ ...JSON.parse(process.argv[2] ?? '{}'), logger });
 
-const verbs = { diagnose: diagnoseBridge };
+const verbs = { diagnose: diagnoseBridge, diagnoseDns: diagnoseBridgeDns };
 
 type Verb = (...args: readonly unknown[]) => Promise<unknown>;
 

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -229,6 +229,98 @@ describe('the network bridge', () => {
     expect(machine.shell('ip -4 -brief address show dev mesoctl0')).toMatch(/ 10\.9\.9\.1\/24 *\n$/);
     const taken = startAgent('greedy', '192.0.0.0/16');
     await expect(attach(taken)).rejects.toThrow('192.0.2.0/24 leads to lan0');
+  });
+
+  /** Gives the machine a resolver on loopback, which replies with the address of its client. */
+  async function startLoopbackResolver(listenOn: string): Promise<void> {
+    const file = join(directory, 'resolv.conf');
+    writeFileSync(file, 'nameserver 127.0.0.53\n');
+    machine.run('mount', ['--bind', file, '/etc/resolv.conf']);
+    await serve(machine, 53, servers, listenOn);
+  }
+
+  it('forwards DNS queries of containers to a resolver on loopback, also after a restart of the agent', async () => {
+    await startLoopbackResolver('127.0.0.53');
+    const container = await attach(agent);
+    const { dnsForwarder = '' } = container;
+    const ask = () => ['udp', 'tcp'].map((protocol) => call(container.network, dnsForwarder, 53, protocol));
+    expect(ask()).toEqual(['127.0.0.1', '127.0.0.1']);
+
+    await agent.kill();
+    await startAgent('one').ask('recover', [container.earlier]);
+    expect(ask()).toEqual(['127.0.0.1', '127.0.0.1']);
+
+    neighbour.run('ip', ['route', 'add', '10.0.0.0/8', 'via', MACHINE]);
+    expect(neighbour.try('bash', ['--norc', '-c', `head -n 1 </dev/tcp/${dnsForwarder}/653`]).stdout).toBe('');
+  });
+
+  it.each([
+    'iptables -P INPUT DROP; iptables -A INPUT -i lo -j ACCEPT; iptables -A FORWARD -i mesoctl+ -j ACCEPT',
+    `nft 'add table inet wall; add chain inet wall input { type filter hook input priority 0; policy drop; }' &&
+      nft add rule inet wall input iifname lo accept`,
+  ])('uses the DNS forwarder only once a firewall lets containers reach it (%#)', async (firewall) => {
+    await startLoopbackResolver('0.0.0.0');
+    machine.shell(firewall);
+    expect((await attach(agent)).dnsForwarder).toBeUndefined();
+
+    const [finding] = (await agent.ask('diagnoseDns')) as BridgeFinding[];
+    machine.shell(finding?.remedy ?? 'false');
+    expect(await agent.ask('diagnoseDns')).toEqual([]);
+    const { dnsForwarder = '', network } = await attach(startAgent('other'));
+    expect(call(network, dnsForwarder, 53)).toBe('127.0.0.1');
+  });
+
+  /** Puts a host on a second network of the machine, with routes between it and the neighbour through the machine. */
+  async function addSecondNetwork(): Promise<FakeHost> {
+    const second = await FakeHost.open();
+    closing.push(() => second.close());
+    machine.connect(second, 'lan1', '198.51.100.1/24', '198.51.100.2/24');
+    second.run('ip', ['route', 'add', 'default', 'via', '198.51.100.1']);
+    neighbour.run('ip', ['route', 'add', '198.51.100.0/24', 'via', MACHINE]);
+    await serve(neighbour, 82, servers);
+    return second;
+  }
+
+  /** Moves the machine's address on the second network to a bridge. */
+  const BRIDGE_LAN1 = `ip link add br1 up type bridge && ip address flush dev lan1 && ip link set lan1 master br1 &&
+    ip address add 198.51.100.1/24 dev br1`;
+
+  it.each([
+    ['an interface', 'true'],
+    ['a bridge of the machine', BRIDGE_LAN1],
+  ])('does not route from %s to another network if forwarding was off', async (_, setup) => {
+    const second = await addSecondNetwork();
+    machine.shell(`echo 0 >/proc/sys/net/ipv4/ip_forward && ${setup}`);
+    const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
+    await container.serve(80);
+
+    expect(call(container.network, NEIGHBOUR, 82)).toBe(MACHINE);
+    expect(call(second, '198.51.100.1', 31_000)).toBe('198.51.100.2');
+    expect(isAnswered(second, NEIGHBOUR, 82)).toBe(false);
+  });
+
+  it('restores the limit on forwarding after a restart and a firewall reload, and exempts later bridges', async () => {
+    const second = await addSecondNetwork();
+    machine.shell('echo 0 >/proc/sys/net/ipv4/ip_forward');
+    const container = await attach(agent);
+    await agent.kill();
+    const next = startAgent('one');
+    await next.ask('recover', [container.earlier]);
+    await container.detach(next);
+    machine.run('nft', ['flush', 'ruleset']);
+    await until('the table is back', () => machine.run('nft', ['list', 'tables']).includes('mesoctl_forwarding'));
+
+    machine.shell(BRIDGE_LAN1);
+    neighbour.run('ip', ['neighbour', 'flush', 'all']);
+    second.run('ip', ['neighbour', 'flush', 'all']);
+    expect(call(second, NEIGHBOUR, 82)).toBe('198.51.100.2');
+  });
+
+  it('keeps routing if forwarding was already on', async () => {
+    const second = await addSecondNetwork();
+    machine.shell('echo 1 >/proc/sys/net/ipv4/ip_forward');
+    await attach(agent);
+    expect(call(second, NEIGHBOUR, 82)).toBe('198.51.100.2');
   });
 
   it('names the program that is missing', async () => {

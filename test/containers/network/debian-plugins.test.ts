@@ -73,6 +73,7 @@ describe("Debian's plugins", () => {
     const [server, other] = await Promise.all([attach({ portMappings: [MAPPING] }), attach()]);
     const address = server.addresses[0]?.address;
     expect(server.addresses).toEqual([{ version: 4, address: expect.stringMatching(/^10\.197\.0\.\d+$/) }]);
+    expect(server.isAgentLocal).toBe(true);
     expect(other.addresses).not.toEqual(server.addresses);
     await serving(server, async () => {
       expect(ask(other.request.namespacePath, address)).toBe('hello');

@@ -20,7 +20,7 @@ it('all that its networks say, where one names a server', async () => {
   const first = { nameservers: ['10.0.0.1', '10.0.0.2'], domain: 'a.test', search: ['a.test'], options: ['ndots:2'] };
   const second = { nameservers: ['10.0.0.2', '10.0.1.1'], domain: 'b.test', search: ['b.test'], options: [] };
   const silent = { nameservers: [], domain: 'c.test', search: [], options: [] };
-  expect(await resolverOf([undefined, silent, first, second])).toBe(
+  expect(await resolverOf([undefined, silent, first, second].map((dns) => ({ dns })))).toBe(
     'domain a.test\nsearch a.test b.test\noptions ndots:2\nnameserver 10.0.0.1\nnameserver 10.0.0.2\nnameserver 10.0.1.1\n',
   );
 });
@@ -37,4 +37,14 @@ it('else what the machine asks, but for servers that answer only there', async (
   expect(await readReachable([join(dir, 'none')])).toBeUndefined();
   expect(await hasNameServers([stub, behind])).toBe(true);
   expect(await hasNameServers([stub])).toBe(false);
+});
+
+it('the forwarder of a network takes the place of the name servers on loopback', async () => {
+  const interfaces = [{}, { dnsForwarder: '10.200.0.1' }];
+  const stub = write('stub', 'nameserver 127.0.0.53\nnameserver ::1\nnameserver 192.0.2.1\nsearch corp.test\n');
+  const behind = write('behind', 'nameserver 192.0.2.53\n');
+  expect(await resolverOf(interfaces, [stub, behind])).toBe(
+    'nameserver 10.200.0.1\nnameserver 192.0.2.1\nsearch corp.test\n',
+  );
+  expect(await resolverOf(interfaces, [behind])).toBe('nameserver 192.0.2.53\n');
 });

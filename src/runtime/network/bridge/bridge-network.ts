@@ -84,7 +84,7 @@ class BridgeNetwork implements Network {
       await kept.mend().catch(() => undefined);
       throw error;
     }
-    return { addresses: [{ version: 4, address: own.address }] };
+    return { addresses: [{ version: 4, address: own.address }], dnsForwarder: await kept.dnsForwarderIn(own.subnet) };
   }
 
   async detach({ containerId }: InterfaceRequest, plan: unknown): Promise<void> {

@@ -1,6 +1,7 @@
 /** What this machine lacks for the network `bridge`; for people who ask before they need it. */
 import { messageOf } from '../../../base/error.js';
-import { type BridgeFinding, findForwardingBlock } from './firewalls.js';
+import { hasNameServers, needsForwarder } from '../resolver.js';
+import { type BridgeFinding, findDnsBlock, findForwardingBlock } from './firewalls.js';
 import { installationOf, runNetworkTool } from './network-tool.js';
 
 const PROGRAMS = [
@@ -18,6 +19,14 @@ export async function diagnoseBridge(): Promise<readonly BridgeFinding[]> {
   if (missing.length > 0) return missing;
   const blocks = findForwardingBlock();
   return [(await findFailure('nft', blocks)) ?? (await blocks) ?? []].flat();
+}
+
+/** Reports why containers on the bridge could not resolve names. Changes nothing, and never rejects. */
+export async function diagnoseBridgeDns(): Promise<readonly BridgeFinding[]> {
+  // `diagnoseBridge` reports a firewall that cannot be read.
+  if (await needsForwarder()) return [(await findDnsBlock().catch(() => undefined)) ?? []].flat();
+  const found = 'containers cannot resolve names: /etc/resolv.conf has no name server';
+  return (await hasNameServers()) ? [] : [{ found, remedy: 'add one to /etc/resolv.conf' }];
 }
 
 async function findFailure(program: string, attempt: Promise<unknown>): Promise<BridgeFinding | undefined> {

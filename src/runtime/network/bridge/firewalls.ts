@@ -3,6 +3,7 @@
  * change: we find them, and say what to type.
  */
 import { readFile } from 'node:fs/promises';
+import { DNS_FORWARDER_PORT } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
 /** What keeps containers from the network, and what to type. */
@@ -24,30 +25,78 @@ const FORWARDING_FAMILIES = ['ip', 'inet'];
 
 /** undefined: none, or one that knows our bridges. Throws MesoError LAUNCH_FAILED. */
 export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<BridgeFinding | undefined> {
+  for await (const { chain, text } of foreignChains('forward'))
+    if (blocksBridges(text, chain.name))
+      return {
+        found: `chain ${chain.name} of the nft table ${chain.family} ${chain.table} drops what containers send`,
+        remedy: remedyFor(bridge, text, chain),
+      };
+  return findLegacyBlock();
+}
+
+/** Finds a firewall that drops the queries of containers to the DNS forwarder. Throws MesoError LAUNCH_FAILED. */
+export async function findDnsBlock(bridge = `${BRIDGES}0`): Promise<BridgeFinding | undefined> {
+  const found = (where: string) => `${where} drops the DNS queries of containers to port ${DNS_FORWARDER_PORT}`;
+  for await (const { chain, text } of foreignChains('input'))
+    if (blocksDns(text, chain))
+      return {
+        found: found(`chain ${chain.name} of the nft table ${chain.family} ${chain.table}`),
+        remedy: dnsRemedyFor(bridge, text, chain),
+      };
+  const rules = await readLegacyRules();
+  const isAllowed = rules.some((rule) => rule.includes(` ${BRIDGES}`) && /^-A (INPUT|ufw-user-input) /.test(rule));
+  if (isAllowed || !legacyDropsByDefault(rules, 'INPUT')) return undefined;
+  return { found: found('chain INPUT of iptables-legacy'), remedy: iptablesDnsRemedy('iptables-legacy') };
+}
+
+/** Yields the IPv4 base chains at `hook` that are not ours, each with the text of its whole table. */
+async function* foreignChains(hook: string): AsyncGenerator<{ readonly chain: Chain; readonly text: string }, void> {
   const listed = await runNetworkTool('nft', ['-j', 'list', 'chains']);
   const entries = (JSON.parse(listed) as { readonly nftables: readonly { readonly chain?: Chain }[] }).nftables;
-  const chains = entries.flatMap(({ chain }) => (chain === undefined ? [] : [chain]));
-  for (const { family, table, name, hook } of chains) {
-    if (hook !== 'forward' || !FORWARDING_FAMILIES.includes(family) || table.startsWith(BRIDGES)) continue;
-    const text = await runNetworkTool('nft', ['list', 'table', family, table]);
-    if (blocksBridges(text, name))
-      return {
-        found: `chain ${name} of the nft table ${family} ${table} drops what containers send`,
-        remedy: remedyFor(bridge, text, { family, table, name }),
-      };
+  for (const { chain } of entries) {
+    if (chain?.hook !== hook || !FORWARDING_FAMILIES.includes(chain.family) || chain.table.startsWith(BRIDGES))
+      continue;
+    yield { chain, text: await runNetworkTool('nft', ['list', 'table', chain.family, chain.table]) };
   }
-  return findLegacyBlock();
 }
 
 /** `text`: of the chain's whole table, as nft lists it. Who names our bridges in it has taken care of them. */
 export function blocksBridges(text: string, chain: string): boolean {
-  if (text.includes(`"${BRIDGES}`)) return false;
+  return !text.includes(`"${BRIDGES}`) && dropsByDefault(rulesOf(text, chain));
+}
+
+/** A zone of firewalld covers input and forwarding. In other tables, a rule that only allows forwarding does not count. */
+function blocksDns(text: string, { name, table }: Chain): boolean {
+  const rules = rulesOf(text, name);
+  const relevant = table === 'firewalld' ? [text] : [...rules, ...rulesOf(text, 'ufw-user-input')];
+  return dropsByDefault(rules) && !relevant.some((rule) => rule.includes(`"${BRIDGES}`));
+}
+
+function rulesOf(text: string, chain: string): readonly string[] {
   const lines = text.split('\n').map((line) => line.trim());
   const begin = lines.indexOf(`chain ${chain} {`);
-  const rules = lines.slice(begin + 1, lines.indexOf('}', begin));
+  return begin === -1 ? [] : lines.slice(begin + 1, lines.indexOf('}', begin));
+}
+
+function dropsByDefault(rules: readonly string[]): boolean {
   return (
     /policy drop;/.test(rules[0] ?? '') || /^(counter \S+ \d+ \S+ \d+ )?(drop|reject\b.*)$/.test(rules.at(-1) ?? '')
   );
+}
+
+function dnsRemedyFor(bridge: string, text: string, chain: Chain): string {
+  const { family, name, table } = chain;
+  if (table === 'firewalld') return remedyFor(bridge, text, chain);
+  if (text.includes('chain ufw-')) return `ufw allow in on ${bridge} to any port ${DNS_FORWARDER_PORT}`;
+  if (`${family} ${table} ${name}` === 'ip filter INPUT') return iptablesDnsRemedy('iptables');
+  const rule = `iifname "${BRIDGES}*" meta l4proto { tcp, udp } th dport ${DNS_FORWARDER_PORT} accept`;
+  return `nft 'insert rule ${family} ${table} ${name} ${rule}'`;
+}
+
+function iptablesDnsRemedy(program: string): string {
+  return ['udp', 'tcp']
+    .map((protocol) => `${program} -I INPUT -i ${BRIDGES}+ -p ${protocol} --dport ${DNS_FORWARDER_PORT} -j ACCEPT`)
+    .join(' && ');
 }
 
 /** Each allows both directions: our own table lets in only what is published. */
@@ -66,14 +115,20 @@ function iptablesRemedy(program: string, chain: string): string {
   return ['-i', '-o'].map((direction) => `${program} -I ${chain} ${direction} ${BRIDGES}+ -j ACCEPT`).join(' && ');
 }
 
-/** Tables of the kernel's older firewall, which nft does not see. */
-async function findLegacyBlock(): Promise<BridgeFinding | undefined> {
+/** Returns the filter rules of the kernel's older firewall, which nft does not see. */
+async function readLegacyRules(): Promise<readonly string[]> {
   const tables = await readFile('/proc/net/ip_tables_names', 'utf8').catch(() => '');
-  if (!tables.split('\n').includes('filter')) return undefined;
-  const rules = (await runNetworkTool('iptables-legacy', ['-S'])).split('\n');
-  const lastRule = rules.filter((rule) => rule.startsWith('-A FORWARD ')).at(-1) ?? '';
-  const isBlocking = rules.includes('-P FORWARD DROP') || /^-A FORWARD -j (DROP|REJECT)\b/.test(lastRule);
-  if (!isBlocking || rules.some((rule) => rule.includes(` ${BRIDGES}`))) return undefined;
+  return tables.split('\n').includes('filter') ? (await runNetworkTool('iptables-legacy', ['-S'])).split('\n') : [];
+}
+
+function legacyDropsByDefault(rules: readonly string[], chain: string): boolean {
+  const lastRule = rules.filter((rule) => rule.startsWith(`-A ${chain} `)).at(-1) ?? '';
+  return rules.includes(`-P ${chain} DROP`) || /^-A \S+ -j (DROP|REJECT)\b/.test(lastRule);
+}
+
+async function findLegacyBlock(): Promise<BridgeFinding | undefined> {
+  const rules = await readLegacyRules();
+  if (!legacyDropsByDefault(rules, 'FORWARD') || rules.some((rule) => rule.includes(` ${BRIDGES}`))) return undefined;
   const chain = rules.includes('-N DOCKER-USER') ? 'DOCKER-USER' : 'FORWARD';
   return {
     found: 'chain FORWARD of iptables-legacy drops what containers send',

@@ -4,8 +4,11 @@
  */
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../../base/error.js';
+import { needsForwarder } from '../resolver.js';
 import type { BridgePlan } from './bridge-plan.js';
-import { findForwardingBlock } from './firewalls.js';
+import { DnsForwarder } from './dns-forwarder.js';
+import { findDnsBlock, findForwardingBlock } from './firewalls.js';
+import { isForwardingOn, restoreForwardingGuard } from './forwarding.js';
 import type { PublishedPort } from './nat-rules.js';
 import { NatTable } from './nat-table.js';
 import { runNetworkTool } from './network-tool.js';
@@ -19,23 +22,44 @@ export interface KeptBridgeOptions extends BridgeOptions {
 
 export class KeptBridge {
   #mending: Promise<void> | undefined;
+  /** The result of the last firewall check; each round of the watch clears it. */
+  #isDnsBlocked: Promise<boolean> | undefined;
 
   private constructor(
     private readonly options: KeptBridgeOptions,
     /** What containers have of it now. */
     private readonly plans: () => readonly BridgePlan[],
     readonly nat: NatTable,
+    private readonly dns: DnsForwarder,
     public bridge: Bridge,
   ) {}
 
   /** Throws MesoError LAUNCH_FAILED. */
   static async open(options: KeptBridgeOptions, plans: () => readonly BridgePlan[]): Promise<KeptBridge> {
     const nat = new NatTable(options.logger);
-    const kept = new KeptBridge(options, plans, nat, await openBridge(options, plans()));
+    const dns = new DnsForwarder(options.logger);
+    const kept = new KeptBridge(options, plans, nat, dns, await openBridge(options, plans()));
     await Promise.all([nat.publish(plans().flatMap(portsOf)), nat.rebuild(kept.bridge)]);
+    await dns.listenIn(kept.bridge.subnets);
     void kept.#warnOfFirewalls();
     kept.#watch();
     return kept;
+  }
+
+  /** Returns the address of the DNS forwarder if a new container in this subnet needs it and can reach it. */
+  async dnsForwarderIn(subnet: string): Promise<string | undefined> {
+    if (!(await needsForwarder())) return undefined;
+    this.#isDnsBlocked ??= this.#checkDnsBlock();
+    return (await this.#isDnsBlocked) ? undefined : this.dns.addressIn(subnet);
+  }
+
+  async #checkDnsBlock(): Promise<boolean> {
+    // The check at startup has already logged a firewall that cannot be read.
+    const block = await findDnsBlock(this.bridge.name).catch(() => undefined);
+    if (block === undefined) return false;
+    const message = 'a firewall blocks the DNS forwarder; new containers cannot use name servers on loopback';
+    this.options.logger.warn({ bridge: this.bridge.name, ...block }, message);
+    return true;
   }
 
   /** Puts right what is not there any more. */
@@ -47,6 +71,8 @@ export class KeptBridge {
   }
 
   async #mend(): Promise<void> {
+    // Forwarding stays on when the last container has gone, so its guard is needed without containers too.
+    await restoreForwardingGuard(this.options.stateDir, this.options.logger);
     if (this.plans().length === 0 || (await this.#isWhole())) return;
     this.options.logger.warn(
       { bridge: this.bridge.name },
@@ -54,11 +80,13 @@ export class KeptBridge {
     );
     this.bridge = await openBridge(this.options, this.plans());
     await this.nat.rebuild(this.bridge);
+    await this.dns.listenIn(this.bridge.subnets);
   }
 
   #watch(): void {
     const { logger, watchIntervalMs = WATCH_INTERVAL_MS } = this.options;
     const look = async () => {
+      this.#isDnsBlocked = undefined;
       await this.mend().catch((error: unknown) =>
         logger.error({ bridge: this.bridge.name, reason: messageOf(error) }, 'the bridge cannot be made whole'),
       );
@@ -69,10 +97,8 @@ export class KeptBridge {
 
   async #isWhole(): Promise<boolean> {
     const { name } = this.bridge;
-    const [devices, forwarding] = await Promise.all(
-      ['/proc/net/dev', '/proc/sys/net/ipv4/ip_forward'].map((path) => readFile(path, 'utf8')),
-    );
-    if (!devices?.includes(`${name}:`) || forwarding?.trim() === '0') return false;
+    const [devices, isForwarding] = await Promise.all([readFile('/proc/net/dev', 'utf8'), isForwardingOn()]);
+    if (!devices.includes(`${name}:`) || !isForwarding) return false;
     return runNetworkTool('nft', ['list', 'chain', 'ip', name, 'forward']).then(
       () => true,
       () => false,

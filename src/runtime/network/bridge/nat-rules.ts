@@ -1,6 +1,10 @@
 /** The text of the nft table of a bridge. Pure. */
 import type { PortMapping } from '../network.js';
-import { addressOf } from './subnet.js';
+import { addressOf, formatAddress, gatewayOf, parseSubnet } from './subnet.js';
+
+export const DNS_PORT = 53;
+/** The forwarder cannot use port 53, which a resolver on the machine may have bound on all addresses. Only root can bind a port below 1024. */
+export const DNS_FORWARDER_PORT = 653;
 
 export interface PublishedPort extends PortMapping {
   readonly address: string;
@@ -36,7 +40,8 @@ function zoneOf(address: string): number {
  * - zones: the kernel goes on sending datagrams of one sender where the first one went, also when nobody is there any more. Connections are told
  *   apart by zone, and each container has its own, so they begin anew when a port goes to another one.
  * - raw: what a container sends to 127.0.0.1 of the machine by way of the bridge is not for it (`route_localnet` would let it in).
- * - published: from outside, from the machine itself and from containers, each to an address of this machine.
+ * - published: from outside, from the machine itself and from containers, each to an address of this machine. DNS queries to the gateway go to
+ *   the forwarder, even if a container has published port 53.
  * - leaving: nobody outside knows the way to a container, so its packets leave in the machine's name. So do those to a published port from
  *   the same bridge or from 127.0.0.1: the answer must come by the machine, or nobody would recognise it.
  * - forward: from outside only published ports are reached.
@@ -48,6 +53,13 @@ export function natTable({ bridge, subnets, ports }: NatRules): string {
     const own = elements.filter(([name]) => name === map).map(([, element]) => element);
     return own.length === 0 ? '' : `elements = { ${own.join(', ')} }`;
   };
+  const dnsRules = subnets
+    .flatMap((range) => parseSubnet(range) ?? [])
+    .map((subnet) => formatAddress(gatewayOf(subnet)))
+    .map((gateway) => {
+      const match = `iifname "${bridge}" ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT}`;
+      return `${match} dnat to ${gateway}:${DNS_FORWARDER_PORT}`;
+    });
   return `add table ip ${bridge}
 delete table ip ${bridge}
 table ip ${bridge} {
@@ -70,6 +82,7 @@ table ip ${bridge} {
   }
   chain published {
     type nat hook prerouting priority -100; policy accept;
+    ${dnsRules.join('\n    ')}
     fib daddr type local dnat ip to meta l4proto . th dport map @ports
   }
   chain published_here {

@@ -4,11 +4,12 @@
  * the agent keeps its state.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
-import { MesoError, messageOf } from '../../../base/error.js';
+import { mkdir, realpath } from 'node:fs/promises';
+import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { BridgePlan } from './bridge-plan.js';
 import { findSubnet, type Route } from './find-subnet.js';
+import { allowForwarding } from './forwarding.js';
 import { listByIp, runNetworkTool } from './network-tool.js';
 import { formatAddress, formatSubnet, gatewayOf, parseSubnet, type Subnet } from './subnet.js';
 
@@ -66,7 +67,7 @@ export async function openBridge(options: BridgeOptions, earlier: readonly Bridg
     ...lost.map(({ ifname }) => `link set ${ifname} master ${name}`),
   ];
   await runNetworkTool('ip', ['-batch', '-'], `${lines.join('\n')}\n`);
-  await allowForwarding(name, logger);
+  await allowForwarding(name, stateDir, logger);
   logger.info({ bridge: name, subnet: formatSubnet(subnet), found: found !== undefined }, 'bridge for containers');
   return { name, subnet, subnets, mtu };
 }
@@ -95,27 +96,4 @@ async function addBridge(address: string, links: readonly Partial<Link>[]): Prom
 function gatewayIn(range: string): string {
   const subnet = parseSubnet(range);
   return subnet === undefined ? range : `${formatAddress(gatewayOf(subnet))}/${subnet.prefixLength}`;
-}
-
-async function allowForwarding(bridge: string, logger: Logger): Promise<void> {
-  // So that a published port is reached at 127.0.0.1 as well; the rules let nobody else make use of it.
-  await setKernel(`net/ipv4/conf/${bridge}/route_localnet`);
-  if (await setKernel('net/ipv4/ip_forward'))
-    logger.warn({ bridge }, 'net.ipv4.ip_forward was off and is on now, or containers would reach nobody');
-}
-
-/** Whether it was off. */
-async function setKernel(setting: string): Promise<boolean> {
-  const path = `/proc/sys/${setting}`;
-  try {
-    if ((await readFile(path, 'utf8')).trim() !== '0') return false;
-    await writeFile(path, '1');
-    return true;
-  } catch (error) {
-    const name = setting.replaceAll('/', '.');
-    throw new MesoError('LAUNCH_FAILED', `cannot turn on ${name}: ${messageOf(error)}`, {
-      cause: error,
-      suggestions: [`sysctl -w ${name}=1`],
-    });
-  }
 }

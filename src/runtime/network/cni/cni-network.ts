@@ -94,7 +94,7 @@ export class CniNetwork implements Network {
     if (attached === undefined) throw this.#failed('its plugins printed no result that can be read');
     const missing = missingAddress(request.info, attached.addresses);
     if (missing !== undefined) throw this.#failed(`its plugins did not give ${missing}`);
-    return { ...attached, result };
+    return { ...attached, result, ...(plugins.some(isAgentLocal) && { isAgentLocal: true }) };
   }
 
   /** All are told, also when one fails: what the others made goes. */
@@ -134,6 +134,11 @@ export class CniNetwork implements Network {
     const details = cause instanceof MesoError ? cause.details : {};
     return new MesoError('LAUNCH_FAILED', `network ${this.name}: ${reason}`, { cause, details });
   }
+}
+
+/** A plugin that picks addresses on each machine independently and masquerades them makes a network that other machines cannot reach. */
+function isAgentLocal({ ipMasq, ipam }: PluginConfiguration): boolean {
+  return ipMasq === true && isFields(ipam) && ipam.type === 'host-local';
 }
 
 async function inTurn<T>(slots: Slots, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {

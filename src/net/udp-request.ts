@@ -1,0 +1,19 @@
+/** One request and its reply over UDP. */
+import { createSocket } from 'node:dgram';
+import { isIPv6 } from 'node:net';
+import type { Endpoint } from './address.js';
+
+/** Uses a new socket, so the source port is random. Resolves with undefined after an error or the timeout, and does not keep the process alive. */
+export function requestOverUdp({ ip, port }: Endpoint, packet: Buffer, timeoutMs: number): Promise<Buffer | undefined> {
+  const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4').unref();
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<Buffer | undefined>((resolve) => {
+    timer = setTimeout(resolve, timeoutMs, undefined).unref();
+    socket.once('message', resolve).on('error', () => resolve(undefined));
+    socket.once('connect', () => socket.send(packet, (error) => error && resolve(undefined)));
+    socket.connect(port, ip);
+  }).finally(() => {
+    clearTimeout(timer);
+    socket.close();
+  });
+}

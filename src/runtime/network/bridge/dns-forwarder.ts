@@ -1,0 +1,149 @@
+/**
+ * Forwards the DNS queries of containers to the machine's name servers, over UDP and TCP. It listens on the gateway address of each subnet of the
+ * bridge, and the NAT table redirects port 53 there. Containers need it when the machine's resolver listens on a loopback address.
+ *
+ * Invariants: only addresses of the bridge get a reply; every query and connection has a deadline; one container cannot use up the capacity; the
+ * sockets do not keep the process alive.
+ */
+import type { Socket } from 'node:net';
+import { messageOf } from '../../../base/error.js';
+import type { Logger } from '../../../base/system/logger.js';
+import { dial } from '../../../net/dial.js';
+import { createSocketServer, listen, listenForDatagrams } from '../../../net/listen.js';
+import { requestOverUdp } from '../../../net/udp-request.js';
+import { readNameServers } from '../resolver.js';
+import { DNS_FORWARDER_PORT, DNS_PORT } from './nat-rules.js';
+import { addressOf, contains, formatAddress, gatewayOf, isIpv4, parseSubnet, type Subnet } from './subnet.js';
+
+/** Limits on queries and connections in progress. A query beyond them is dropped, and its client retries. */
+const MAX_PENDING = 512;
+const MAX_PENDING_PER_CLIENT = 128;
+/** Clients usually wait 5 s, so the next server has to be tried sooner. */
+const FAILOVER_MS = 2_000;
+const QUERY_TIMEOUT_MS = 10_000;
+const CONNECTION_LIFETIME_MS = 60_000;
+const SERVERS_CACHE_MS = 1_000;
+
+export class DnsForwarder {
+  /** The function that closes the sockets of each subnet. */
+  readonly #listeners = new Map<string, () => void>();
+  readonly #pendingByClient = new Map<string, number>();
+  #pending = 0;
+  #servers: Promise<readonly string[]> | undefined;
+
+  constructor(private readonly logger: Logger) {}
+
+  /** Listens in exactly these subnets. Never rejects, because containers work without it. */
+  async listenIn(ranges: readonly string[]): Promise<void> {
+    for (const [range, close] of this.#listeners) {
+      if (ranges.includes(range)) continue;
+      close();
+      this.#listeners.delete(range);
+    }
+    for (const range of ranges) {
+      const subnet = parseSubnet(range);
+      if (subnet === undefined || this.#listeners.has(range)) continue;
+      try {
+        this.#listeners.set(range, await this.#listen(subnet));
+      } catch (error) {
+        const fields = { subnet: range, port: DNS_FORWARDER_PORT, reason: messageOf(error) };
+        this.logger.warn(fields, 'cannot open the DNS forwarder; containers cannot use name servers on loopback');
+      }
+    }
+  }
+
+  /** Returns the name server address for containers in this subnet, or undefined if the forwarder does not listen there. */
+  addressIn(range: string): string | undefined {
+    const subnet = this.#listeners.has(range) ? parseSubnet(range) : undefined;
+    return subnet && formatAddress(gatewayOf(subnet));
+  }
+
+  async #listen(subnet: Subnet): Promise<() => void> {
+    const endpoint = { ip: formatAddress(gatewayOf(subnet)), port: DNS_FORWARDER_PORT };
+    const onError = (reason: string) => this.logger.warn({ reason }, 'socket error in the DNS forwarder');
+    const udp = (await listenForDatagrams(endpoint, onError)).unref();
+    const tcp = createSocketServer((socket) => {
+      socket.on('error', () => socket.destroy()).unref();
+      if (!this.#admit(subnet, socket.remoteAddress ?? '', () => this.#relay(socket))) socket.destroy();
+    }).unref();
+    await listen(tcp, { ...endpoint, backlog: MAX_PENDING }, onError).catch((error: unknown) => {
+      udp.close();
+      throw error;
+    });
+    udp.on('message', (query, from) =>
+      this.#admit(subnet, from.address, async () => {
+        const reply = await this.#query(query);
+        if (reply !== undefined) udp.send(reply, from.port, from.address, () => undefined);
+      }),
+    );
+    return () => {
+      udp.close();
+      tcp.close();
+    };
+  }
+
+  /** Starts `work` and returns true if the client is on the bridge and within the limits. */
+  #admit(subnet: Subnet, client: string, work: () => Promise<void>): boolean {
+    if (!isIpv4(client) || !contains(subnet, addressOf(client))) return false;
+    if (this.#pending >= MAX_PENDING || (this.#pendingByClient.get(client) ?? 0) >= MAX_PENDING_PER_CLIENT)
+      return false;
+    this.#count(client, 1);
+    void work()
+      .catch((error: unknown) => this.logger.debug({ client, reason: messageOf(error) }, 'cannot forward a DNS query'))
+      .finally(() => this.#count(client, -1));
+    return true;
+  }
+
+  #count(client: string, change: 1 | -1): void {
+    const count = (this.#pendingByClient.get(client) ?? 0) + change;
+    if (count === 0) this.#pendingByClient.delete(client);
+    else this.#pendingByClient.set(client, count);
+    this.#pending += change;
+  }
+
+  #nameServers(): Promise<readonly string[]> {
+    if (this.#servers !== undefined) return this.#servers;
+    this.#servers = readNameServers();
+    setTimeout(() => {
+      this.#servers = undefined;
+    }, SERVERS_CACHE_MS).unref();
+    return this.#servers;
+  }
+
+  async #query(query: Buffer): Promise<Buffer | undefined> {
+    const servers = await this.#nameServers();
+    for (const [i, ip] of servers.entries()) {
+      const timeoutMs = i === servers.length - 1 ? QUERY_TIMEOUT_MS : FAILOVER_MS;
+      const reply = await requestOverUdp({ ip, port: DNS_PORT }, query, timeoutMs);
+      if (reply !== undefined) return reply;
+    }
+    return undefined;
+  }
+
+  /** Resolves when the client's connection has closed. */
+  async #relay(client: Socket): Promise<void> {
+    const closed = new Promise((resolve) => client.once('close', resolve));
+    const deadline = setTimeout(() => client.destroy(), CONNECTION_LIFETIME_MS).unref();
+    // A client that has sent all its queries still gets the replies.
+    client.allowHalfOpen = true;
+    let server: Socket | undefined;
+    for (const ip of await this.#nameServers()) server ??= await connectTo(ip);
+    if (server === undefined) client.destroy();
+    else {
+      server.on('error', () => client.destroy()).on('end', () => client.resume());
+      client.pipe(server).pipe(client);
+    }
+    await closed;
+    clearTimeout(deadline);
+    server?.destroy();
+  }
+}
+
+function connectTo(host: string): Promise<Socket | undefined> {
+  const socket = dial({ host, port: DNS_PORT }).unref();
+  const timer = setTimeout(() => socket.destroy(), FAILOVER_MS).unref();
+  return new Promise<Socket | undefined>((resolve) => {
+    socket.once('connect', () => resolve(socket)).once('close', () => resolve(undefined));
+    socket.on('error', () => socket.destroy());
+  }).finally(() => clearTimeout(timer));
+}
