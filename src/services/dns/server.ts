@@ -4,13 +4,13 @@
  * Invariants: a connection holds one query and one reply at most, beside what its socket buffers, and has `deadlineMs` for both; nothing that arrives
  * ends the process.
  */
-import type { Socket as UdpSocket } from 'node:dgram';
 import type { Server, Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { type Endpoint, hostAndPort } from '../../net/address.js';
-import { createSocketServer, listen, listenForDatagrams } from '../../net/listen.js';
+import { createSocketServer, listen } from '../../net/listen.js';
+import { UdpListener } from '../../net/udp-listener.js';
 import type { Transport } from './message.js';
 
 export interface DnsServerOptions extends Endpoint {
@@ -39,7 +39,7 @@ export class DnsServer {
   readonly #tcp: Server = createSocketServer((socket) => void this.#serve(socket));
   /** The one that asked last is last. */
   readonly #connections = new Set<Socket>();
-  #udp: UdpSocket | undefined;
+  #udp: UdpListener | undefined;
 
   constructor(options: DnsServerOptions) {
     this.#options = options;
@@ -62,24 +62,24 @@ export class DnsServer {
     const udp = this.#udp;
     this.#udp = undefined;
     for (const socket of this.#connections) socket.destroy();
-    await Promise.all([
-      new Promise((resolve) => this.#tcp.close(resolve)),
-      udp && new Promise<void>((resolve) => udp.close(resolve)),
-    ]);
+    await Promise.all([new Promise((resolve) => this.#tcp.close(resolve)), udp?.close()]);
   }
 
   async #bind(): Promise<number> {
     const { ip, logger } = this.#options;
     const onTrouble = (error: string) => logger.warn({ error }, 'the port of DNS has trouble');
     const { port } = await listen(this.#tcp, { ip, port: this.#options.port, backlog: 511 }, onTrouble);
-    const udp = await listenForDatagrams({ ip, port }, onTrouble);
-    udp.on('message', (packet, from) => {
-      // Nothing can be sent to port 0.
-      if (from.port === 0 || udp.getSendQueueCount() >= MAX_UNSENT) return;
-      const reply = this.#answer(packet, 'udp');
-      if (reply !== undefined) udp.send(reply, from.port, from.address, () => undefined);
+    this.#udp = await UdpListener.open({
+      ip,
+      port,
+      onError: onTrouble,
+      onMessage: (packet, from, socket) => {
+        // Nothing can be sent to port 0.
+        if (from.port === 0 || socket.getSendQueueCount() >= MAX_UNSENT) return;
+        const reply = this.#answer(packet, 'udp');
+        if (reply !== undefined) socket.send(reply, from.port, from.address, () => undefined);
+      },
     });
-    this.#udp = udp;
     return port;
   }
 

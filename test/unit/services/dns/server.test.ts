@@ -48,6 +48,15 @@ test('UDP is answered, also after what is no query, or cannot be answered', asyn
   expect(said(await askByUdp(port, Buffer.from('no'), queryOf('bug.mesos'), LEADER))).toEqual(['10.0.0.2']);
 });
 
+test.each(['127.0.0.1', '127.0.0.2'])('on a wildcard address, a UDP query to %s is answered from there', async (ip) => {
+  const port = await serverOf({ ip: '0.0.0.0' }).open();
+  const client = createSocket('udp4');
+  onTestFinished(() => void client.close());
+  client.send(LEADER, port, ip);
+  const [, from] = await once(client, 'message');
+  expect(from).toMatchObject({ address: ip, port });
+});
+
 test('queries that come at once on a connection are all answered, in their order', async () => {
   const replies = await askByTcp(await serverOf().open(), LEADER, queryOf('no.mesos'), queryOf('master0.mesos'));
   expect(replies.map(said)).toEqual([['10.0.0.2'], 'NXDOMAIN', ['10.0.0.1']]);
