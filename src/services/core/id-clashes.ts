@@ -1,8 +1,13 @@
-/** An id is that of an app or that of a group, as in Marathon: dependencies and paths could not tell the two apart. */
+/**
+ * Ids that cannot exist together. An id is that of an app or that of a group, as in Marathon, because dependencies and paths could not tell the two
+ * apart. Two apps cannot have the same DNS name, because the clients of one would reach the other.
+ */
 import { parentOf } from '../spec/app-id.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
 import type { Books } from './books.js';
 import { groupsAbove } from './dependencies.js';
-import type { Group } from './model.js';
+import type { App, Group } from './model.js';
 import type { AppChange } from './protocol.js';
 
 /** `groups`: those that change; null: to go. Only what is new is judged: a clash that is stored already must not lock its apps. */
@@ -30,5 +35,26 @@ export function findIdClash(
   let taken: string | undefined;
   for (const id of books.apps.keys()) if (isApp(id)) taken ??= newAppAt(parentOf(id));
   for (const id of books.groups.keys()) if (groups.get(id) !== null) taken ??= newAppAt(id);
-  return taken && `${taken} is a group, which no app or pod can be: take another id, or delete the group first`;
+  if (taken !== undefined)
+    return `${taken} is a group, which no app or pod can be: take another id, or delete the group first`;
+
+  const created = [...newApps].flatMap((id) => specs.get(id) ?? []);
+  return findDnsClash(created, books.apps.values(), isApp);
+}
+
+/** The message names the other app only if it has the same role, because the caller may not be allowed to see it. */
+function findDnsClash(
+  created: readonly AppSpec[],
+  stored: Iterable<App>,
+  isApp: (id: string) => boolean,
+): string | undefined {
+  const byLabel = new Map(created.map((spec) => [dnsLabelOf(spec), spec]));
+  for (const other of [...created, ...Array.from(stored, ({ spec }) => spec)]) {
+    const label = dnsLabelOf(other);
+    const spec = byLabel.get(label);
+    if (spec === undefined || spec.id === other.id || !isApp(other.id)) continue;
+    const owner = other.role === spec.role ? other.id : 'an app of another role';
+    return `cannot create ${spec.id}: its DNS name ${label}.marathon.mesos belongs to ${owner}. Choose another id`;
+  }
+  return undefined;
 }

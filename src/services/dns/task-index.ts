@@ -1,6 +1,7 @@
 /** Tasks by the names that they have in DNS. No record is kept: a change costs one task, however many there are. Pure. */
+import { labelOf, MAX_LABEL } from '../spec/dns-label.js';
 import { Bag } from './bag.js';
-import { labelOf, MAX_LABEL, markOf } from './labels.js';
+import { markOf } from './labels.js';
 import type { NamedTask, TaskChange } from './named-task.js';
 
 export interface IndexedTask extends NamedTask {

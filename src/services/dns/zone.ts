@@ -5,8 +5,8 @@
  */
 import type { Random } from '../../base/random.js';
 import type { Endpoint } from '../../net/address.js';
+import { labelOf } from '../spec/dns-label.js';
 import { Bag } from './bag.js';
-import { labelOf } from './labels.js';
 import { hostOf, type IndexedTask, TaskIndex } from './task-index.js';
 
 export const DOMAIN = 'mesos';
@@ -122,8 +122,10 @@ export class Zone {
   *#ofTasks(name: string, isOfAgent: boolean): Generator<Finding, void> {
     if (this.tasks.isEnd(name.replace(/\._(?:tcp|udp)$/, ''))) yield PARENT;
     const [, portName, taskName, protocol] = SERVICE.exec(name) ?? [];
-    const named = this.tasks.named(taskName ?? name)?.draw(MOST_DRAWN, this.#random);
-    for (const task of named ?? this.tasks.single(name)) {
+    // The name of an instance comes first, or an app with that name would receive the clients that an SRV record sends to the instance.
+    const single = this.tasks.single(name);
+    const named = single.length > 0 ? single : this.tasks.named(taskName ?? name)?.draw(MOST_DRAWN, this.#random);
+    for (const task of named ?? []) {
       if (!this.#agents.has(task.agentId)) continue;
       if (protocol === undefined) yield* this.#addressesOf(task, isOfAgent);
       else if (!isOfAgent) yield* servicesOf(task, protocol, portName);

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
-import { labelOf, markOf } from '../../../../src/services/dns/labels.js';
+import { markOf } from '../../../../src/services/dns/labels.js';
 import type { Transport } from '../../../../src/services/dns/message.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
+import { labelOf } from '../../../../src/services/spec/dns-label.js';
 import { ask, queryOf, replyTo, taskOf, zoneOf } from './fixture.js';
 
 /** mesos-dns makes 4dfjd of it. */
@@ -16,6 +17,11 @@ test.each([
   ['a'.repeat(70), 'a'.repeat(63)],
 ])('the label of %s', (text, label) => {
   expect(labelOf(text)).toBe(label);
+});
+
+test('an app cannot take the name of an instance of another app', () => {
+  const zone = zoneOf([{ id: ID }, { name: 'b-a-4dfjd-s9', agentId: 'c-S10' }]);
+  expect(ask(zone, `${ONE}.mesos`)).toEqual(['10.0.1.9']);
 });
 
 describe('records', () => {
