@@ -3,7 +3,7 @@ import { TURNING } from './turning.js';
 
 const SAFE_WORD = /^[\w@%+=:,./-]+$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these need another way of quoting
-const CONTROL = /[\u0000-\u001f\u007f]/;
+const CONTROL = /[\u0000-\u001f\u007f-\u009f]/;
 
 /** One word of a POSIX shell; control characters by `$'..'`, which bash, zsh and ksh read. */
 export function shellWord(text: string): string {
@@ -12,8 +12,9 @@ export function shellWord(text: string): string {
   if (!CONTROL.test(text) && !TURNING.test(text)) return `'${text.replaceAll("'", `'\\''`)}'`;
   const escaped = Array.from(text, (char) => {
     if (char === '\\' || char === "'") return `\\${char}`;
-    if (TURNING.test(char)) return `\\u${char.charCodeAt(0).toString(16)}`;
-    return CONTROL.test(char) ? `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}` : char;
+    if (!CONTROL.test(char) && !TURNING.test(char)) return char;
+    const hex = char.charCodeAt(0).toString(16);
+    return char <= '\u007f' ? `\\x${hex.padStart(2, '0')}` : `\\u${hex.padStart(4, '0')}`;
   });
   return `$'${escaped.join('')}'`;
 }
@@ -21,4 +22,13 @@ export function shellWord(text: string): string {
 /** A program and its arguments, where nothing takes those for flags of its own. */
 export function shellCommand(words: readonly string[]): string {
   return words.map((word) => (SAFE_WORD.test(word) ? word : shellWord(word))).join(' ');
+}
+
+/**
+ * Template tag for a suggested command, or for a sentence that contains one. It quotes every interpolated value, so a user who pastes the command
+ * into a shell runs nothing else. An array becomes one word for each element; use an array for optional flags.
+ */
+export function sh(parts: TemplateStringsArray, ...values: readonly (string | number | readonly string[])[]): string {
+  const words = values.map((value) => (typeof value === 'object' ? shellCommand(value) : shellWord(String(value))));
+  return parts.map((part, index) => `${part}${words[index] ?? ''}`).join('');
 }

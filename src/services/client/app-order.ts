@@ -1,21 +1,27 @@
 /** In which order apps are listed, and which of them a text names: the same for lists, pages and whoever answers them. Pure. */
-import type { AppReport, AppState } from '../http/reports.js';
+import type { AppReport } from '../http/reports.js';
 
-export const APP_RANKS: Readonly<Record<AppState, number>> = {
+export const APP_RANKS: Readonly<Record<AppReport['state'], number>> = {
   failing: 0,
   degraded: 0,
   waiting: 1,
+  outdated: 1,
   deploying: 1,
   deleting: 1,
   suspended: 2,
   running: 3,
 };
 
-type Listed = Pick<AppReport, 'id' | 'state'>;
+type Listed = Pick<AppReport, 'id' | 'state' | 'problem'>;
+
+/** An app that is down while it waits or deploys ranks with the failing ones. */
+function rankOf({ problem, state }: Listed): number {
+  return problem === undefined ? APP_RANKS[state] : Math.min(APP_RANKS[state], problem.severity === 'bad' ? 0 : 1);
+}
 
 /** Problems first, then by name. */
 export function compareApps(a: Listed, b: Listed): number {
-  return APP_RANKS[a.state] - APP_RANKS[b.state] || (a.id < b.id ? -1 : Number(a.id !== b.id));
+  return rankOf(a) - rankOf(b) || (a.id < b.id ? -1 : Number(a.id !== b.id));
 }
 
 /** `shop waiting`: each word is a part of the id or of the state. */

@@ -2,6 +2,7 @@
 import type { ServicesView } from '../core/view.js';
 import { appsAndPodsOf } from './marathon/app-list.js';
 import { countTasks } from './marathon/task-json.js';
+import { problemMetrics, type VisibleServices } from './problem-metrics.js';
 import type { Reply } from './reply.js';
 
 interface Gauge {
@@ -19,11 +20,13 @@ export function metricsAsJson(view: ServicesView | undefined): Reply {
   return { status: 200, body };
 }
 
-export function metricsAsText(view: ServicesView | undefined): Reply {
+/** With `visible`, the reply also has series for the apps and jobs that the caller may see. */
+export function metricsAsText(view: ServicesView | undefined, visible?: VisibleServices): Reply {
   const lines = gaugesOf(view).map(({ help, name, value }) => {
     const written = name.replaceAll(/[.-]/g, '_');
     return `# HELP ${written} ${help}\n# TYPE ${written} gauge\n${written} ${value}\n`;
   });
+  if (view !== undefined && visible !== undefined) lines.push(problemMetrics(view, visible, Date.now()));
   return { status: 200, contentType: 'text/plain; version=0.0.4', body: lines.join('') };
 }
 

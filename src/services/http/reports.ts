@@ -1,11 +1,9 @@
 /** Answers of our own API below `/mesoctl/v1`, as JSON; what `mesoctl app` and `mesoctl job`, `top` and the web UI show is made of them. */
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
+import type { AppState, ServiceProblem } from '../core/problems.js';
 import type { SeenReservation, Wait } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
-
-/** The first that holds. */
-export type AppState = 'deleting' | 'deploying' | 'failing' | 'waiting' | 'suspended' | 'degraded' | 'running';
 
 /** GET /mesoctl/v1/apps: `{apps: AppReport[]}`, without `instances` and `reservations`. GET /mesoctl/v1/apps/ID: one, with them. */
 export interface AppReport {
@@ -16,6 +14,9 @@ export interface AppReport {
   readonly versions: readonly { readonly version: string; readonly by?: ChangeNote | undefined }[];
   readonly wanted: number;
   readonly ready: number;
+  /** The number of instances that run an earlier definition and that no deployment replaces. Earlier releases do not report it. */
+  readonly outdated?: number | undefined;
+  readonly problem?: ServiceProblem | undefined;
   readonly by?: ChangeNote | undefined;
   /** HOST:PORT of the ready instances' first port, at most 20. */
   readonly addresses: readonly string[];
@@ -37,6 +38,12 @@ export interface FirstApps {
   /** That have as many instances ready as are wanted. */
   readonly complete: number;
   readonly fitting: number;
+}
+
+/** GET /mesoctl/v1/problems: the apps and jobs that need attention, most urgent first. `total` also counts those beyond the limit of the list. */
+export interface ProblemsReport {
+  readonly total: number;
+  readonly problems: readonly ServiceProblem[];
 }
 
 /** GET /mesoctl/v1/histories/ID: the app as it is, then as it was. */

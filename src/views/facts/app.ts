@@ -7,14 +7,15 @@ const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {
   failing: 'bad',
   degraded: 'bad',
   waiting: 'waiting',
+  outdated: 'waiting',
   deploying: 'waiting',
   deleting: 'waiting',
   suspended: 'unknown',
   running: 'normal',
 };
 
-export function severityOfApp({ state }: Pick<AppReport, 'state'>): Severity {
-  return SEVERITY[state];
+export function severityOfApp({ problem, state }: Pick<AppReport, 'problem' | 'state'>): Severity {
+  return problem === undefined || SEVERITY[state] === 'bad' ? SEVERITY[state] : problem.severity;
 }
 
 const REJECTS: Readonly<Record<string, string>> = {

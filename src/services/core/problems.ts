@@ -1,0 +1,263 @@
+/**
+ * The state of an app, and what is wrong with an app or a job. `app list`, `app show`, `why`, the problem list of `top` and of the web UI, and the
+ * metrics all take their answer from these functions, so they agree. Pure; times are Unix milliseconds.
+ */
+import { formatCounted } from '../../base/text/format.js';
+import type { Job, Run } from '../jobs/protocol.js';
+import { isOver } from '../jobs/run.js';
+import { whyWaiting } from '../jobs/why-waiting.js';
+import type { App, Instance, Rollout } from './model.js';
+import { hasEnded } from './rollouts.js';
+import type { SeenReservation, ServicesView, Wait } from './view.js';
+
+/** The first state that applies. `outdated`: instances run an earlier definition, and no deployment replaces them. */
+export type AppState =
+  | 'deleting'
+  | 'deploying'
+  | 'failing'
+  | 'waiting'
+  | 'suspended'
+  | 'degraded'
+  | 'outdated'
+  | 'running';
+
+/** All kinds of problems, most urgent first, with their severity. */
+const SEVERITIES = {
+  /** An app wants instances, and none is ready. */
+  down: 'bad',
+  /** The tasks of an app keep failing, so a replacement waits for a long back-off. */
+  failing: 'bad',
+  /** Fewer instances are ready than the app wants. */
+  degraded: 'bad',
+  /** The last deployment failed, and the app was not rolled back. */
+  'deployment-failed': 'bad',
+  /** The last run of a job failed, timed out or was missed. */
+  'run-failed': 'bad',
+  outdated: 'waiting',
+  /** A deployment has made no progress for `STALLED_MS`. */
+  stalled: 'waiting',
+  /** An instance or a run has waited for an agent for `PLACEMENT_GRACE_MS`. */
+  unplaced: 'waiting',
+  /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
+  restarted: 'waiting',
+  /** The last deployment failed within `RECENT_OUTCOME_MS`, and the previous version runs again. */
+  'rolled-back': 'waiting',
+  /** A job skips its scheduled runs because an earlier run has not ended. */
+  'run-skipped': 'waiting',
+} as const;
+
+type ProblemCode = keyof typeof SEVERITIES;
+
+export interface ServiceProblem {
+  readonly kind: 'app' | 'job';
+  readonly id: string;
+  readonly code: ProblemCode;
+  readonly severity: 'bad' | 'waiting';
+  /** A predicate that follows the name: `is down: 0 of 1 instance ready`. */
+  readonly summary: string;
+  /** `its volumes are on node-3, which is drained or deactivated`. Undefined if the cause is unknown. */
+  readonly cause?: string | undefined;
+  readonly since: number;
+}
+
+export interface AppStatus {
+  readonly state: AppState;
+  readonly ready: readonly Instance[];
+  /** The number of instances that run an earlier definition and that no deployment is going to replace. */
+  readonly outdated: number;
+  /** The most urgent problem. Undefined if the app needs no attention. */
+  readonly problem: ServiceProblem | undefined;
+}
+
+/** A back-off of this length means that the failure repeats itself. */
+const FAILING_MS = 10_000;
+const PLACEMENT_GRACE_MS = 10_000;
+/** Missing instances are expected for this long after a deployment last made progress. */
+const DEPLOYMENT_GRACE_MS = 60_000;
+const STALLED_MS = 5 * 60_000;
+/** This keeps an app in the list between the crashes of a crash loop. */
+const RECENT_FAILURE_MS = 60_000;
+/** How long an outcome stays listed if no later event is going to clear it. */
+const RECENT_OUTCOME_MS = 60 * 60_000;
+const MAX_CAUSE_LENGTH = 300;
+const URGENCY = Object.keys(SEVERITIES);
+
+type Diagnosis = Pick<ServiceProblem, 'code' | 'summary' | 'cause' | 'since'>;
+
+interface AppSnapshot {
+  readonly view: ServicesView;
+  readonly app: App;
+  readonly now: number;
+  /** Instances that are not being stopped. */
+  readonly live: readonly Instance[];
+  readonly ready: readonly Instance[];
+  readonly outdated: number;
+  readonly rollout: Rollout | undefined;
+  readonly wait: Wait | undefined;
+}
+
+/** `isInDeployment`: a deployment lists the app, even if the app's own step is finished. */
+export function appStatusOf(view: ServicesView, app: App, now: number, isInDeployment = false): AppStatus {
+  const { id } = app.spec;
+  const live = [...view.instancesOf(id).values()].filter(({ phase }) => phase !== 'stopping');
+  const ready = live.filter(({ isReady, phase }) => isReady && phase === 'running');
+  if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
+  const rollout = view.rolloutOf(id);
+  const isRollingOut = rollout !== undefined && !hasEnded(rollout);
+  const outdated = isRollingOut ? 0 : live.filter((instance) => isOutdated(instance, app)).length;
+  const snapshot = { view, app, now, live, ready, outdated, rollout, wait: view.waitOf(id) };
+  const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
+  const state = isInDeployment || isRollingOut ? 'deploying' : steadyStateOf(snapshot);
+  return { state, ready, outdated, problem: diagnosis && toProblem('app', id, diagnosis) };
+}
+
+function isOutdated({ phase, version }: Instance, { lastConfigChangeAt }: App): boolean {
+  return phase !== 'replaced' && version !== lastConfigChangeAt;
+}
+
+function steadyStateOf({ app, outdated, ready, wait }: AppSnapshot): AppState {
+  if (wait !== undefined) return wait.delayLeftMs > FAILING_MS ? 'failing' : 'waiting';
+  if (app.spec.instances === 0) return 'suspended';
+  if (ready.length < app.spec.instances) return 'degraded';
+  return outdated > 0 ? 'outdated' : 'running';
+}
+
+function diagnoseCapacity(snapshot: AppSnapshot): Diagnosis | undefined {
+  const { app, live, ready, wait } = snapshot;
+  const isFailing = wait !== undefined && wait.delayLeftMs > FAILING_MS;
+  if (!isFailing && (ready.length >= app.spec.instances || isShortageExpected(snapshot))) return undefined;
+  const missing = live.filter(({ isReady, phase }) => !isReady || phase !== 'running');
+  const since = missing.reduce((first, { phaseSince }) => Math.min(first, phaseSince), Number.POSITIVE_INFINITY);
+  const count = `${ready.length} of ${formatCounted(app.spec.instances, 'instance')} ready`;
+  const details = { cause: causeOfShortage(snapshot), since: Number.isFinite(since) ? since : Date.parse(app.version) };
+  if (ready.length === 0) return { code: 'down', summary: `is down: ${count}`, ...details };
+  if (isFailing) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
+  return { code: 'degraded', summary: `is degraded: ${count}`, ...details };
+}
+
+/** A deployment that makes progress may be short of instances, but it may not take an app that was running down to none. */
+function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppSnapshot): boolean {
+  if (rollout === undefined || hasEnded(rollout) || now - rollout.progressAt >= DEPLOYMENT_GRACE_MS) return false;
+  if (ready.length === 0 && rollout.from !== undefined && rollout.instancesBefore > 0) return false;
+  if (wait !== undefined && now - wait.since >= PLACEMENT_GRACE_MS) return false;
+  if (live.some(({ phase }) => phase === 'unreachable')) return false;
+  const failure = view.lastFailureOf(app.spec.id);
+  return failure === undefined || failure.at < rollout.progressAt;
+}
+
+const OBSTACLES: Readonly<Record<NonNullable<SeenReservation['obstacle']>, string>> = {
+  absent: 'is not in the cluster',
+  away: 'is unreachable',
+  draining: 'is drained or deactivated',
+  maintenance: 'is in maintenance, or about to be',
+};
+
+function causeOfShortage(snapshot: AppSnapshot): string | undefined {
+  const { app, live, rollout, view, wait } = snapshot;
+  const idle = new Set(live.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
+  for (const { instanceId, obstacle, place } of view.reservationsOf(app.spec.id))
+    if (obstacle !== undefined && idle.has(instanceId))
+      return `its volumes are on ${place.host}, which ${OBSTACLES[obstacle]}`;
+  const unreachable = live.find(({ phase }) => phase === 'unreachable')?.place;
+  if (unreachable !== undefined) return `${unreachable.host} is unreachable`;
+  if (rollout?.state === 'blocked') return 'it waits for the apps that it depends on';
+  if (wait !== undefined)
+    return wait.delayLeftMs > 0 ? lastFailureText(snapshot) : (recentFailureText(snapshot) ?? placementText(wait));
+  return failedCheckText(live) ?? recentFailureText(snapshot);
+}
+
+function placementText({ offers }: Wait): string {
+  return whyWaiting(offers.rejects) ?? 'no agent has offered resources for it';
+}
+
+function failedCheckText(live: readonly Instance[]): string | undefined {
+  const unready = live.filter(({ isReady, phase }) => phase === 'running' && !isReady);
+  const failed = unready.flatMap(({ health }) => health).find((one) => !one.isAlive && one.lastFailureCause);
+  return failed && `a health check fails: ${failed.lastFailureCause}`;
+}
+
+function lastFailureText({ app, view }: AppSnapshot): string | undefined {
+  const failure = view.lastFailureOf(app.spec.id);
+  return failure && (failure.message || failure.state);
+}
+
+function recentFailureText(snapshot: AppSnapshot): string | undefined {
+  const failure = snapshot.view.lastFailureOf(snapshot.app.spec.id);
+  return failure !== undefined && snapshot.now - failure.at < RECENT_FAILURE_MS ? lastFailureText(snapshot) : undefined;
+}
+
+function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
+  const { app, live, now, outdated, ready, rollout } = snapshot;
+  const hasRecovered = outdated === 0 && ready.length >= app.spec.instances;
+  const isPausedByFailure = rollout?.state === 'paused' && rollout.reason !== undefined;
+  if (rollout !== undefined && (isPausedByFailure || (rollout.state === 'failed' && !hasRecovered))) {
+    const summary = isPausedByFailure ? 'has a failed deployment, which is paused' : 'has a failed deployment';
+    return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
+  }
+  if (outdated > 0) {
+    const summary = `is outdated: ${formatCounted(outdated, 'instance')} ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
+    return { code: 'outdated', summary, cause: 'its last deployment did not finish', since: Date.parse(app.version) };
+  }
+  const isMoving = rollout?.state === 'rolling' || rollout?.state === 'returning';
+  if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;
+  const cause = failedCheckText(live) ?? causeOfShortage(snapshot);
+  return { code: 'stalled', summary: 'has a deployment that makes no progress', cause, since: rollout.progressAt };
+}
+
+function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
+  const { app, now, rollout, view, wait } = snapshot;
+  if (wait !== undefined && wait.delayLeftMs === 0 && now - wait.since >= PLACEMENT_GRACE_MS) {
+    const summary = `has ${formatCounted(wait.count, 'instance')} waiting for an agent`;
+    return { code: 'unplaced', summary, cause: causeOfShortage(snapshot), since: wait.since };
+  }
+  const failure = view.lastFailureOf(app.spec.id);
+  const cause = failure?.version === app.lastConfigChangeAt ? recentFailureText(snapshot) : undefined;
+  if (failure !== undefined && cause !== undefined && app.spec.instances > 0)
+    return { code: 'restarted', summary: 'had a task failure', cause, since: failure.at };
+  if (rollout?.state !== 'returned' || now - rollout.progressAt >= RECENT_OUTCOME_MS) return undefined;
+  return { code: 'rolled-back', summary: 'was rolled back', cause: rollout.reason, since: rollout.progressAt };
+}
+
+const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
+  failed: 'failed',
+  'timed-out': 'timed out',
+  missed: 'missed its last run',
+};
+
+/**
+ * `runs`: live runs, then ended runs, newest first. The failure of a scheduled job stays a problem until a later run ends otherwise. A job without
+ * an active schedule may never run again, so its failure is listed for an hour.
+ */
+export function jobProblemOf({ spec }: Job, runs: readonly Run[], now: number): ServiceProblem | undefined {
+  const last = runs.find((run) => isOver(run) && run.state !== 'skipped');
+  const summary = last && FAILED_RUNS[last.state];
+  if (last !== undefined && summary !== undefined) {
+    const since = last.endedAt ?? last.dueAt;
+    if (spec.schedules.some(({ enabled }) => enabled) || now - since < RECENT_OUTCOME_MS)
+      return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
+  }
+  const live = runs.filter((run) => !isOver(run));
+  const unplaced = live.find((run) => run.state === 'waiting' && now - startOfWait(run) >= PLACEMENT_GRACE_MS);
+  if (unplaced !== undefined) {
+    const since = startOfWait(unplaced);
+    return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run waiting for an agent', since });
+  }
+  const newest = runs.find(isOver);
+  if (live.length === 0 || newest?.state !== 'skipped') return undefined;
+  const cause = 'an earlier run has not ended';
+  return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
+}
+
+function startOfWait({ dueAt, notBefore }: Run): number {
+  return notBefore ?? dueAt;
+}
+
+function toProblem(kind: ServiceProblem['kind'], id: string, diagnosis: Diagnosis): ServiceProblem {
+  const cause = diagnosis.cause?.replaceAll(/\s+/g, ' ').trim().slice(0, MAX_CAUSE_LENGTH) || undefined;
+  return { kind, id, severity: SEVERITIES[diagnosis.code], ...diagnosis, cause };
+}
+
+/** Most urgent first, then by id. */
+export function compareProblems(a: ServiceProblem, b: ServiceProblem): number {
+  return URGENCY.indexOf(a.code) - URGENCY.indexOf(b.code) || (a.id < b.id ? -1 : Number(a.id !== b.id));
+}

@@ -1,0 +1,116 @@
+/** The read-only routes below `/mesoctl/v1` for apps, their histories and the problem list. */
+import { hostAndPort } from '../../net/address.js';
+import { appFilter, compareApps } from '../client/app-order.js';
+import { type App, type Instance, taskIdOf } from '../core/model.js';
+import { appStatusOf, compareProblems, jobProblemOf, type ServiceProblem } from '../core/problems.js';
+import type { ServicesView } from '../core/view.js';
+import type { ApiRequest } from './api-request.js';
+import { inSlices, listInSlices } from './in-slices.js';
+import { deploymentsByApp } from './marathon/app-list.js';
+import { json, Refusal, type Reply, unknownApp } from './reply.js';
+import type { AppHistory, AppReport, FirstApps, ProblemsReport } from './reports.js';
+
+const MAX_ADDRESSES = 20;
+const MAX_PROBLEMS = 500;
+
+export async function listApps({ query, rights, services }: ApiRequest): Promise<Reply> {
+  const { view } = services;
+  const apps = [...view.apps.values()].filter(({ spec }) => rights.maySee(spec));
+  const deployments = deploymentsByApp(view);
+  const first = query.get('first');
+  if (first !== null) {
+    if (!/^\d{1,4}$/.test(first)) return new Refusal(422, '"first" is a number below 10000');
+    return json(await firstApps(view, apps, deployments, { first: Number(first), text: query.get('text') ?? '' }));
+  }
+  const write = (app: App) => [reportOf(view, app, deployments.get(app.spec.id))];
+  return { status: 200, body: await listInSlices(apps, write, { before: '{"apps":[', after: ']}' }) };
+}
+
+async function firstApps(
+  view: ServicesView,
+  apps: readonly App[],
+  deployments: ReadonlyMap<string, readonly string[]>,
+  { first, text }: { readonly first: number; readonly text: string },
+): Promise<FirstApps> {
+  const fits = appFilter(text);
+  const found: (Pick<AppReport, 'id' | 'state' | 'problem'> & { readonly app: App })[] = [];
+  const now = Date.now();
+  let complete = 0;
+  await inSlices(apps, (app) => {
+    const { id, instances } = app.spec;
+    const { problem, ready, state } = appStatusOf(view, app, now, deployments.has(id));
+    const listed = { id, app, state, problem };
+    if (app.isDeleting || ready.length >= instances) complete += 1;
+    if (fits(listed)) found.push(listed);
+  });
+  const shown = found.sort(compareApps).slice(0, first);
+  return {
+    apps: shown.map(({ app, id }) => reportOf(view, app, deployments.get(id))),
+    total: apps.length,
+    complete,
+    fitting: found.length,
+  };
+}
+
+export function showApp({ rights, services }: ApiRequest, id: string): Reply {
+  const { view } = services;
+  const app = view.apps.get(id);
+  if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
+  const instances = Array.from(view.instancesOf(id).values(), (instance) => ({
+    ...instance,
+    taskId: taskIdOf(instance),
+  }));
+  // Those of an app that had this id before may be of another role.
+  const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
+  return json({ ...reportOf(view, app, deploymentsByApp(view).get(id)), instances, reservations } satisfies AppReport);
+}
+
+/** It may have had a role that the caller does not see. */
+export function showHistory({ rights, services: { view } }: ApiRequest, id: string): Reply {
+  const app = view.apps.get(id);
+  if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
+  return json({ versions: view.versionsOf(id).filter(({ spec }) => rights.maySee(spec)) } satisfies AppHistory);
+}
+
+/** Also while it is being deleted: people watch it go. */
+export function reportOf(view: ServicesView, app: App, deployments: readonly string[] = [], now = Date.now()): AppReport {
+  const { id } = app.spec;
+  const { outdated, problem, ready, state } = appStatusOf(view, app, now, deployments.length > 0);
+  return {
+    id,
+    state,
+    spec: app.spec,
+    version: app.version,
+    versions: view.versionsOf(id).map(({ by, version }) => ({ version, by })),
+    wanted: app.isDeleting ? 0 : app.spec.instances,
+    ready: ready.length,
+    outdated,
+    problem,
+    by: app.by,
+    addresses: ready.flatMap((instance) => addressOf(instance) ?? []).slice(0, MAX_ADDRESSES),
+    deployments,
+    rollout: view.rolloutOf(id),
+    lastFailure: view.lastFailureOf(id),
+    wait: view.waitOf(id),
+  };
+}
+
+function addressOf({ place }: Instance): string | undefined {
+  const port = place?.ports.find((candidate) => candidate !== null);
+  return place === undefined || port === undefined || port === null ? undefined : hostAndPort(place.host, port);
+}
+
+export async function listProblems({ rights, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const now = Date.now();
+  const found: ServiceProblem[] = [];
+  await inSlices(view.apps.values(), (app) => {
+    const problem = rights.maySee(app.spec) ? appStatusOf(view, app, now).problem : undefined;
+    if (problem !== undefined) found.push(problem);
+  });
+  await inSlices(jobs.jobs.values(), (job) => {
+    const problem = rights.maySee(job.spec.run) ? jobProblemOf(job, jobs.runsOf(job.spec.id), now) : undefined;
+    if (problem !== undefined) found.push(problem);
+  });
+  const problems = found.sort(compareProblems).slice(0, MAX_PROBLEMS);
+  return json({ total: found.length, problems } satisfies ProblemsReport);
+}

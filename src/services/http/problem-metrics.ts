@@ -1,0 +1,80 @@
+/** Prometheus metrics for single apps and jobs: their instance counts and their problems. The rules in monitoring/alerts.yml use them. */
+import { appStatusOf, compareProblems, jobProblemOf, type ServiceProblem } from '../core/problems.js';
+import type { ServicesView } from '../core/view.js';
+import type { JobsView } from '../jobs/protocol.js';
+
+export interface VisibleServices {
+  readonly jobs: JobsView;
+  /** Whether the caller may see an app or job of this role. */
+  readonly maySee: (spec: { readonly role: string }) => boolean;
+}
+
+interface Subject {
+  readonly labels: string;
+  readonly problem: ServiceProblem | undefined;
+}
+
+type Sample = readonly [labels: string, value: number];
+
+/** At most this many apps, and as many jobs, have series of their own. Those with a problem come first. */
+const MAX_SUBJECTS = 1_000;
+
+/** Pure. `now` is in Unix milliseconds. */
+export function problemMetrics(view: ServicesView, { jobs, maySee }: VisibleServices, now: number): string {
+  const apps = [...view.apps.values()]
+    .filter(({ isDeleting, spec }) => !isDeleting && maySee(spec))
+    .map((app) => {
+      const { id, instances, role } = app.spec;
+      const { problem, ready } = appStatusOf(view, app, now);
+      return { labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted: instances, ready: ready.length };
+    });
+  // Prometheus uses the label `job` for its scrape job.
+  const visibleJobs = [...jobs.jobs.values()]
+    .filter(({ spec }) => maySee(spec.run))
+    .map((job) => ({
+      labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
+      problem: jobProblemOf(job, jobs.runsOf(job.spec.id), now),
+    }));
+  const listedApps = mostUrgent(apps);
+  return [
+    gauge('problems', 'Apps and jobs that need attention.', [...totals('app', apps), ...totals('job', visibleJobs)]),
+    gauge('app_problem', '1: the app has this problem.', problemSamples(listedApps)),
+    gauge('job_problem', '1: the job has this problem.', problemSamples(mostUrgent(visibleJobs))),
+    gauge(
+      'app_instances_wanted',
+      'Instances that the app is configured to run.',
+      listedApps.map(({ labels, wanted }) => [labels, wanted]),
+    ),
+    gauge(
+      'app_instances_ready',
+      'Instances of the app that run and pass their checks.',
+      listedApps.map(({ labels, ready }) => [labels, ready]),
+    ),
+  ].join('');
+}
+
+function mostUrgent<One extends Subject>(subjects: readonly One[]): readonly One[] {
+  const compare = ({ problem: a }: One, { problem: b }: One) =>
+    a !== undefined && b !== undefined ? compareProblems(a, b) : Number(a === undefined) - Number(b === undefined);
+  return subjects.toSorted(compare).slice(0, MAX_SUBJECTS);
+}
+
+function totals(kind: ServiceProblem['kind'], subjects: readonly Subject[]): readonly Sample[] {
+  return [[`kind="${kind}"`, subjects.filter(({ problem }) => problem !== undefined).length]];
+}
+
+function problemSamples(subjects: readonly Subject[]): readonly Sample[] {
+  return subjects.flatMap(({ labels, problem }): Sample[] =>
+    problem === undefined ? [] : [[`${labels},problem="${problem.code}"`, 1]],
+  );
+}
+
+function gauge(suffix: string, help: string, samples: readonly Sample[]): string {
+  const name = `mesoctl_services_${suffix}`;
+  const lines = samples.map(([labels, value]) => `${name}{${labels}} ${value}\n`);
+  return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${lines.join('')}`;
+}
+
+function quoted(value: string): string {
+  return `"${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+}
