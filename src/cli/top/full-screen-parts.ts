@@ -1,4 +1,5 @@
 /** Everything of the full screen that is not needed for its first frame, put together. */
+import { followServiceProblems } from '../../views/control/service-problems.js';
 import { writeFile } from 'node:fs/promises';
 import { systemRandom } from '../../base/system/random.js';
 import { openAgent } from '../../client/agent-place.js';
@@ -62,12 +63,17 @@ export function createParts(options: PartsOptions): Parts {
     random: systemRandom,
     onChange,
   });
+  const reachServices = async (asking: AbortSignal) =>
+    (await import('../../services/client/reach-services.js')).reachServices({ access, client }, asking);
+  void followServiceProblems({ reach: reachServices, clock }, signal, (problems) => {
+    model.setServiceProblems(problems);
+    onChange(1);
+  });
   const wishes = new Wishes({
     client,
     model,
     connect: (agent) => openAgent(client, agent),
-    reachServices: async (asking) =>
-      (await import('../../services/client/reach-services.js')).reachServices({ access, client }, asking),
+    reachServices,
     ui,
     clock,
     onAnswer,

@@ -1,4 +1,7 @@
 /** `mesoctl top --once`: the overview as it is now, on stdout. An unreachable master is an error here. */
+import { fetchServiceProblems } from '../../views/control/service-problems.js';
+import { reachServices } from '../../services/client/reach-services.js';
+import { pause } from '../../client/back-off.js';
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { OperatorClient } from '../../client/operator-client.js';
@@ -15,6 +18,9 @@ export async function runOnce(settings: TopSettings): Promise<number> {
   const client = new OperatorClient({ access, masters });
   try {
     const model = await readSnapshot(client, settings.context?.name);
+    const reach = (signal: AbortSignal) => reachServices({ access, client }, signal);
+    const source = { reach, clock: { unixMs, pause } };
+    model.setServiceProblems(await fetchServiceProblems(source, AbortSignal.timeout(SNAPSHOT_DEADLINE_MS)));
     process.stdout.write(`${overviewLines(model, unixMs()).join('\n')}\n`);
     return 0;
   } finally {

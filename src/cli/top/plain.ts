@@ -2,6 +2,8 @@
  * `mesoctl top --plain`: for people who listen to their terminal, or whose terminal knows no cursor. Prints the totals, then
  * a sentence for each change worth knowing, for ever; nothing is ever repainted. Ends on Ctrl-C.
  */
+import { followServiceProblems } from '../../views/control/service-problems.js';
+import { reachServices } from '../../services/client/reach-services.js';
 import { systemClock } from '../../base/system/clock.js';
 import { systemRandom } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
@@ -31,11 +33,19 @@ export async function runPlain(settings: TopSettings): Promise<number> {
     random: systemRandom,
     onChange: () => undefined,
   });
+  let hasServiceProblems = false;
+  const stop = new AbortController();
+  const source = { reach: (signal: AbortSignal) => reachServices({ access, client }, signal), clock: { unixMs, pause } };
+  void followServiceProblems(source, stop.signal, (problems) => {
+    model.setServiceProblems(problems);
+    hasServiceProblems = true;
+  });
   try {
     say([`connecting to ${settings.mastersText}`]);
     // Both end when they are told to; the first only fails if there is a fault.
     await Promise.race([feed.run(over), narrate()]);
   } finally {
+    stop.abort();
     interrupts.close();
     client.close();
   }
@@ -47,8 +57,9 @@ export async function runPlain(settings: TopSettings): Promise<number> {
     while (!over.aborted) {
       model.tick(unixMs());
       if (!hasTotals && model.connection.kind === 'live') {
-        say(totalsSentences(model, unixMs()));
-        hasTotals = true;
+        // The totals include the number of problems, so they wait for the first answer about apps and jobs.
+        if (hasServiceProblems) say(totalsSentences(model, unixMs()));
+        hasTotals = hasServiceProblems;
         heard = heardAll(model);
       } else {
         const sentences = changeSentences(model, heard, unixMs());

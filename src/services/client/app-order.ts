@@ -15,13 +15,13 @@ export const APP_RANKS: Readonly<Record<AppReport['state'], number>> = {
 type Listed = Pick<AppReport, 'id' | 'state' | 'problem'>;
 
 /** An app that is down while it waits or deploys ranks with the failing ones. */
-function rankOf({ problem, state }: Listed): number {
+export function rankOfApp({ problem, state }: Listed): number {
   return problem === undefined ? APP_RANKS[state] : Math.min(APP_RANKS[state], problem.severity === 'bad' ? 0 : 1);
 }
 
 /** Problems first, then by name. */
 export function compareApps(a: Listed, b: Listed): number {
-  return rankOf(a) - rankOf(b) || (a.id < b.id ? -1 : Number(a.id !== b.id));
+  return rankOfApp(a) - rankOfApp(b) || (a.id < b.id ? -1 : Number(a.id !== b.id));
 }
 
 /** `shop waiting`: each word is a part of the id or of the state. */

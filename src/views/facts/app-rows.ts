@@ -2,7 +2,7 @@
 import { shellCommand } from '../../base/text/shell-word.js';
 import { hostAndPort } from '../../net/address.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
-import { noteOfApp, rolloutText, severityOfApp } from './app.js';
+import { hasPersistentData, noteOfApp, rolloutText, severityOfApp } from './app.js';
 import { rankOf } from './health.js';
 import { isLive, isSuspended, scheduleText, severityOfRun } from './job.js';
 import type {
@@ -23,17 +23,18 @@ type Rollout = NonNullable<AppReport['rollout']>;
 type Run = JobReport['runs'][number];
 
 export function appRow(report: AppReport): AppRow {
-  const { id, ready, spec, state, version, wanted } = report;
+  const { id, problem, ready, spec, state, version, wanted } = report;
   return {
     key: id,
     severity: severityOfApp(report),
     state,
     note: noteOfApp(report),
+    problem: problem?.summary,
     wanted,
     ready,
     cpus: spec.cpus,
     memMb: spec.mem,
-    hasData: spec.container?.volumes.some((volume) => 'persistent' in volume) || undefined,
+    hasData: hasPersistentData(spec) || undefined,
     changedAt: Date.parse(version) / 1000,
     failure: failureOf(report),
   };

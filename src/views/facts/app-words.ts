@@ -25,6 +25,7 @@ const STANDINGS: Readonly<Record<string, string>> = {
   failing: 'keeps failing',
   degraded: 'lacks instances',
   waiting: 'waits for room',
+  outdated: 'is outdated',
   deploying: 'is being changed',
   deleting: 'is being deleted',
   suspended: 'is suspended',
@@ -38,7 +39,7 @@ export function headOfApps({ complete, rows, total }: AppCounts & { readonly row
   const troubled = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
   const [worst] = troubled;
   if (worst === undefined) return { title: complete === total ? 'All apps run' : 'Apps', lead };
-  const named = troubled.slice(0, MOST_NAMED).map(({ key, state }) => `${key} ${STANDINGS[state] ?? state}`);
+  const named = troubled.slice(0, MOST_NAMED).map(({ key, problem, state }) => `${key} ${STANDINGS[state] ?? problem ?? state}`);
   const more = troubled.length - named.length;
   const title = `${named.join(', ')}${more > 0 ? `, and ${formatCount(more)} more` : ''}`;
   return { title, severity: worst.severity, lead };
@@ -49,8 +50,8 @@ export function completeText({ complete, total }: AppCounts): string {
 }
 
 export function headOfApp(row: AppRow): Head {
-  const { failure, key, note, severity, state } = row;
-  const title = `${key} ${STANDINGS[state] ?? 'runs'}`;
+  const { failure, key, note, problem, severity, state } = row;
+  const title = `${key} ${STANDINGS[state] ?? problem ?? 'runs'}`;
   const last = failure === null || severity === 'normal' ? '' : ` Last failure: ${failure.text}.`;
   return { title, severity, lead: `${readyText(row)}. ${note}${last}` };
 }

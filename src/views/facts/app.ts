@@ -1,4 +1,5 @@
 /** How apps stand and why, in lists and pages alike. Pure. */
+import { nextCommandOf } from './problems.js';
 import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { Severity } from './rows.js';
@@ -73,8 +74,31 @@ export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['
   return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
 }
 
-/** What is under way with it, or why it waits; '' if there is nothing to say. */
-export function noteOfApp({ rollout, state, wait }: AppReport): string {
+/** Says how many instances run an earlier definition, and which command replaces them. Undefined if there are none. */
+export function outdatedText({ id, outdated = 0 }: AppReport): string | undefined {
+  if (outdated === 0) return undefined;
+  const instances = `${formatCounted(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
+  return `${instances}. Finish the update: ${nextCommandOf({ kind: 'app', id, code: 'outdated' })}`;
+}
+
+/** What is under way with it, why it waits, or what else is wrong; '' if there is nothing to say. */
+export function noteOfApp(report: AppReport): string {
+  const outdated = report.problem?.code === 'outdated' ? outdatedText(report) : undefined;
+  return [progressText(report), causeText(report), outdated].filter(Boolean).join(' ');
+}
+
+/** The cause of missing instances, unless the offers or the last failure already give it. */
+function causeText({ lastFailure, problem, spec, wait }: AppReport): string | undefined {
+  if (problem?.cause === undefined || (problem.code !== 'down' && problem.code !== 'degraded')) return undefined;
+  const isGiven = problem.cause === lastFailure?.message || (wait !== undefined && !hasPersistentData(spec));
+  return isGiven ? undefined : `Cause: ${problem.cause}.`;
+}
+
+export function hasPersistentData({ container }: AppReport['spec']): boolean {
+  return container?.volumes.some((volume) => 'persistent' in volume) === true;
+}
+
+function progressText({ rollout, state, wait }: AppReport): string {
   const change = rollout === undefined ? [] : [`${rolloutText(rollout)}.`];
   if (wait === undefined || state === 'deleting') return change.join('');
   const what = formatCounted(wait.count, 'instance');

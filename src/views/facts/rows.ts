@@ -74,6 +74,26 @@ export interface RowOf {
 
 export type TableName = keyof RowOf;
 
+/** One entry of the problem list. */
+export interface Problem {
+  readonly severity: Severity;
+  /** `node-09 unreachable (31 tasks)`; its age is `since`. */
+  readonly text: string;
+  /** Unix seconds. */
+  readonly since: number;
+  /** What to open. An empty key stands for the list of all apps. */
+  readonly table: TableName | 'apps' | 'jobs';
+  readonly key: string;
+  /** The cause and the next step, for an app or a job. Other problems are explained on request. */
+  readonly details?: readonly string[] | undefined;
+}
+
+/** The first entries of the problem list, worst first. `total` counts all of them. */
+export interface ProblemList {
+  readonly total: number;
+  readonly first: readonly Problem[];
+}
+
 /** The key of a task's row. */
 export function taskKeyOf(frameworkId: string, taskId: string): string {
   return `${frameworkId}/${taskId}`;

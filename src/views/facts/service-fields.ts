@@ -1,6 +1,6 @@
 /** Apps, jobs, instances, runs and versions as tables that are sorted and filtered; the first order of each is that of the web UI. */
 import { formatAge, formatCount, formatSpan } from '../../base/text/format.js';
-import { APP_RANKS } from '../../services/client/app-order.js';
+import { APP_RANKS, rankOfApp } from '../../services/client/app-order.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { sanitize } from '../text/width.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
@@ -39,10 +39,10 @@ export interface ListedVersion extends AppVersion {
 }
 
 export function listedApp(report: AppReport, frameworkId: string | undefined): ListedApp {
-  const { addresses, deployments, lastFailure, state, versions } = report;
+  const { addresses, deployments, lastFailure, versions } = report;
   return {
     ...appRow(report),
-    rank: APP_RANKS[state],
+    rank: rankOfApp(report),
     steps: appRollout(report)?.steps ?? [],
     isLocked: deployments.length > 0,
     hasOlderVersions: versions.length > 1,

@@ -13,6 +13,8 @@ export interface AppRow {
   readonly state: string;
   /** What is under way, or why it waits; '' if there is nothing to say. */
   readonly note: string;
+  /** What is wrong, as a predicate that follows its name. Undefined if nothing is. */
+  readonly problem?: string | undefined;
   readonly wanted: number;
   readonly ready: number;
   /** Of each instance. */

@@ -7,7 +7,7 @@
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
-import type { EventRow, RowOf, Severity, TableName } from '../facts/rows.js';
+import type { EventRow, ProblemList, RowOf, TableName } from '../facts/rows.js';
 import { StreamModel } from './stream-model.js';
 
 export { type EventLine, wordEvent } from './event-words.js';
@@ -34,7 +34,9 @@ export interface ClusterModel {
   /** The master's clock now, Unix seconds: what ages are measured against. While stale it goes on. */
   masterTime(nowUnixMs: number): number;
   /** What needs attention now, worst first, at most `limit`; `total` counts all. */
-  problems(limit: number): { readonly total: number; readonly first: readonly Problem[] };
+  problems(limit: number): ProblemList;
+  /** Replaces the problems of apps and jobs, which the event stream does not carry. */
+  setServiceProblems(problems: ProblemList): void;
 }
 
 export type Connection =
@@ -103,17 +105,6 @@ export interface History {
   };
   /** Over the last 5 s. */
   readonly now: { readonly launchesPerSecond: number; readonly offersPerSecond: number };
-}
-
-export interface Problem {
-  readonly severity: Severity;
-  /** `node-09 unreachable (31 tasks)`; its age is `since`. */
-  readonly text: string;
-  /** Unix seconds. */
-  readonly since: number;
-  /** What to open. */
-  readonly table: TableName;
-  readonly key: string;
 }
 
 export interface Table<R> {

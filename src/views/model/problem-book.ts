@@ -4,9 +4,8 @@
  * decided here; how bad a single row is, in health.ts. Texts are made for the lines that are asked for. Pure.
  */
 import { formatAge, formatCounted } from '../../base/text/format.js';
-import type { AgentRow, FrameworkRow, RoleRow, Severity, TableName, TaskRow } from '../facts/rows.js';
+import type { AgentRow, FrameworkRow, ProblemList, RoleRow, Severity, TableName, TaskRow } from '../facts/rows.js';
 import { sanitize } from '../text/width.js';
-import type { Problem } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';
 import { compareNumbers, type Entry, OrderedList } from './ordered-list.js';
 import { RecentCount } from './recent-count.js';
@@ -51,7 +50,7 @@ export class ProblemBook {
     private readonly clock: MasterClock,
   ) {}
 
-  first(limit: number): { readonly total: number; readonly first: readonly Problem[] } {
+  first(limit: number): ProblemList {
     const first = this.#lines
       .window(0, limit)
       .map(({ text, severity, since, table, key }) => ({ text: sanitize(text()), severity, since, table, key }));

@@ -3,12 +3,13 @@
  * Nothing is ever blanked: a lost stream leaves all as it is, a new one is laid over it, and only its SNAPSHOT_END takes away what the
  * new master did not name. Pure. See `Event` in mesoctl/api.proto.
  */
+import { mergeProblems, NO_PROBLEMS } from '../facts/problems.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { clusterNameFor } from '../facts/cluster-name.js';
-import { type EventRow, taskKeyOf } from '../facts/rows.js';
+import { type EventRow, type ProblemList, taskKeyOf } from '../facts/rows.js';
 import { sightOf } from '../facts/sight.js';
 import { AgentKeeper } from './agent-keeper.js';
-import type { ClusterFacts, ClusterModel, Connection, History, Problem, Totals } from './cluster-model.js';
+import type { ClusterFacts, ClusterModel, Connection, History, Totals } from './cluster-model.js';
 import { EventLog } from './event-log.js';
 import { leaderOf, wordEvent } from './event-words.js';
 import { FrameworkKeeper } from './framework-keeper.js';
@@ -34,6 +35,7 @@ export class StreamModel implements ClusterModel {
   /** Master's clock minus ours, seconds. */
   #offset: number | undefined;
   #staleSinceUnixMs: number | undefined;
+  #serviceProblems = NO_PROBLEMS;
   readonly #state = new ModelState();
   readonly #log = new EventLog();
   readonly #historyBook = new HistoryBook();
@@ -95,8 +97,13 @@ export class StreamModel implements ClusterModel {
     return this.#history.value;
   }
 
-  problems(limit: number): { readonly total: number; readonly first: readonly Problem[] } {
-    return this.#state.problems.first(limit);
+  problems(limit: number): ProblemList {
+    return mergeProblems(this.#serviceProblems, this.#state.problems.first(limit), limit);
+  }
+
+  setServiceProblems(problems: ProblemList): void {
+    this.#serviceProblems = problems;
+    this.#version++;
   }
 
   masterTime(nowUnixMs: number): number {

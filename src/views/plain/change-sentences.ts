@@ -11,6 +11,8 @@ import type { ClusterModel, Connection } from '../model/cluster-model.js';
 export interface Heard {
   readonly sequence: number;
   readonly connection: Connection['kind'];
+  /** The texts of the problems of apps and jobs, which the event log does not have. */
+  readonly serviceProblems: readonly string[];
 }
 
 export interface Sentences {
@@ -18,13 +20,16 @@ export interface Sentences {
   readonly heard: Heard;
 }
 
-export const NOTHING_HEARD: Heard = { sequence: 0, connection: 'connecting' };
+export const NOTHING_HEARD: Heard = { sequence: 0, connection: 'connecting', serviceProblems: [] };
 /** At one time; the rest is counted. */
 const MAX_SENTENCES = 5;
+const MAX_FOLLOWED_PROBLEMS = 100;
 
 /** Everything that is known now counts as heard. */
 export function heardAll(model: ClusterModel): Heard {
-  return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind };
+  const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
+  const serviceProblems = first.filter(({ table }) => table === 'apps' || table === 'jobs').map(({ text }) => text);
+  return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
 }
 
 /** Call every few seconds: each call says at most seven lines. */
@@ -32,11 +37,15 @@ export function changeSentences(model: ClusterModel, heard: Heard, nowUnixMs: nu
   const worth = newEvents(model.events, heard.sequence)
     .filter(isWorthKnowing)
     .sort((a, b) => rankOf(a.severity) - rankOf(b.severity) || a.sequence - b.sequence);
-  const said = worth.slice(0, MAX_SENTENCES).map(({ time, text }) => `${formatClock(time)} ${text}`);
-  const rest = worth.length - said.length;
+  const next = heardAll(model);
+  const problems = next.serviceProblems
+    .filter((text) => !heard.serviceProblems.includes(text))
+    .map((text) => ({ time: model.masterTime(nowUnixMs), text }));
+  const said = [...problems, ...worth].slice(0, MAX_SENTENCES).map(({ time, text }) => `${formatClock(time)} ${text}`);
+  const rest = problems.length + worth.length - said.length;
   const counted = rest > 0 ? [`and ${formatCount(rest)} more changes`] : [];
   const about = model.connection.kind === heard.connection ? [] : connectionSentence(model, nowUnixMs);
-  return { lines: [...about, ...said, ...counted], heard: heardAll(model) };
+  return { lines: [...about, ...said, ...counted], heard: next };
 }
 
 function newEvents(events: readonly EventRow[], since: number): EventRow[] {

@@ -1,5 +1,5 @@
 /** Opens the part that a tab asked for. */
-import type { ProblemsPart } from '../web/protocol.js';
+import { problemsPart } from './problems-part.js';
 import { AgentMap } from './agent-map.js';
 import { appPart, appsPart } from './apps-part.js';
 import { maintenancePart, mastersPart } from './cluster-questions.js';
@@ -7,7 +7,7 @@ import { daemonLogPart } from './daemon-log.js';
 import { EventWindow } from './event-window.js';
 import { jobPart, jobsPart } from './jobs-part.js';
 import type { LivePart, TabWorld } from './live-part.js';
-import { clusterPart, followModel, historyPart, problemsPart, totalsPart } from './model-parts.js';
+import { clusterPart, followModel, historyPart, totalsPart } from './model-parts.js';
 import { OneThing } from './one-thing.js';
 import type { KnownPart } from './read-message.js';
 import { TableWindow } from './table-window.js';
@@ -23,7 +23,7 @@ export function createPart(world: TabWorld, request: KnownPart): LivePart {
     case 'history':
       return followModel(model, () => historyPart(model));
     case 'problems':
-      return followModel<ProblemsPart>(model, (before) => problemsPart(model, request.count, before));
+      return problemsPart(world, request.count);
     case 'events':
       return new EventWindow(model, request);
     case 'table':

@@ -1,22 +1,20 @@
 /** The parts that are the model's own books: made anew when the model changed. Pure. */
 import type { ClusterModel, Connection } from '../model/cluster-model.js';
-import type { ClusterConnection, ClusterPart, HistoryPart, ProblemsPart, TotalsPart } from '../web/protocol.js';
+import type { ClusterConnection, ClusterPart, HistoryPart, TotalsPart } from '../web/protocol.js';
 import type { LivePart, TabWorld } from './live-part.js';
-import { keepEqual, type PartValue } from './part-changes.js';
+import type { PartValue } from './part-changes.js';
 
-const MOST_PROBLEMS = 100;
 const SECONDS_PER_POINT = 5;
 
-/** `make` gets the value before. */
 export function followModel<Value extends object>(
   model: ClusterModel,
-  make: (before: Value | undefined) => Value | undefined,
+  make: () => Value | undefined,
 ): LivePart {
   let version: number | undefined;
   let value: Value | undefined;
   return {
     value() {
-      if (version !== model.version) value = make(value);
+      if (version !== model.version) value = make();
       version = model.version;
       return value as PartValue | undefined;
     },
@@ -82,9 +80,4 @@ export function historyPart({ history }: ClusterModel): HistoryPart {
     last5Minutes: history.last5Minutes,
     now: history.now,
   };
-}
-
-export function problemsPart(model: ClusterModel, count: number, before: ProblemsPart | undefined): ProblemsPart {
-  const { total, first } = model.problems(Math.min(count, MOST_PROBLEMS));
-  return { total, rows: keepEqual(before?.rows ?? [], first) };
 }

@@ -194,18 +194,10 @@ export interface HistoryPart {
 
 export interface ProblemsPart {
   readonly total: number;
+  /** False until the scheduler has been asked about apps and jobs. */
+  readonly isComplete: boolean;
   /** Worst first. */
   readonly rows: readonly Problem[];
-}
-
-export interface Problem {
-  readonly severity: Severity;
-  /** `node-09 unreachable (31 tasks)` */
-  readonly text: string;
-  readonly since: number;
-  /** What to open. */
-  readonly table: TableName;
-  readonly key: string;
 }
 
 export interface EventsRequest {

@@ -1,5 +1,5 @@
 /** Where all pages are, and their places in the rail; `pages.ts` has their components. */
-import type { TableName } from './protocol.js';
+import type { Problem } from '../facts/rows.js';
 
 export interface PageProps {
   /** Of the path, decoded: `{ task: 'web.1' }`. */
@@ -19,8 +19,8 @@ export interface RailEntry {
   readonly goKey: string;
   /** Lines in a square of 16. */
   readonly icon: string;
-  /** Its problems are counted beside the name. */
-  readonly table?: TableName;
+  /** The problems of these tables are counted beside the name. */
+  readonly tables?: readonly Problem['table'][];
   /** At the lower edge of phones, which has room for four. */
   readonly isMain?: boolean;
 }
@@ -39,6 +39,7 @@ const ALL = [
       isMain: true,
       goKey: 'p',
       icon: 'M8 2.5l5.5 2.8L8 8 2.5 5.3zM2.5 8L8 10.8 13.5 8M2.5 10.7L8 13.5l5.5-2.8',
+      tables: ['apps', 'jobs'],
     },
   },
   { path: '/apps/:app' },
@@ -51,7 +52,7 @@ const ALL = [
       isMain: true,
       goKey: 't',
       icon: 'M2.5 4l1.3 1.3L6 3M2.5 11l1.3 1.3L6 10M8.5 4.5h5M8.5 11.5h5',
-      table: 'tasks',
+      tables: ['tasks'],
     },
   },
   { path: '/tasks/:framework/:task' },
@@ -62,7 +63,7 @@ const ALL = [
       group: 1,
       goKey: 'f',
       icon: 'M8 5.7a2.3 2.3 0 100 4.6 2.3 2.3 0 000-4.6M8 2.5v3.2M8 10.3v3.2M2.8 5.2l3.1 1.6M10.1 9.2l3.1 1.6',
-      table: 'frameworks',
+      tables: ['frameworks'],
     },
   },
   { path: '/frameworks/:framework' },
@@ -74,7 +75,7 @@ const ALL = [
       isMain: true,
       goKey: 'a',
       icon: 'M2.5 3h11v4h-11zM2.5 9h11v4h-11zM5 5h1M5 11h1',
-      table: 'agents',
+      tables: ['agents'],
     },
   },
   { path: '/agents/:agent' },
@@ -85,7 +86,7 @@ const ALL = [
       group: 2,
       goKey: 'h',
       icon: 'M8 2.5v7M5.2 6.8L8 9.6l2.8-2.8M2.5 10.5v3h11v-3',
-      table: 'offers',
+      tables: ['offers'],
     },
   },
   {
@@ -95,7 +96,7 @@ const ALL = [
       group: 2,
       goKey: 'r',
       icon: 'M2 5h6.5M12 5h2M2 11h2M7.5 11H14M10.2 3.2v3.6M5.7 9.2v3.6',
-      table: 'roles',
+      tables: ['roles'],
     },
   },
   { path: '/roles/:role' },

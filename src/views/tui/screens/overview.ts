@@ -20,7 +20,7 @@ import { sparkline } from '../../text/bars.js';
 import { cutMiddle, padEndTo, padStartTo, sanitize } from '../../text/width.js';
 import { showCommand } from './commands.js';
 import { cutLine, type Line, padLine, type Span, span, styleOf } from './paint.js';
-import { problemLine } from './problems.js';
+import { explainProblem, openProblem, problemLine, subjectOfProblem } from './problems.js';
 import { resourceFacts, resourceTable } from './resources.js';
 import type { Area, BodyLine, Effect, KeyHint, KeyName, Screen, ScreenWorld, Subject } from './screen.js';
 import { allAgentStates, fitStates, taskStates } from './table-specs.js';
@@ -94,6 +94,8 @@ export class OverviewScreen implements Screen {
         return this.crossOver();
       case 'enter':
         return this.enter();
+      case 'w':
+        return this.focus === 'problems' ? explainProblem(this.world.model.problems(1).first[0]) : undefined;
       default:
         return undefined;
     }
@@ -101,8 +103,7 @@ export class OverviewScreen implements Screen {
 
   subject(): Subject | undefined {
     if (this.focus !== 'problems') return this.focus;
-    const first = this.world.model.problems(1).first[0];
-    return first === undefined ? undefined : { table: first.table, key: first.key };
+    return subjectOfProblem(this.world.model.problems(1).first[0]);
   }
 
   command(): string {
@@ -347,7 +348,7 @@ export class OverviewScreen implements Screen {
     const only = first[0];
     if (only === undefined) return [{ kind: 'say', text: 'No problems.' }];
     if (total > 1) return [{ kind: 'open-problems' }];
-    return [{ kind: 'open', subject: { table: only.table, key: only.key } }];
+    return [openProblem(only)];
   }
 }
 

@@ -1,7 +1,9 @@
 /** What needs attention: one line on the overview, and the list of all behind it. */
+import { sh } from '../../../base/text/shell-word.js';
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
 import { glyphOf } from '../../facts/glyphs.js';
-import type { ClusterModel, Problem } from '../../model/cluster-model.js';
+import type { Problem } from '../../facts/rows.js';
+import type { ClusterModel } from '../../model/cluster-model.js';
 import { cutEnd, padStartTo, sanitize, widthOf } from '../../text/width.js';
 import { showCommand } from './commands.js';
 import { ListCursor, type RowSource } from './list-cursor.js';
@@ -33,6 +35,24 @@ export function problemLine(model: ClusterModel, isFocused: boolean, columns: nu
 
 function problemText(problem: Problem, now: number): string {
   return sanitize(`${problem.text} ${formatAgeOf(problem.since, now)}`);
+}
+
+/** Undefined for an app or a job, which is not a row of the model. */
+export function subjectOfProblem(problem: Problem | undefined): Subject | undefined {
+  if (problem === undefined || problem.table === 'apps' || problem.table === 'jobs') return undefined;
+  return { table: problem.table, key: problem.key };
+}
+
+export function openProblem({ key, table }: Problem): Effect {
+  if (table !== 'apps' && table !== 'jobs') return { kind: 'open', subject: { table, key } };
+  if (key === '') return { kind: 'go', screen: table };
+  return { kind: 'open-service', topic: { kind: table === 'apps' ? 'app' : 'job', id: key } };
+}
+
+/** The answer to `w` for a problem that carries its own explanation. Undefined for other problems, which the master explains. */
+export function explainProblem(problem: Problem | undefined): readonly Effect[] | undefined {
+  if (problem?.details === undefined) return undefined;
+  return [{ kind: 'show', title: 'Why', lines: [problem.text, ...problem.details] }];
 }
 
 /** All of them, worst first. */
@@ -80,19 +100,21 @@ export class ProblemsScreen implements Screen {
 
   handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
     if (movement(this.cursor, key, this.height, area.nowMs)) return [];
-    const subject = this.subject();
-    if (key === 'enter' && subject !== undefined) return [{ kind: 'open', subject }];
-    return undefined;
+    const problem = this.cursor.selected?.row;
+    if (key === 'enter' && problem !== undefined) return [openProblem(problem)];
+    return key === 'w' ? explainProblem(problem) : undefined;
   }
 
   subject(): Subject | undefined {
-    const row = this.cursor.selected?.row;
-    return row === undefined ? undefined : { table: row.table, key: row.key };
+    return subjectOfProblem(this.cursor.selected?.row);
   }
 
   command(): string {
-    const subject = this.subject();
-    return subject === undefined ? 'mesoctl master show' : showCommand(subject.table, subject.key);
+    const problem = this.cursor.selected?.row;
+    if (problem === undefined) return 'mesoctl master show';
+    const { key, table } = problem;
+    if (table === 'apps') return key === '' ? 'mesoctl app list' : sh`mesoctl app show ${key.slice(1)}`;
+    return table === 'jobs' ? sh`mesoctl job show ${key}` : showCommand(table, key);
   }
 
   help(): readonly KeyHint[] {

@@ -16,11 +16,12 @@ export function whoIsMissing({ agents }: Pick<Agents, 'agents'>): string | undef
   return `${formatCounted(missing, 'agent')} ${missing === 1 ? 'has' : 'have'} not come to the new leader yet. What runs there goes on, and is not listed.`;
 }
 
-/** `sight`: what of it is shown; '': all. */
+/** `sight`: what of it is shown; '': all. `isComplete`: `problems` includes those of apps and jobs. */
 export function describeCluster(
   { name, sight }: Pick<ClusterPart, 'name' | 'sight'>,
   totals: Agents & Pick<TotalsPart, 'tasks'>,
   problems: number,
+  isComplete = true,
 ) {
   const { agentCount, tasks } = totals;
   if (agentCount === 0 && problems === 0) return { title: `${name} has no agents yet` };
@@ -32,7 +33,8 @@ export function describeCluster(
       : `${formatCount(answering)} of ${formatCounted(agentCount, 'agent')} answer`;
   const whose = sight === '' ? '' : ` of ${sight}`;
   const missing = whoIsMissing(totals);
-  const calm = missing === undefined ? `All is well on ${name}` : `${name} has a new leader`;
+  const verdict = isComplete ? `All is well on ${name}` : `Checking ${name}`;
+  const calm = missing === undefined ? verdict : `${name} has a new leader`;
   return {
     title: problems === 0 ? calm : `${formatCounted(problems, 'problem')} on ${name}`,
     lead: [`${answer}, ${formatCounted(running, 'task')}${whose} ${running === 1 ? 'runs' : 'run'}.`, missing ?? []]

@@ -36,7 +36,7 @@ export default function Overview() {
   const problems = usePart({ part: 'problems', count: isAll ? MOST_ISSUES : FIRST_ISSUES });
   if (cluster === undefined || totals === undefined || problems === undefined) return <Loading lines={12} />;
   return (
-    <Page {...describeCluster(cluster, totals, problems.total)} command="mesoctl top">
+    <Page {...describeCluster(cluster, totals, problems.total, problems.isComplete)} command="mesoctl top">
       {problems.rows.length > 0 && (
         <Issues problems={problems.rows}>
           {problems.total > FIRST_ISSUES && (

@@ -2,12 +2,12 @@
 import { type ReactNode, useState } from 'react';
 import { Age } from '../live/age.js';
 import { useAnswer } from '../live/hooks.js';
-import type { Problem } from '../protocol.js';
-import { hasPage, Link } from '../shell/router.js';
+import type { Problem, TableName } from '../../facts/rows.js';
+import { hasPage, Link, thingPath } from '../shell/router.js';
 import { Glyph } from './state.js';
 import { pathOfThing } from './thing-link.js';
 
-const NOUNS = { agents: 'agent', frameworks: 'framework', tasks: 'task', offers: 'offer', roles: 'role' } as const;
+const NOUNS = { agents: 'agent', frameworks: 'framework', tasks: 'task', offers: 'offer', roles: 'role', apps: 'app', jobs: 'job' } as const;
 
 interface IssuesProps {
   readonly problems: readonly Problem[];
@@ -27,15 +27,15 @@ export function Issues({ problems, children }: IssuesProps) {
 }
 
 function Issue({ problem }: { readonly problem: Problem }) {
-  const { severity, text, since, table, key } = problem;
+  const { details = [], severity, text, since, table, key } = problem;
   const [isOpen, setOpen] = useState(false);
-  const path = pathOfThing(table, key);
+  const path = pathOfProblem(problem);
   return (
     <li className="issue">
       <Glyph severity={severity} />
       <div>
         <strong>{text}</strong>
-        {isOpen && <Reason problem={problem} />}
+        {isOpen && (table === 'apps' || table === 'jobs' ? <Lines lines={details} /> : <Reason table={table} id={key} />)}
       </div>
       <Age at={since} />
       <div className="acts">
@@ -44,7 +44,7 @@ function Issue({ problem }: { readonly problem: Problem }) {
         </button>
         {hasPage(path) && (
           <Link className="btn plain" to={path}>
-            Open {NOUNS[table]}
+            Open {key === '' ? table : NOUNS[table]}
           </Link>
         )}
       </div>
@@ -52,11 +52,20 @@ function Issue({ problem }: { readonly problem: Problem }) {
   );
 }
 
-function Reason({ problem: { table, key } }: { readonly problem: Problem }) {
-  const answer = useAnswer({ ask: 'explain', table, key });
+function pathOfProblem({ key, table }: Problem): string {
+  if (table === 'apps') return key === '' ? '/apps' : thingPath(table, key.slice(1));
+  return table === 'jobs' ? thingPath(table, key) : pathOfThing(table, key);
+}
+
+function Reason({ table, id }: { readonly table: TableName; readonly id: string }) {
+  const answer = useAnswer({ ask: 'explain', table, key: id });
   if (answer.state === 'asking') return <p className="u">Asking…</p>;
   if (answer.state === 'refused') return <p className="u">{answer.error.message}</p>;
-  return answer.value.map((line) => (
+  return <Lines lines={answer.value} />;
+}
+
+function Lines({ lines }: { readonly lines: readonly string[] }) {
+  return lines.map((line) => (
     <p className="u" key={line}>
       {line.trim()}
     </p>

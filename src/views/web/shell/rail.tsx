@@ -70,13 +70,14 @@ function PageLink({ entry: { path, rail }, problems, onClick }: PageLinkProps) {
 /** The overview counts all problems; the others have the glyph of their worst. */
 function Count({ entry, problems }: { readonly entry: RailEntry } & RailProps) {
   if (problems === undefined || problems.total === 0) return null;
-  const own = entry.table === undefined ? problems.rows : problems.rows.filter(({ table }) => table === entry.table);
+  const { tables } = entry;
+  const own = tables === undefined ? problems.rows : problems.rows.filter(({ table }) => tables.includes(table));
   const worst = own[0];
-  if (worst === undefined || (entry.table === undefined && entry.group !== 0)) return null;
-  const words = formatCounted(entry.table === undefined ? problems.total : own.length, 'problem');
+  if (worst === undefined || (tables === undefined && entry.group !== 0)) return null;
+  const words = formatCounted(tables === undefined ? problems.total : own.length, 'problem');
   return (
     <b className={`count ${worst.severity}`} title={words}>
-      <span aria-hidden="true">{entry.table === undefined ? problems.total : glyphOf(worst.severity)}</span>
+      <span aria-hidden="true">{tables === undefined ? problems.total : glyphOf(worst.severity)}</span>
       <span className="sr">{words}</span>
     </b>
   );
