@@ -1,10 +1,11 @@
 /** Everything of the full screen that is not needed for its first frame, put together. */
-import { followServiceProblems } from '../../views/control/service-problems.js';
+
 import { writeFile } from 'node:fs/promises';
 import { systemRandom } from '../../base/system/random.js';
 import { openAgent } from '../../client/agent-place.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
+import { followServiceProblems } from '../../views/control/service-problems.js';
 import type { ViewClock } from '../../views/control/wish.js';
 import { Wishes } from '../../views/control/wishes.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';

@@ -1,10 +1,11 @@
 /** `mesoctl top --once`: the overview as it is now, on stdout. An unreachable master is an error here. */
-import { fetchServiceProblems } from '../../views/control/service-problems.js';
-import { reachServices } from '../../services/client/reach-services.js';
-import { pause } from '../../client/back-off.js';
+
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
+import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
+import { reachServices } from '../../services/client/reach-services.js';
+import { fetchServiceProblems } from '../../views/control/service-problems.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import { overviewLines } from '../../views/plain/overview-lines.js';

@@ -2,13 +2,14 @@
  * `mesoctl top --plain`: for people who listen to their terminal, or whose terminal knows no cursor. Prints the totals, then
  * a sentence for each change worth knowing, for ever; nothing is ever repainted. Ends on Ctrl-C.
  */
-import { followServiceProblems } from '../../views/control/service-problems.js';
-import { reachServices } from '../../services/client/reach-services.js';
+
 import { systemClock } from '../../base/system/clock.js';
 import { systemRandom } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
+import { reachServices } from '../../services/client/reach-services.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
+import { followServiceProblems } from '../../views/control/service-problems.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import { changeSentences, heardAll, NOTHING_HEARD } from '../../views/plain/change-sentences.js';
 import { totalsSentences } from '../../views/plain/totals-sentences.js';
@@ -35,7 +36,10 @@ export async function runPlain(settings: TopSettings): Promise<number> {
   });
   let hasServiceProblems = false;
   const stop = new AbortController();
-  const source = { reach: (signal: AbortSignal) => reachServices({ access, client }, signal), clock: { unixMs, pause } };
+  const source = {
+    reach: (signal: AbortSignal) => reachServices({ access, client }, signal),
+    clock: { unixMs, pause },
+  };
   void followServiceProblems(source, stop.signal, (problems) => {
     model.setServiceProblems(problems);
     hasServiceProblems = true;

@@ -5,7 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import type { HttpResponse } from '../../client/http-request.js';
 import type { Address } from '../../net/address.js';
-import type { AppHistory, AppReport, FirstApps, JobReport } from '../http/reports.js';
+import type { AppHistory, AppReport, FirstApps, JobReport, ProblemsReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { GroupNote } from '../spec/read-group.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
@@ -66,6 +66,11 @@ export class ServicesClient {
   /** undefined: there is none. */
   async app(id: string, signal: AbortSignal): Promise<AppReport | undefined> {
     return (await this.#askForOne(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
+  }
+
+  /** Undefined if the scheduler belongs to a release without this route. */
+  async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
+    return (await this.#askForOne('/mesoctl/v1/problems', signal)) as ProblemsReport | undefined;
   }
 
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {

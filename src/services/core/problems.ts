@@ -103,7 +103,7 @@ export function appStatusOf(view: ServicesView, app: App, now: number, isInDeplo
   const ready = live.filter(({ isReady, phase }) => isReady && phase === 'running');
   if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
   const rollout = view.rolloutOf(id);
-  const isRollingOut = rollout !== undefined && !hasEnded(rollout);
+  const isRollingOut = isActive(rollout);
   const outdated = isRollingOut ? 0 : live.filter((instance) => isOutdated(instance, app)).length;
   const snapshot = { view, app, now, live, ready, outdated, rollout, wait: view.waitOf(id) };
   const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
@@ -111,11 +111,21 @@ export function appStatusOf(view: ServicesView, app: App, now: number, isInDeplo
   return { state, ready, outdated, problem: diagnosis && toProblem('app', id, diagnosis) };
 }
 
+/** A blocked rollout with a reason has lost its deployment, so nothing is going to start it. */
+function isAbandoned(rollout: Rollout | undefined): boolean {
+  return rollout?.state === 'blocked' && rollout.reason !== undefined;
+}
+
+function isActive(rollout: Rollout | undefined): boolean {
+  return rollout !== undefined && !hasEnded(rollout) && !isAbandoned(rollout);
+}
+
 function isOutdated({ phase, version }: Instance, { lastConfigChangeAt }: App): boolean {
   return phase !== 'replaced' && version !== lastConfigChangeAt;
 }
 
-function steadyStateOf({ app, outdated, ready, wait }: AppSnapshot): AppState {
+function steadyStateOf({ app, outdated, ready, rollout, wait }: AppSnapshot): AppState {
+  if (isAbandoned(rollout)) return 'outdated';
   if (wait !== undefined) return wait.delayLeftMs > FAILING_MS ? 'failing' : 'waiting';
   if (app.spec.instances === 0) return 'suspended';
   if (ready.length < app.spec.instances) return 'degraded';
@@ -137,7 +147,7 @@ function diagnoseCapacity(snapshot: AppSnapshot): Diagnosis | undefined {
 
 /** A deployment that makes progress may be short of instances, but it may not take an app that was running down to none. */
 function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppSnapshot): boolean {
-  if (rollout === undefined || hasEnded(rollout) || now - rollout.progressAt >= DEPLOYMENT_GRACE_MS) return false;
+  if (rollout === undefined || !isActive(rollout) || now - rollout.progressAt >= DEPLOYMENT_GRACE_MS) return false;
   if (ready.length === 0 && rollout.from !== undefined && rollout.instancesBefore > 0) return false;
   if (wait !== undefined && now - wait.since >= PLACEMENT_GRACE_MS) return false;
   if (live.some(({ phase }) => phase === 'unreachable')) return false;
@@ -160,7 +170,7 @@ function causeOfShortage(snapshot: AppSnapshot): string | undefined {
       return `its volumes are on ${place.host}, which ${OBSTACLES[obstacle]}`;
   const unreachable = live.find(({ phase }) => phase === 'unreachable')?.place;
   if (unreachable !== undefined) return `${unreachable.host} is unreachable`;
-  if (rollout?.state === 'blocked') return 'it waits for the apps that it depends on';
+  if (rollout?.state === 'blocked') return rollout.reason ?? 'it waits for the apps that it depends on';
   if (wait !== undefined)
     return wait.delayLeftMs > 0 ? lastFailureText(snapshot) : (recentFailureText(snapshot) ?? placementText(wait));
   return failedCheckText(live) ?? recentFailureText(snapshot);
@@ -194,9 +204,9 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
     const summary = isPausedByFailure ? 'has a failed deployment, which is paused' : 'has a failed deployment';
     return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
   }
-  if (outdated > 0) {
-    const summary = `is outdated: ${formatCounted(outdated, 'instance')} ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
-    return { code: 'outdated', summary, cause: 'its last deployment did not finish', since: Date.parse(app.version) };
+  if (outdated > 0 || isAbandoned(rollout)) {
+    const summary = 'is outdated: its last deployment did not finish';
+    return { code: 'outdated', summary, cause: rollout?.reason, since: Date.parse(app.version) };
   }
   const isMoving = rollout?.state === 'rolling' || rollout?.state === 'returning';
   if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;

@@ -62,7 +62,12 @@ export function showApp({ rights, services }: ApiRequest, id: string): Reply {
   }));
   // Those of an app that had this id before may be of another role.
   const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
-  return json({ ...reportOf(view, app, deploymentsByApp(view).get(id)), instances, reservations } satisfies AppReport);
+  return json({
+    ...reportOf(view, app, deploymentsByApp(view).get(id)),
+    instances,
+    reservations,
+    endedTasks: view.endedTasksOf(id),
+  } satisfies AppReport);
 }
 
 /** It may have had a role that the caller does not see. */
@@ -73,7 +78,12 @@ export function showHistory({ rights, services: { view } }: ApiRequest, id: stri
 }
 
 /** Also while it is being deleted: people watch it go. */
-export function reportOf(view: ServicesView, app: App, deployments: readonly string[] = [], now = Date.now()): AppReport {
+export function reportOf(
+  view: ServicesView,
+  app: App,
+  deployments: readonly string[] = [],
+  now = Date.now(),
+): AppReport {
   const { id } = app.spec;
   const { outdated, problem, ready, state } = appStatusOf(view, app, now, deployments.length > 0);
   return {

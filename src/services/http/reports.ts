@@ -1,4 +1,5 @@
 /** Answers of our own API below `/mesoctl/v1`, as JSON; what `mesoctl app` and `mesoctl job`, `top` and the web UI show is made of them. */
+import type { EndedTask } from '../core/ended-tasks.js';
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
 import type { SeenReservation, Wait } from '../core/view.js';
@@ -25,6 +26,8 @@ export interface AppReport {
   readonly lastFailure?: TaskFailure | undefined;
   readonly wait?: Wait | undefined;
   readonly instances?: readonly (Instance & { readonly taskId: string })[] | undefined;
+  /** The most recently ended tasks, newest first. Present together with `instances`. */
+  readonly endedTasks?: readonly EndedTask[] | undefined;
   readonly reservations?: readonly SeenReservation[] | undefined;
 }
 

@@ -39,7 +39,9 @@ export function headOfApps({ complete, rows, total }: AppCounts & { readonly row
   const troubled = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
   const [worst] = troubled;
   if (worst === undefined) return { title: complete === total ? 'All apps run' : 'Apps', lead };
-  const named = troubled.slice(0, MOST_NAMED).map(({ key, problem, state }) => `${key} ${STANDINGS[state] ?? problem ?? state}`);
+  const named = troubled
+    .slice(0, MOST_NAMED)
+    .map(({ key, problem, state }) => `${key} ${STANDINGS[state] ?? problem ?? state}`);
   const more = troubled.length - named.length;
   const title = `${named.join(', ')}${more > 0 ? `, and ${formatCount(more)} more` : ''}`;
   return { title, severity: worst.severity, lead };

@@ -1,7 +1,8 @@
 /** How apps stand and why, in lists and pages alike. Pure. */
-import { nextCommandOf } from './problems.js';
+
 import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { nextCommandOf } from './problems.js';
 import type { Severity } from './rows.js';
 
 const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {
@@ -74,16 +75,25 @@ export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['
   return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
 }
 
-/** Says how many instances run an earlier definition, and which command replaces them. Undefined if there are none. */
-export function outdatedText({ id, outdated = 0 }: AppReport): string | undefined {
-  if (outdated === 0) return undefined;
-  const instances = `${formatCounted(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
-  return `${instances}. Finish the update: ${nextCommandOf({ kind: 'app', id, code: 'outdated' })}`;
+/** Whether a deployment ended before the app ran its current definition. */
+export function isOutdated({ outdated = 0, state }: AppReport): boolean {
+  return state === 'outdated' || outdated > 0;
+}
+
+/** Says what is left of an unfinished deployment, without a final period. Undefined if the app is not outdated. */
+export function outdatedText(report: AppReport): string | undefined {
+  const { outdated = 0 } = report;
+  if (!isOutdated(report)) return undefined;
+  if (outdated === 0) return 'Its definition was never deployed';
+  return `${formatCounted(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
 }
 
 /** What is under way with it, why it waits, or what else is wrong; '' if there is nothing to say. */
 export function noteOfApp(report: AppReport): string {
-  const outdated = report.problem?.code === 'outdated' ? outdatedText(report) : undefined;
+  const { id, rollout } = report;
+  const finish = nextCommandOf({ kind: 'app', id, code: 'outdated' });
+  const isResumable = isOutdated(report) && rollout?.state !== 'failed';
+  const outdated = isResumable ? `${outdatedText(report)}. Finish the deployment: ${finish}` : undefined;
   return [progressText(report), causeText(report), outdated].filter(Boolean).join(' ');
 }
 

@@ -38,3 +38,14 @@ export function compareJobs(a: JobReport, b: JobReport): number {
 export function scheduleText(schedules: JobReport['spec']['schedules']): string {
   return schedules.map(({ cron, enabled, timezone }) => `${cron} ${timezone}${enabled ? '' : ' (off)'}`).join('; ');
 }
+
+/** `2027-01-01 03:00:00 +01:00`: a due time in the time zone of the job's first active schedule, so that it matches the cron pattern. */
+export function dueTimeText(unixMs: number, schedules: JobReport['spec']['schedules']): string {
+  const { timezone: timeZone = 'UTC' } = schedules.find(({ enabled }) => enabled) ?? schedules[0] ?? {};
+  const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  const zone = format.formatToParts(unixMs).find(({ type }) => type === 'timeZoneName')?.value ?? '';
+  const [, sign = '+', hours = '00', minutes = '00'] = /([+-])(\d\d):(\d\d)/.exec(zone) ?? [];
+  const offsetMs = (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
+  const local = new Date(unixMs + offsetMs).toISOString();
+  return `${local.slice(0, 10)} ${local.slice(11, 19)} ${sign}${hours}:${minutes}`;
+}

@@ -30,7 +30,7 @@ function entryOf(problem: ServiceProblem): Problem {
 export function nextCommandOf({ code, id, kind }: Pick<ServiceProblem, 'code' | 'id' | 'kind'>): string {
   if (kind === 'job') return sh`mesoctl why job ${id}`;
   const name = id.slice(1);
-  return code === 'outdated' ? sh`mesoctl app restart ${name}` : sh`mesoctl why app ${name}`;
+  return code === 'outdated' ? sh`mesoctl app resume ${name}` : sh`mesoctl why app ${name}`;
 }
 
 /** A scheduler that does not answer is a problem itself: without this entry, the list would claim that all apps are well. */

@@ -3,9 +3,10 @@
  * Nothing is ever blanked: a lost stream leaves all as it is, a new one is laid over it, and only its SNAPSHOT_END takes away what the
  * new master did not name. Pure. See `Event` in mesoctl/api.proto.
  */
-import { mergeProblems, NO_PROBLEMS } from '../facts/problems.js';
+
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { clusterNameFor } from '../facts/cluster-name.js';
+import { mergeProblems, NO_PROBLEMS } from '../facts/problems.js';
 import { type EventRow, type ProblemList, taskKeyOf } from '../facts/rows.js';
 import { sightOf } from '../facts/sight.js';
 import { AgentKeeper } from './agent-keeper.js';

@@ -51,7 +51,10 @@ function identityLines({ cluster }: ClusterModel, now: number): readonly string[
 function problemLines(model: ClusterModel, now: number): readonly string[] {
   const { total, first } = model.problems(MAX_PROBLEMS);
   if (total === 0) return ['no problems'];
-  const lines = first.flatMap(({ details = [], text, since }) => [`! ${sanitize(text)} ${formatAgeOf(since, now)}`, ...details.map((line) => `  ${line}`)]);
+  const lines = first.flatMap(({ details = [], text, since }) => [
+    `! ${sanitize(text)} ${formatAgeOf(since, now)}`,
+    ...details.map((line) => `  ${line}`),
+  ]);
   const head = `${formatCounted(total, 'problem')}`;
   return [head, ...lines, ...more(total - first.length)];
 }

@@ -1,5 +1,5 @@
 /** Opens the part that a tab asked for. */
-import { problemsPart } from './problems-part.js';
+
 import { AgentMap } from './agent-map.js';
 import { appPart, appsPart } from './apps-part.js';
 import { maintenancePart, mastersPart } from './cluster-questions.js';
@@ -9,6 +9,7 @@ import { jobPart, jobsPart } from './jobs-part.js';
 import type { LivePart, TabWorld } from './live-part.js';
 import { clusterPart, followModel, historyPart, totalsPart } from './model-parts.js';
 import { OneThing } from './one-thing.js';
+import { problemsPart } from './problems-part.js';
 import type { KnownPart } from './read-message.js';
 import { TableWindow } from './table-window.js';
 import { logPart, usagePart } from './task-parts.js';

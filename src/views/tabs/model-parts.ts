@@ -6,10 +6,7 @@ import type { PartValue } from './part-changes.js';
 
 const SECONDS_PER_POINT = 5;
 
-export function followModel<Value extends object>(
-  model: ClusterModel,
-  make: () => Value | undefined,
-): LivePart {
+export function followModel<Value extends object>(model: ClusterModel, make: () => Value | undefined): LivePart {
   let version: number | undefined;
   let value: Value | undefined;
   return {

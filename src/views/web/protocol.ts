@@ -12,7 +12,7 @@ import type * as mesos from '../../wire/gen/master.js';
 import type * as mesoctl from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
 import type { FieldKind } from '../facts/field.js';
-import type { EventRow, Severity, TableName } from '../facts/rows.js';
+import type { EventRow, Problem, Severity, TableName } from '../facts/rows.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
 import type { AppPart, AppRequest, AppsPart, AppsRequest, JobPart, JobRequest, JobsPart } from './apps-protocol.js';
 

@@ -1,6 +1,7 @@
 /** What needs attention: one line on the overview, and the list of all behind it. */
-import { sh } from '../../../base/text/shell-word.js';
+
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { glyphOf } from '../../facts/glyphs.js';
 import type { Problem } from '../../facts/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';

@@ -1,13 +1,21 @@
 /** What needs attention now, worst first: what it is, since when, why, and where to look. */
 import { type ReactNode, useState } from 'react';
+import type { Problem, TableName } from '../../facts/rows.js';
 import { Age } from '../live/age.js';
 import { useAnswer } from '../live/hooks.js';
-import type { Problem, TableName } from '../../facts/rows.js';
 import { hasPage, Link, thingPath } from '../shell/router.js';
 import { Glyph } from './state.js';
 import { pathOfThing } from './thing-link.js';
 
-const NOUNS = { agents: 'agent', frameworks: 'framework', tasks: 'task', offers: 'offer', roles: 'role', apps: 'app', jobs: 'job' } as const;
+const NOUNS = {
+  agents: 'agent',
+  frameworks: 'framework',
+  tasks: 'task',
+  offers: 'offer',
+  roles: 'role',
+  apps: 'app',
+  jobs: 'job',
+} as const;
 
 interface IssuesProps {
   readonly problems: readonly Problem[];
@@ -35,7 +43,8 @@ function Issue({ problem }: { readonly problem: Problem }) {
       <Glyph severity={severity} />
       <div>
         <strong>{text}</strong>
-        {isOpen && (table === 'apps' || table === 'jobs' ? <Lines lines={details} /> : <Reason table={table} id={key} />)}
+        {isOpen &&
+          (table === 'apps' || table === 'jobs' ? <Lines lines={details} /> : <Reason table={table} id={key} />)}
       </div>
       <Age at={since} />
       <div className="acts">
