@@ -1,14 +1,29 @@
-/** Loaded only where YAML is asked for. */
+/** The `yaml` package, which is loaded only by commands that read or write YAML. */
+import { Document, type ToStringOptions, visit } from 'yaml';
+import { escapeControls } from '../base/text/sanitize.js';
+
 export {
   type Document,
   isAlias,
   isMap,
+  isPair,
   isScalar,
   isSeq,
   LineCounter,
   type Node,
   parseAllDocuments,
   parseDocument,
-  stringify,
   YAMLMap,
 } from 'yaml';
+
+/** Writes control and bidirectional characters as escapes in double quotes, so the text is safe on a terminal and parses to the same value. */
+export function stringify(value: unknown, options: ToStringOptions = {}): string {
+  const document = new Document(value);
+  visit(document, {
+    Scalar(_key, scalar) {
+      if (typeof scalar.value === 'string' && escapeControls(scalar.value) !== scalar.value)
+        scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return escapeControls(document.toString(options));
+}

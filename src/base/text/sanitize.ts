@@ -9,3 +9,10 @@ export function sanitize(text: string): string {
   if (PLAIN_ASCII.test(text)) return text;
   return text.replace(HARMFUL, (found) => (found === '\t' || found === '\n' || found === '\r' ? ' ' : '?'));
 }
+
+/** Writes each harmful character except tab and line feed as `\uXXXX`. Inside a JSON or double-quoted YAML string, that is the same value. */
+export function escapeControls(text: string): string {
+  return text.replace(HARMFUL, (found) =>
+    found === '\t' || found === '\n' ? found : `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

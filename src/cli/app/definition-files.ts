@@ -6,7 +6,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { type Definition, readDocument } from '../../services/spec/read-files.js';
 import type { Place } from '../../services/spec/spec-errors.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
-import { isAlias, isMap, isScalar, isSeq, type Node } from '../yaml.js';
+import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../yaml.js';
 import { faultAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
 
 export interface FoundDefinition {
@@ -40,18 +40,20 @@ export async function readDefinitionFiles(paths: readonly string[]): Promise<rea
 export function readDefinitions(text: string, file: string): readonly Definition[] {
   const definitions: Definition[] = [];
   const errors: MesoError[] = [];
+  let errorCount = 0;
   for (const written of parseYamlTexts(text, file)) {
     const { lines } = written;
     const textAt = (place: Place) => textOf(nodeAt(written, place));
     const read = readDocument(plainValue(written, file), textAt);
     definitions.push(...read.definitions);
-    for (const { at, why } of read.faults)
+    errorCount += read.faults.length;
+    for (const { at, why } of read.faults.slice(0, MAX_FAULTS - errors.length))
       errors.push(faultAt({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why));
   }
   const [first] = errors;
   if (first === undefined) return definitions;
-  const shown = errors.slice(0, MAX_FAULTS).map(({ message }) => message);
-  if (errors.length > MAX_FAULTS) shown.push(`and ${errors.length - MAX_FAULTS} more`);
+  const shown = errors.map(({ message }) => message);
+  if (errorCount > MAX_FAULTS) shown.push(`and ${errorCount - MAX_FAULTS} more`);
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
 }
 
@@ -59,7 +61,7 @@ function plainValue({ document, lines }: YamlText, file: string): unknown {
   try {
     return document.toJS();
   } catch (error) {
-    // An alias without its anchor, or so many that a small file would be a large one.
+    // For example, `<<` names something that is not a map.
     throw faultAt({ file, lines }, document.contents?.range?.[0] ?? 0, messageOf(error));
   }
 }
@@ -69,9 +71,8 @@ function nodeAt({ document }: YamlText, place: Place, isNearest = false): Node |
   let node = document.contents as Node | null | undefined;
   let named = node;
   for (const step of place) {
-    if (isAlias(node)) node = node.resolve(document);
     if (isMap(node)) {
-      const pair = node.items.find(({ key }) => textOf(key as Node) === String(step));
+      const pair = pairsOf(node).get(String(step));
       if (pair === undefined) break;
       named = pair.key as Node;
       node = pair.value as Node | null;
@@ -81,6 +82,22 @@ function nodeAt({ document }: YamlText, place: Place, isNearest = false): Node |
     } else break;
   }
   return (isNearest ? named : node) ?? undefined;
+}
+
+type Pairs = ReadonlyMap<string | undefined, YAMLMap['items'][number]>;
+
+const pairsByMap = new WeakMap<YAMLMap, Pairs>();
+
+/** The pairs of a map by key, including those that it merges with `<<`. Cached, because a file may need a lookup for each of its values. */
+function pairsOf(map: YAMLMap): Pairs {
+  const cached = pairsByMap.get(map);
+  if (cached !== undefined) return cached;
+  const pairs = new Map(map.items.map((pair) => [textOf(pair.key as Node), pair]));
+  const merged = pairs.get('<<')?.value;
+  for (const source of isSeq(merged) ? merged.items : [merged])
+    if (isMap(source)) for (const [key, pair] of pairsOf(source)) if (!pairs.has(key)) pairs.set(key, pair);
+  pairsByMap.set(map, pairs);
+  return pairs;
 }
 
 /** As it is written, whatever YAML takes it for; where nothing is, or null, the text is empty. */

@@ -7,7 +7,7 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { EnumType, Field, MessageType } from '../../wire/schema.js';
-import { type Document, isAlias, isMap, isScalar, isSeq, type LineCounter, type Node } from '../yaml.js';
+import { type Document, isMap, isScalar, isSeq, type LineCounter, type Node } from '../yaml.js';
 import { faultAt, parseYamlText } from '../yaml-text.js';
 
 type Message = Record<string, unknown>;
@@ -49,23 +49,13 @@ export class MessageReader {
   }
 
   /** Of a map; the map itself where it has no such field. */
-  fieldOf(node: Written, name: string): Written {
-    const map = this.resolve(node);
+  fieldOf(map: Written, name: string): Written {
     const pair = isMap(map) ? map.items.find(({ key }) => String(key) === name) : undefined;
     return (pair?.key as Written) ?? map;
   }
 
-  /** What an alias stands for. */
-  resolve(node: Written): Written {
-    if (!isAlias(node)) return node;
-    const target = node.resolve(this.#document);
-    if (target === undefined) throw this.fault(node, `nothing before it is called &${node.source}`);
-    return target;
-  }
-
-  #message(node: Written, type: MessageType<object>, optional: readonly string[] = []): Message {
-    const map = this.resolve(node);
-    if (!isMap(map)) throw this.fault(node, `here belong the fields of a ${nameOf(type)}`);
+  #message(map: Written, type: MessageType<object>, optional: readonly string[] = []): Message {
+    if (!isMap(map)) throw this.fault(map, `here belong the fields of a ${nameOf(type)}`);
     const message: Message = {};
     for (const { key, value } of map.items) {
       const name = String(key);
@@ -81,8 +71,7 @@ export class MessageReader {
     return message;
   }
 
-  #field(written: Written, field: Field): unknown {
-    const node = this.resolve(written);
+  #field(node: Written, field: Field): unknown {
     if (field.label === 'repeated') {
       const items = isSeq(node) ? node.items.map((item) => item as Written) : [node];
       return items.flatMap((item) => this.#value(item, field) ?? []);
@@ -93,8 +82,7 @@ export class MessageReader {
   }
 
   /** undefined: none is written, or null. */
-  #value(written: Written, field: Field): unknown {
-    const node = this.resolve(written);
+  #value(node: Written, field: Field): unknown {
     if (node === null || node === undefined || (isScalar(node) && node.value === null)) return undefined;
     if (field.kind === 'message') return this.#message(node, field.message);
     if (!isScalar(node)) throw this.fault(node, `"${field.name}" is one value, without anything in it`);

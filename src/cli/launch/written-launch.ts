@@ -36,7 +36,7 @@ type Item = Node | null | undefined;
 /** Throws BAD_INPUT. */
 export function parseWrittenLaunch(text: string, { file, role, userName }: WrittenLaunchOptions): Launch {
   const reader = new MessageReader(text, file);
-  const root = reader.resolve(reader.root);
+  const root = reader.root;
   const items = isSeq(root) ? root.items.map((item) => item as Item) : [root];
   if (items.length === 0 || root === null) throw reader.fault(root, 'there is no task in it');
   const ids = new Set<string>();
@@ -46,13 +46,12 @@ export function parseWrittenLaunch(text: string, { file, role, userName }: Writt
 }
 
 function readPart(reader: MessageReader, item: Item, role: string, ids: Set<string>): LaunchPart {
-  const map = reader.resolve(item);
-  const members = isMap(map) ? reader.resolve(map.get('tasks', true)) : undefined;
-  if (!isMap(map) || members === undefined) {
+  const members = isMap(item) ? item.get('tasks', true) : undefined;
+  if (!isMap(item) || members === undefined) {
     const { need, plan } = readTask(reader, item, role, ids);
     return { label: plan.label, need, tasks: [plan], isGroup: false };
   }
-  const other = map.items.find(({ key }) => String(key) !== 'tasks');
+  const other = item.items.find(({ key }) => String(key) !== 'tasks');
   if (other !== undefined) throw reader.fault(other.key as Item, `a group has "tasks" and no "${String(other.key)}"`);
   if (!isSeq(members) || members.items.length === 0)
     throw reader.fault(members, '"tasks" is a list with a task or more');

@@ -32,7 +32,7 @@ export async function readScenarioFile(path: string): Promise<RawScenario> {
   return { document: plainOf(document, file), source: { file, lineOf }, directory: path === '-' ? '.' : dirname(path) };
 }
 
-/** Aliases are resolved only here: one that names nothing, or so many that they are an attack, are errors of the file. */
+/** A node that has no plain value is an error of the file. */
 function plainOf(document: Document, file: string): unknown {
   try {
     return document.toJS();

@@ -2,13 +2,15 @@
  * What one document of a file describes: an app, a pod, a group of them, a job, or a list of them. Whoever reads files knows lines and columns; here they are
  * places in the document. Pure.
  */
+
 import type { z } from 'zod';
 import { absoluteId } from './app-id.js';
 import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile, podInFile } from './file-shapes.js';
+import { foreignFormatError } from './foreign-formats.js';
 import { jobInFile } from './job-shape.js';
 import { completeJob } from './read-job.js';
 import { readAppOrPod } from './read-pod.js';
-import { readWritten } from './shape.js';
+import { MISSING, readWritten } from './shape.js';
 import { type Expanded, expandApp, expandPod } from './short-forms.js';
 import { type Fault, isSpecErrors, type Place } from './spec-errors.js';
 
@@ -49,6 +51,12 @@ class DocumentReader implements ReadFile {
       for (const [i, item] of value.entries()) this.read(item, [...at, i], base, dependencies);
     else if (typeof value !== 'object' || value === null)
       this.faults.push({ at, why: 'here belongs an app, a group or a job: keys and values' });
+    else this.#readObject(value, at, base, dependencies);
+  }
+
+  #readObject(value: object, at: Place, base: string, dependencies: readonly string[]): void {
+    const foreign = foreignFormatError(value);
+    if (foreign !== undefined) this.faults.push({ at, why: foreign });
     else if ('containers' in value) this.#readPod(value, at, base, dependencies);
     else if ('apps' in value || 'pods' in value || 'groups' in value) this.#readGroup(value, at, base, dependencies);
     else if ('run' in value || 'schedule' in value || 'schedules' in value) this.#readJob(value, at);
@@ -65,7 +73,9 @@ class DocumentReader implements ReadFile {
   #fail(faults: readonly Fault[], at: Place, origins?: ReadonlyMap<string, string>): void {
     for (const { at: below, why } of faults) {
       const short = origins?.get(String(below[0]));
-      this.faults.push({ at: [...at, ...(short === undefined ? below : [short])], why });
+      // The position of an absent key is that of its parent, so the message has to name the key.
+      const message = why === MISSING ? `the key "${below.join('.')}" is missing` : why;
+      this.faults.push({ at: [...at, ...(short === undefined ? below : [short])], why: message });
     }
   }
 

@@ -111,10 +111,11 @@ export function readWritten<Read>(
   let meant = value;
   const first = shape.safeParse(value, { error: wordsFor });
   if (first.success) return first.data;
+  const copies = new Set<unknown>();
   for (const issue of first.error.issues) {
     const place = placeOf(issue);
     const item = meaningOf(textAt(place), kindsWanted(issue));
-    if (item !== undefined) meant = withAt(meant, place, item);
+    if (item !== undefined) meant = withAt(meant, place, item, copies);
   }
   return readShape(shape, meant);
 }
@@ -133,11 +134,23 @@ function meaningOf(text: string | undefined, kinds: readonly string[]): string |
   return kinds.includes('boolean') && /^(true|false)$/i.test(text.trim()) ? /^t/i.test(text.trim()) : undefined;
 }
 
-function withAt(value: unknown, [step, ...rest]: Place, item: unknown): unknown {
+/** Leaves `value` unchanged. `copies` holds the containers that earlier calls made: they are changed in place, so each is copied only once. */
+function withAt(value: unknown, [step, ...rest]: Place, item: unknown, copies: Set<unknown>): unknown {
   if (step === undefined) return item;
-  if (Array.isArray(value)) return value.map((old: unknown, i) => (i === step ? withAt(old, rest, item) : old));
-  const fields = value as Readonly<Record<string, unknown>>;
-  return { ...fields, [step]: withAt(fields[step], rest, item) };
+  const copy = (copies.has(value) ? value : shallowCopy(value)) as Record<string | number, unknown>;
+  copies.add(copy);
+  // An assignment would not create a key named `__proto__`.
+  const changed = {
+    value: withAt(copy[step], rest, item, copies),
+    enumerable: true,
+    writable: true,
+    configurable: true,
+  };
+  return Object.defineProperty(copy, step, changed);
+}
+
+function shallowCopy(value: unknown): object {
+  return Array.isArray(value) ? [...value] : { ...(value as object) };
 }
 
 function placeOf({ path }: z.core.$ZodIssue): Place {
@@ -150,6 +163,9 @@ function faultOf(issue: z.core.$ZodIssue): Fault {
   const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined;
   return { at: key === undefined ? at : [...at, key], why: issue.message };
 }
+
+/** The message for a required key that is absent. */
+export const MISSING = 'it is missing';
 
 const KINDS: Readonly<Record<string, string>> = {
   string: 'text',
@@ -164,7 +180,7 @@ const KINDS: Readonly<Record<string, string>> = {
 function wordsFor(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
-      return issue.input === undefined ? 'it is missing' : `it must be ${KINDS[issue.expected] ?? issue.expected}`;
+      return issue.input === undefined ? MISSING : `it must be ${KINDS[issue.expected] ?? issue.expected}`;
     case 'invalid_value':
       return `it must be ${issue.values.length > 1 ? 'one of ' : ''}${issue.values.map(String).join(', ')}`;
     case 'too_small':

@@ -139,7 +139,7 @@ describe('a file with what to launch', () => {
     ['name: a\n---\nname: b', 'line 2, column 1: a second document begins, and there is room for one'],
     ['{"name": "a",', 'task.yaml line 1'],
     ['name: *x', 'nothing before it is called &x'],
-    ['name: a\ncommand: {value: x}\ncontainer: &c {type: MESOS, volumes: [*c]}', 'is not a field here'],
+    ['name: a\ncommand: {value: x}\ncontainer: &c {type: MESOS, volumes: [*c]}', 'the alias *c is inside the node'],
     ['name: a\ncommand: {value: x}\nlimits: {cpus: {value: 1}, disk: {value: 1}}', 'only cpus and mem can be limited'],
   ])('%j: says what is wrong, and where', (text, message) => {
     expect(() => parse(text)).toThrow(message);

@@ -1,0 +1,27 @@
+/** Recognizes the files of other schedulers, so that the error names the format instead of listing unknown keys. Pure. */
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const FORMATS: readonly { readonly matches: (fields: Fields) => boolean; readonly advice: string }[] = [
+  {
+    matches: ({ apiVersion, kind }) => typeof apiVersion === 'string' && typeof kind === 'string',
+    advice:
+      'this is a Kubernetes manifest, which mesoctl does not read. Describe the workload as an app with "id", "image", "instances", "env" and "ports"',
+  },
+  {
+    matches: ({ services }) => typeof services === 'object' && services !== null,
+    advice:
+      'this is a Docker Compose file, which mesoctl does not read. Describe each service as an app with "id", "image", "cmd", "env" and "ports", and list them under "apps"',
+  },
+  {
+    matches: ({ epsilon, name, parents, schedule }) =>
+      name !== undefined && (epsilon !== undefined || parents !== undefined || /^R\d*\//.test(String(schedule))),
+    advice:
+      'this is a Chronos job, which mesoctl does not read. Write "id" for "name", "run: {cmd: ...}" for "command", and "schedule: {cron: ...}" for the ISO 8601 schedule',
+  },
+];
+
+/** Returns the error message for a file of another tool, or undefined. Every definition of ours has an `id`, and none of these formats does. */
+export function foreignFormatError(value: object): string | undefined {
+  return 'id' in value ? undefined : FORMATS.find(({ matches }) => matches(value as Fields))?.advice;
+}
