@@ -1,8 +1,11 @@
 /**
  * Where a command prints: stdout is data, stderr is talk. The one place that asks what the two are, so that everything else
- * can be tested without a terminal.
+ * can be tested without a terminal. Control and bidirectional characters in text for a terminal are escaped here, whichever command prints it.
  */
+
+import { escapeControls } from '../base/text/sanitize.js';
 import { wantsColor } from './color.js';
+import { mapBetweenColors } from './severity-color.js';
 
 export interface Console {
   /** Cells of a line of stdout; undefined: no terminal, and nothing is cut. */
@@ -17,13 +20,13 @@ export interface Console {
   readonly isLively: boolean;
   /** stdin and stdout are a terminal that may be taken whole. */
   readonly canRepaint: boolean;
-  /** Data. Resolves when more may follow. */
+  /** Data. Bytes are written unchanged, and so is text that goes to a pipe. Resolves when more may follow. */
   print(data: string | Uint8Array): Promise<void>;
   /** One line of talk, for people and logs alike. */
   say(line: string): void;
   /** Talk that only helps somebody who watches: footers, next steps. */
   hint(line: string): void;
-  /** Text on stderr as it is, sequences included. */
+  /** Text on stderr, without a line feed. It may begin with `ERASE_LINE`. */
   writeTalk(text: string): void;
   /** The next line of stdin; undefined: its end. */
   readLine(): Promise<string | undefined>;
@@ -36,13 +39,22 @@ export interface ConsoleOptions {
   readonly quiet?: boolean | undefined;
 }
 
-export function openConsole(options: ConsoleOptions = {}): Console {
-  const { stdin, stdout, stderr } = process;
+export const ERASE_LINE = '\r\u001b[K';
+
+export function openConsole(
+  options: ConsoleOptions = {},
+  { stdin, stdout, stderr }: Pick<NodeJS.Process, 'stdin' | 'stdout' | 'stderr'> = process,
+): Console {
   const isTerminal = stdout.isTTY === true;
   const isQuiet = options.quiet === true;
   const isMoving = !isPlain(process.env);
-  const writeTalk = (text: string) => void stderr.write(text);
-  const say = (line: string) => (isQuiet ? undefined : writeTalk(`${line}\n`));
+  const writeTalk = (text: string) => {
+    const erase = text.startsWith(ERASE_LINE) ? ERASE_LINE : '';
+    stderr.write(`${erase}${escapeControls(text.slice(erase.length))}`);
+  };
+  const say = (line: string) => (isQuiet ? undefined : void stderr.write(`${escapeControls(line)}\n`));
+  const color = wantsColor(stdout);
+  const forTerminal = (text: string) => (color ? mapBetweenColors(text, escapeControls) : escapeControls(text));
   return {
     get columns() {
       return isTerminal ? stdout.columns : undefined;
@@ -50,14 +62,14 @@ export function openConsole(options: ConsoleOptions = {}): Console {
     get rows() {
       return stdout.rows ?? DEFAULT_ROWS;
     },
-    color: wantsColor(stdout),
+    color,
     canAsk: stdin.isTTY === true && stderr.isTTY === true,
     isLively: stderr.isTTY === true && !isQuiet && isMoving,
     canRepaint: isTerminal && stdin.isTTY === true && isMoving,
     print: (data) =>
       new Promise((resolve) => {
         // A reader that went away is the stream's own error event; main ends the process for it.
-        stdout.write(data, () => resolve());
+        stdout.write(isTerminal && typeof data === 'string' ? forTerminal(data) : data, () => resolve());
       }),
     say,
     hint: (line) => (isTerminal && stderr.isTTY === true ? say(line) : undefined),

@@ -5,7 +5,7 @@
 
 import { AssertionError } from '../base/assert.js';
 import { EXIT_STATUS_OF_ERROR, MesoError, messageOf } from '../base/error.js';
-import { sanitize } from '../base/text/sanitize.js';
+import { escapeControls, sanitize } from '../base/text/sanitize.js';
 import { withoutSecrets } from '../security/tokens/pasted.js';
 import { CommandFailure } from './command-failure.js';
 import type { Errors } from './oclif.js';
@@ -73,14 +73,14 @@ export function formatFailure(failure: Failure, options: { readonly debug: boole
   const last = lines.pop() ?? '';
   lines.push(`${last}    ${code}`);
   if (options.debug && failure.stack !== undefined) lines.push(failure.stack);
-  return `${withoutSecrets(lines.join('\n'))}\n`;
+  return `${escapeControls(withoutSecrets(lines.join('\n')))}\n`;
 }
 
 /** One object on one line. */
 export function formatFailureJson(failure: Failure): string {
   const { code, message, details, suggestions, exitStatus } = failure;
   const error = { code, message, details, try: suggestions, exit: exitStatus };
-  return `${withoutSecrets(JSON.stringify({ error }, jsonSafe))}\n`;
+  return `${escapeControls(withoutSecrets(JSON.stringify({ error }, jsonSafe)))}\n`;
 }
 
 function jsonSafe(_key: string, value: unknown): unknown {

@@ -2,14 +2,13 @@
  * What a wait is for and how long it lasts already: on a terminal one line of stderr that is painted over, from the second
  * second on; elsewhere a line per change, at most one in ten seconds.
  */
-import type { Console } from './console.js';
+import { type Console, ERASE_LINE } from './console.js';
 
 const FIRST_AFTER_MS = 1_000;
 const REPAINT_MS = 1_000;
 /** A text that changes all the time is not painted each time. */
 const REST_MS = 100;
 const LINE_EVERY_MS = 10_000;
-const ERASE = '\r\u001b[K';
 
 export class Progress {
   readonly #console: Console;
@@ -41,7 +40,7 @@ export class Progress {
   /** Takes the line away. */
   end(): void {
     clearTimeout(this.#timer);
-    if (this.#isPainted) this.#console.writeTalk(ERASE);
+    if (this.#isPainted) this.#console.writeTalk(ERASE_LINE);
     this.#isPainted = false;
   }
 
@@ -55,7 +54,7 @@ export class Progress {
   #paint(): void {
     this.#isPainted = true;
     this.#paintedMs = this.#nowMs();
-    this.#console.writeTalk(`${ERASE}${this.#line()}`);
+    this.#console.writeTalk(`${ERASE_LINE}${this.#line()}`);
   }
 
   #printChange(): void {

@@ -2,9 +2,11 @@
  * The log of a daemon for people: time, level, message, fields, one line each on stderr. Programs get JSON (`createLogger`);
  * which of the two is decided by whether stderr is a terminal.
  */
+
 import { inspect } from 'node:util';
 import { systemClock } from '../base/system/clock.js';
 import { createLogger, type Logger, type LogLevel } from '../base/system/logger.js';
+import { escapeControls } from '../base/text/sanitize.js';
 import { wantsColor } from './color.js';
 
 type Severity = Exclude<LogLevel, 'silent'>;
@@ -64,7 +66,7 @@ function formatLine(
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => ` ${name}=${formatField(value)}`)
     .join('');
-  const line = `${time} ${severity.toUpperCase().padEnd(5)} ${message}${details}`;
+  const line = escapeControls(`${time} ${severity.toUpperCase().padEnd(5)} ${message}${details}`);
   return color && COLOR[severity] !== '' ? `${COLOR[severity]}${line}${RESET}\n` : `${line}\n`;
 }
 
