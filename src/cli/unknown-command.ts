@@ -4,9 +4,14 @@
  */
 
 import { mistakesIn } from '../base/text/nearest.js';
+import { sh } from '../base/text/shell-word.js';
 import { Errors, type Hook, type Interfaces } from './oclif.js';
 import { needsCommand } from './usage-error.js';
 import { commandsMeantBy } from './usual-names.js';
+
+/** Commands that stop tasks or delete data. Similar spelling is never a reason to suggest one of them. */
+const DESTRUCTIVE =
+  / (abort|delete|drain|gone|kill|prune|remove|restart|restore|revoke|rollback|stop|teardown|wipe)$|^maintenance start$/;
 
 const onCommandNotFound: Hook<'command_not_found'> = ({ id, config }) => {
   throw unknownCommand(id.split(':'), config);
@@ -21,20 +26,17 @@ export function unknownCommand(words: readonly string[], config: Interfaces.Conf
     const { usage = '' } = config.findCommand(whole.join(':')) ?? {};
     return tooManyWords(whole, words.slice(whole.length), needsCommand(usage));
   }
-  const meant = commandsMeantBy(words);
-  if (meant !== undefined)
-    return new Errors.CLIError(`there is no command "${words.slice(0, words[0] === 'task' ? 2 : 1).join(' ')}"`, {
-      exit: 2,
-      suggestions: [...meant],
-    });
   const nouns = [...new Set(commands.flatMap(([noun = '', verb]) => (verb === undefined ? [] : [noun])))];
   const noun = nouns.find((one) => one === words[0]);
+  const typed = words.slice(0, noun === undefined ? 1 : 2).join(' ');
+  const meant = commandsMeantBy(words);
+  if (meant !== undefined)
+    return new Errors.CLIError(`there is no command "${typed}"`, { exit: 2, suggestions: [...meant] });
   // A single word may be meant as a noun; several are noun and verb, with arguments.
   const nearest = findNearestCommand(
     words,
     words.length === 1 ? [...commands, ...nouns.map((one) => [one])] : commands,
   );
-  const typed = words.slice(0, noun === undefined ? 1 : 2).join(' ');
   const guess = nearest === undefined ? '' : `. Did you mean "${nearest.join(' ')}"?`;
   const help = nearest ?? (noun === undefined ? [] : [noun]);
   return new Errors.CLIError(`there is no command "${typed}"${guess}`, {
@@ -52,7 +54,7 @@ function tooManyWords(
   const rest = isCommandMissing ? ['--', ...extra] : ['--help'];
   return new Errors.CLIError(`unexpected argument${extra.length > 1 ? 's' : ''}: ${extra.join(' ')}`, {
     exit: 2,
-    suggestions: [['mesoctl', ...command, ...rest].join(' ')],
+    suggestions: [sh`mesoctl ${command} ${rest}`],
   });
 }
 
@@ -60,10 +62,12 @@ function findNearestCommand(words: readonly string[], commands: readonly string[
   let nearest: readonly string[] | undefined;
   let fewest = Number.POSITIVE_INFINITY;
   for (const command of commands) {
-    const mistakes = mistakesIn(words.slice(0, command.length).join(' '), command.join(' '));
+    // A noun that is spelled correctly must not make an unrelated verb look similar.
+    const from = command.length > 1 && command[0] === words[0] ? 1 : 0;
+    const mistakes = mistakesIn(words.slice(from, command.length).join(' '), command.slice(from).join(' '));
     if (mistakes >= fewest) continue;
     nearest = command;
     fewest = mistakes;
   }
-  return nearest;
+  return nearest !== undefined && DESTRUCTIVE.test(nearest.join(' ')) ? undefined : nearest;
 }

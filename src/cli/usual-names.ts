@@ -6,6 +6,8 @@
 
 /** Nouns in the plural, and those of others. */
 const NOUNS: Readonly<Record<string, string>> = {
+  apps: 'app',
+  jobs: 'job',
   tasks: 'task',
   agents: 'agent',
   frameworks: 'framework',
@@ -46,6 +48,8 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
 /** What follows a noun, under another name; '' stands for any noun. */
 const VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': { ls: 'list', inspect: 'show', describe: 'show', status: 'show' },
+  app: { ps: 'list', get: 'show', info: 'show', log: 'logs' },
+  job: { ps: 'list', get: 'show', info: 'show', log: 'logs', history: 'show' },
   task: { run: 'launch', ps: 'list', stop: 'kill' },
   agent: { start: 'join', cordon: 'deactivate', uncordon: 'reactivate' },
 };
@@ -57,6 +61,8 @@ const OTHER_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   events: ['events'],
 };
 
+const DEPLOY = ['mesoctl app deploy FILE'];
+
 /** Words that stand for nothing we run, and what does that work. */
 const MEANT: Readonly<Record<string, readonly string[]>> = {
   get: ['mesoctl task list', 'mesoctl agent list'],
@@ -64,14 +70,59 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   start: ['mesoctl master start', 'mesoctl agent join', 'mesoctl task launch -- COMMAND'],
   rm: ['mesoctl task kill TASK'],
   delete: ['mesoctl task kill TASK'],
-  update: ['mesoctl task resize TASK --mem 2G'],
-  restart: ['mesoctl task kill TASK', 'mesoctl task launch -- COMMAND'],
+  update: ['mesoctl app set APP', 'mesoctl task resize TASK --mem 2G'],
+  restart: ['mesoctl app restart APP'],
+  apply: DEPLOY,
+  create: [...DEPLOY, 'mesoctl app run NAME -- COMMAND'],
+  deploy: DEPLOY,
+  up: DEPLOY,
+  scale: ['mesoctl app scale APP N'],
+  rollback: ['mesoctl app history APP', 'mesoctl app rollback APP'],
+  rollout: ['mesoctl app show APP', 'mesoctl app history APP'],
+  cron: ['mesoctl job schedule NAME --cron PATTERN -- COMMAND'],
 };
+
+/** The same for the verbs of a noun. Only a verb that itself asks for a deletion leads to a command that deletes. */
+const MEANT_VERBS: Readonly<Record<string, typeof MEANT>> = {
+  task: {
+    ...MEANT,
+    update: ['mesoctl task resize TASK --mem 2G'],
+    restart: ['mesoctl app restart APP', 'mesoctl task launch -- COMMAND'],
+  },
+  app: {
+    ...each(['update', 'edit', 'patch', 'upgrade', 'change'], ['mesoctl app set APP', ...DEPLOY]),
+    ...each(['create', 'add', 'new', 'launch'], ['mesoctl app run NAME -- COMMAND', ...DEPLOY]),
+    ...each(['apply', 'up', 'push', 'install'], DEPLOY),
+    ...each(['stop', 'suspend'], ['mesoctl app scale APP 0']),
+    ...each(['rm', 'remove', 'destroy'], ['mesoctl app delete APP']),
+    ...each(['versions', 'rollout'], ['mesoctl app history APP']),
+    start: ['mesoctl app scale APP 1', 'mesoctl app run NAME -- COMMAND'],
+    undo: ['mesoctl app rollback APP'],
+    why: ['mesoctl why app APP'],
+  },
+  job: {
+    ...each(['update', 'edit', 'set'], ['mesoctl job schedule JOB --cron PATTERN', ...DEPLOY]),
+    ...each(['create', 'add', 'new'], ['mesoctl job schedule NAME --cron PATTERN -- COMMAND', ...DEPLOY]),
+    ...each(['apply', 'deploy'], DEPLOY),
+    ...each(['start', 'submit', 'trigger', 'launch'], ['mesoctl job run JOB']),
+    ...each(['pause', 'disable'], ['mesoctl job suspend JOB']),
+    ...each(['kill', 'cancel'], ['mesoctl job stop JOB']),
+    ...each(['rm', 'remove', 'destroy'], ['mesoctl job delete JOB']),
+    enable: ['mesoctl job resume JOB'],
+    restart: ['mesoctl job retry JOB'],
+    why: ['mesoctl why job JOB'],
+  },
+};
+
+function each(words: readonly string[], commands: readonly string[]): typeof MEANT {
+  return Object.fromEntries(words.map((word) => [word, commands]));
+}
 
 /** Commands that do what `start` or `task rm` does elsewhere; undefined: nobody knows it. */
 export function commandsMeantBy([noun = '', verb]: readonly string[]): readonly string[] | undefined {
-  const word = noun === 'task' && verb !== undefined ? verb : noun;
-  return Object.hasOwn(MEANT, word) ? MEANT[word] : undefined;
+  const verbs = verb !== undefined && Object.hasOwn(MEANT_VERBS, noun) ? MEANT_VERBS[noun] : undefined;
+  const [table, word] = verbs === undefined ? [MEANT, noun] : [verbs, verb ?? ''];
+  return Object.hasOwn(table, word) ? table[word] : undefined;
 }
 
 /** `ps`, `tasks`, `agents show x`, `offer ls`, `get agents`: as our own words. */
@@ -85,7 +136,10 @@ export function translateUsualNames(argv: readonly string[]): readonly string[] 
   const noun = nounCalled(first);
   if (noun === undefined) return argv;
   const verb = verbCalled(noun, second);
-  if (verb !== undefined) return [noun, verb, ...rest];
+  // `app status` without a name asks about all apps.
+  const isOfAll =
+    (noun === 'app' || noun === 'job') && second === 'status' && rest.every((word) => word.startsWith('-'));
+  if (verb !== undefined) return [noun, isOfAll ? 'list' : verb, ...rest];
   const isBarePlural = noun !== first && noun !== 'master' && (second === undefined || second.startsWith('-'));
   return isBarePlural && !isHelp(second) ? [noun, 'list', ...argv.slice(1)] : [noun, ...argv.slice(1)];
 }
