@@ -1,10 +1,10 @@
 /** The jobs of files that `app deploy` reads: they have nothing to wait for. */
 import { MesoError } from '../../base/error.js';
-import { formatTime } from '../../base/text/format.js';
 import { isSame } from '../../services/core/configuration.js';
 import { nextDueOf } from '../../services/jobs/due-times.js';
 import { nextDue } from '../../services/jobs/schedule/next-due.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { dueTimeText } from '../../views/facts/job.js';
 import type { FoundDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ServicesSession } from '../services/services-session.js';
@@ -27,7 +27,7 @@ export async function deployJobs(
     const what = known === undefined ? 'new job' : hasChanged ? 'changed job' : 'nothing changes';
     const report = isDry || !hasChanged ? known : await ask((signal) => services.putJob(id, json, signal));
     const dueAt = isDry && hasChanged ? nextDueOf(spec, nowMs(), nextDue) : report?.nextDueAt;
-    const next = dueAt === undefined ? '' : `, next at ${formatTime(dueAt / 1000)}`;
+    const next = dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, spec.schedules)}`;
     console.say(`${id}: ${what}${next}.`);
   }
 }

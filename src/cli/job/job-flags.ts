@@ -36,7 +36,7 @@ export const jobFlags = {
 export const newRunFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'leave once it is accepted; prints the id of the run' }),
   timeout: Flags.string({
-    summary: 'after how long a wait for an agent to say so; it goes on waiting',
+    summary: 'how long to wait for an agent; the run stays queued then',
     helpValue: 'DURATION',
     default: '5mins',
     helpGroup: 'GLOBAL',

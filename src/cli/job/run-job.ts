@@ -1,8 +1,10 @@
 /**
  * `job run` and `job retry`: once, now. Output and exit status are the command's, as if it ran here; but it goes on when nobody watches, and the job stays, with its runs.
  */
+
 import { MesoError } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
@@ -118,6 +120,7 @@ class RunWatch {
   /** By task: each attempt has its own. */
   readonly #logs = new Map<string, Promise<void>>();
   readonly #target: LogTarget;
+  #isLate = false;
 
   constructor(run: Run, session: ServicesSession, watch: ServicesWatch, interrupts: Interrupts) {
     this.#run = run;
@@ -130,7 +133,7 @@ class RunWatch {
   /** Returns the exit status. */
   async follow(): Promise<number> {
     const { id, jobId } = this.#run;
-    const timer = setTimeout(() => this.#sayWaiting(), timerDelay(this.#session.cluster.timeoutMs));
+    const timer = setTimeout(() => this.#onTimeout(), timerDelay(this.#session.cluster.timeoutMs));
     try {
       const ended = await this.#watch.until(
         id,
@@ -140,8 +143,10 @@ class RunWatch {
           if (run === undefined) throw new MesoError('REFUSED', `${jobId} was deleted meanwhile`);
           if (run.isSeen === true || (isOver(run) && run.place !== undefined)) {
             clearTimeout(timer);
+            this.#isLate = false;
             this.#readLogs(run);
           }
+          if (this.#isLate && run.state === 'waiting') throw this.#notPlacedError();
           return isOver(run) ? run : undefined;
         },
       );
@@ -182,9 +187,18 @@ class RunWatch {
     });
   }
 
-  #sayWaiting(): void {
-    const { jobId } = this.#run;
+  /** The timeout limits only the wait for the first agent. A run that is on its way to an agent is followed to its end. */
+  #onTimeout(): void {
+    this.#isLate = true;
+    this.#watch.lookAgain(this.#run.id);
+  }
+
+  #notPlacedError(): MesoError {
+    const { id, jobId } = this.#run;
     const span = formatSpan(this.#session.cluster.timeoutMs);
-    this.#target.say(`${jobId} has waited ${span} for an agent, and goes on. Why: mesoctl why job ${jobId}`);
+    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}. Its run stays queued.`, {
+      details: { job: jobId, run: id },
+      suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
+    });
   }
 }

@@ -1,11 +1,10 @@
 /** `job schedule`: creates a job that runs by itself, or changes when one does; prints the next three times. */
 import { MesoError } from '../../base/error.js';
 import { parseDuration } from '../../base/text/duration.js';
-import { formatTime } from '../../base/text/format.js';
 import type { Schedule } from '../../services/jobs/job-spec.js';
 import { faultOf, nextDue } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/write-job.js';
-import { isSuspended } from '../../views/facts/job.js';
+import { dueTimeText, isSuspended } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
@@ -44,7 +43,7 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
     await console.print(
       flags.json
         ? `${JSON.stringify({ id, next: times.map(isoOf) })}\n`
-        : times.map((at) => `${formatTime(at / 1000)}\n`).join(''),
+        : times.map((at) => `${dueTimeText(at, report.spec.schedules)}\n`).join(''),
     );
   });
 }

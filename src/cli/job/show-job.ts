@@ -1,9 +1,9 @@
 /** `job show` and `job logs`: one job with its runs, and what a run wrote. */
 import { MesoError } from '../../base/error.js';
-import { formatAgeOf, formatScalar, formatSize, formatTime } from '../../base/text/format.js';
+import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { scheduleText } from '../../views/facts/job.js';
+import { dueTimeText, scheduleText } from '../../views/facts/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -78,7 +78,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
       ['tried again', retries > 0 ? `${retries} times` : undefined],
       ['at most', timeoutSeconds === undefined ? undefined : `${timeoutSeconds}s`],
       ['schedule', scheduleText(spec.schedules)],
-      ['next', nextDueAt === undefined ? undefined : formatTime(nextDueAt / 1000)],
+      ['next', nextDueAt === undefined ? undefined : dueTimeText(nextDueAt, spec.schedules)],
     ],
     sections,
   );

@@ -1,8 +1,8 @@
 /** `job suspend` and `job resume`: whether a job runs by itself. */
-import { formatCounted, formatTime } from '../../base/text/format.js';
+import { formatCounted } from '../../base/text/format.js';
 import type { ScheduleStep } from '../../services/client/services-client.js';
 import type { JobReport } from '../../services/http/reports.js';
-import { isLive, isSuspended } from '../../views/facts/job.js';
+import { dueTimeText, isLive, isSuspended } from '../../views/facts/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { findJob } from './job-name.js';
@@ -25,7 +25,7 @@ export function switchJob(name: string, step: ScheduleStep, flags: JobSwitchFlag
 function describeSwitch(report: JobReport): string {
   const { nextDueAt, runs, spec } = report;
   if (!isSuspended(report))
-    return `${spec.id} runs by itself${nextDueAt === undefined ? '' : `, next at ${formatTime(nextDueAt / 1000)}`}.`;
+    return `${spec.id} runs by itself${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
   const live = runs.filter(isLive).length;
   const going = `${formatCounted(live, 'run')} ${live === 1 ? 'goes' : 'go'} on: mesoctl job stop ${spec.id}`;
   return `${spec.id} is suspended. ${live === 0 ? `Back: mesoctl job resume ${spec.id}` : going}`;

@@ -1,7 +1,7 @@
 /** `why job`: how its last run ended, or what it waits for. */
-import { formatAgeOf, formatTime } from '../../base/text/format.js';
+import { formatAgeOf } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
-import { isSuspended } from '../../views/facts/job.js';
+import { dueTimeText, isSuspended } from '../../views/facts/job.js';
 import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
@@ -48,10 +48,10 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
   const {
     nextDueAt,
     runs: [run],
-    spec: { id },
+    spec: { id, schedules },
   } = report;
   const never = isSuspended(report) ? `It is suspended until mesoctl job resume ${id}.` : 'It has no next time.';
-  const next = nextDueAt === undefined ? never : `Next at ${formatTime(nextDueAt / 1000)}.`;
+  const next = nextDueAt === undefined ? never : `Next at ${dueTimeText(nextDueAt, schedules)}.`;
   const run0 = [`mesoctl job run ${id}`];
   if (run === undefined)
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };

@@ -52,6 +52,12 @@ export class ServicesWatch {
     this.#closing.abort();
   }
 
+  /** Makes `until` look at the subject although no event has arrived. */
+  lookAgain(subject: string): void {
+    this.#counts.set(subject, (this.#counts.get(subject) ?? 0) + 1);
+    this.#wake();
+  }
+
   /** Looks now and each time that something of `subject` happened, until `judge` knows. Rejects with the reason of the signal. */
   async until<Seen, Result>(
     subject: string,
