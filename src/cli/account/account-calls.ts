@@ -31,6 +31,13 @@ export async function askAccounts<Field extends keyof Response>(
 function explain(error: unknown): unknown {
   if (!(error instanceof MesoError)) return error;
   const { details } = error;
+  if (error.code === 'NO_MASTER' && !process.env.MESOCTL_ADMIN_SOCKET) {
+    const suggestions = [
+      ...error.suggestions,
+      'on a master with its own --work-dir DIR: MESOCTL_ADMIN_SOCKET=DIR/security/admin.sock',
+    ];
+    return new MesoError(error.code, error.message, { cause: error, details, suggestions });
+  }
   const reason = typeof details.reason === 'string' ? details.reason : undefined;
   // A master that is older reads a call of no type it knows.
   const isOlder =
