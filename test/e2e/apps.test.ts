@@ -103,7 +103,7 @@ describe('the first hour', () => {
     expect(stderr).toBe(
       [
         'Error: bad was started 3 times and never ran: ./nope: no such file or directory.',
-        'Try: mesoctl app delete bad    TASK_FAILED 1\n',
+        'Try: mesoctl why app bad   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
       ].join('\n'),
     );
     expect(status).toBe(1);
@@ -162,7 +162,7 @@ describe.concurrent('an app that cannot be placed', () => {
       [
         'big waits for an agent that fits: 3 agents have too few cpus, the largest 32.',
         'Error: big was not placed within 10s. It stays queued.',
-        'Try: mesoctl why app big   or   mesoctl app delete big    NO_FIT 7\n',
+        'Try: mesoctl why app big   or   mesoctl app show big    NO_FIT 7\n',
       ].join('\n'),
     );
     expect(status).toBe(7);

@@ -52,7 +52,7 @@ function addressText([first]: readonly string[]): string {
 }
 
 export function appRecord(report: AppReport): Readonly<Record<string, unknown>> {
-  const { by, id, ready, rollout, spec, state, version, wait, wanted } = report;
+  const { by, id, problem, ready, rollout, spec, state, version, wait, wanted } = report;
   return {
     id,
     state,
@@ -69,6 +69,8 @@ export function appRecord(report: AppReport): Readonly<Record<string, unknown>> 
     changed_by: by?.principal ?? null,
     message: by?.message ?? null,
     last_failure: failureRecord(report),
+    problem:
+      problem === undefined ? null : { code: problem.code, summary: problem.summary, cause: problem.cause ?? null },
   };
 }
 

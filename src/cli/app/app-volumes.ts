@@ -1,5 +1,7 @@
 /** What `app show` and `why app` say of persistent volumes: where they are, and who waits for which. Pure. */
+
 import { formatCounted, formatSize } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { formatTable } from '../table.js';
@@ -58,18 +60,20 @@ export function explainVolumes(report: AppReport): WhyAnswer | undefined {
     return explainFailure(report);
   const { obstacle, place } = first;
   const { text, step } = obstacle === undefined ? NOT_OFFERED : OBSTACLES[obstacle];
+  // The data on a drained agent, or on one in maintenance, is intact: wiping it is never the remedy.
+  const mayBeLost = obstacle !== 'draining' && obstacle !== 'maintenance';
   const more =
     others.length === 0
       ? ''
       : ` So ${others.length === 1 ? 'does' : 'do'} ${formatCounted(others.length, 'other instance')}.`;
   return {
     summary: `Instance ${labelOf(first)} of ${name} waits for its volumes on ${place.host}, which ${text}.${more}`,
-    first_step: `${step} If its data is lost, wipe the instance: another one begins with empty volumes.`,
+    first_step: `${step}${mayBeLost ? ' If its data is lost, wipe the instance: another one begins with empty volumes.' : ''}`,
     commands: [
       ...(obstacle === 'absent'
         ? []
         : [`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
-      `mesoctl app wipe ${name}/${labelOf(first)}`,
+      ...(mayBeLost ? [sh`mesoctl app wipe ${name}/${labelOf(first)}`] : []),
     ],
   };
 }

@@ -14,6 +14,16 @@ export interface Starts {
   readonly message: string;
   /** Instance and incarnation of that one, if it was of a pod: containers that fail together are one start. */
   readonly ofPod?: string | undefined;
+  /** By instance id. Undefined until a task has exited. */
+  readonly exits?: ReadonlyMap<string, Exits> | undefined;
+}
+
+/** How often the tasks of one instance exited by themselves, with or without an error, and the last of them. */
+interface Exits {
+  readonly count: number;
+  readonly incarnation: number;
+  readonly taskId: string;
+  readonly message: string;
 }
 
 export interface Look {
@@ -26,6 +36,9 @@ export type WatchedServices = Pick<ServicesClient, 'app' | 'events'>;
 
 const NOTHING: Starts = { failed: 0, hasRun: false, message: '' };
 const FAILED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_DROPPED', 'TASK_LOST', 'TASK_GONE']);
+const EXITED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_FINISHED']);
+/** `app logs -f` may watch for weeks. */
+const MAX_TRACKED_INSTANCES = 1_000;
 
 export class AppWatch {
   readonly #services: WatchedServices;
@@ -44,7 +57,7 @@ export class AppWatch {
     const subjectOf = ({ body, type }: ServicesEvent): string | undefined => {
       const id = body.appId ?? body.runSpecId;
       if (typeof id !== 'string') return undefined;
-      if (type === 'status_update_event') starts.set(id, after(starts.get(id) ?? NOTHING, body));
+      if (type === 'status_update_event') starts.set(id, withExit(after(starts.get(id) ?? NOTHING, body), body));
       return id;
     };
     return new AppWatch(services, await ServicesWatch.open({ services, signal, subjectOf }), starts);
@@ -68,4 +81,17 @@ function after(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['b
   const ofPod = name?.container === undefined ? undefined : `${name.instanceId}.${name.incarnation}`;
   if (ofPod !== undefined && ofPod === starts.ofPod) return starts;
   return { ...starts, failed: starts.failed + 1, message: typeof message === 'string' ? message : '', ofPod };
+}
+
+function withExit(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['body']): Starts {
+  const name = EXITED.has(taskStatus) ? parseTaskId(String(taskId)) : undefined;
+  // One container of a pod may finish while the others keep running.
+  if (name === undefined || (name.container !== undefined && taskStatus === 'TASK_FINISHED')) return starts;
+  const { incarnation, instanceId } = name;
+  const before = starts.exits?.get(instanceId);
+  const isFull = before === undefined && (starts.exits?.size ?? 0) >= MAX_TRACKED_INSTANCES;
+  if (isFull || before?.incarnation === incarnation) return starts;
+  const text = typeof message === 'string' ? message : '';
+  const last = { count: (before?.count ?? 0) + 1, incarnation, taskId: String(taskId), message: text };
+  return { ...starts, exits: new Map(starts.exits).set(instanceId, last) };
 }

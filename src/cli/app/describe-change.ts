@@ -1,10 +1,12 @@
 /** What a new definition changes of an app, in a line: `mem 256 -> 512. Restarts 3 instances, new ones first.` Pure. */
+
 import { formatCounted } from '../../base/text/format.js';
 import { isSame, needsNewTasks } from '../../services/core/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { PodSpec } from '../../services/spec/pod-spec.js';
+import { outdatedText } from '../../views/facts/app.js';
 import { cutEnd, sanitize } from '../../views/text/width.js';
 
 const MAX_CHANGES = 6;
@@ -33,8 +35,17 @@ export function describeChange(report: AppReport | undefined, after: AppSpec): D
   const before = report.spec;
   const wanted = withPortsOf(before, after);
   const words = differenceText(before, wanted);
-  if (words === '') return { text: 'nothing changes.', isAny: false };
+  if (words === '') return describeUnchanged(report);
   return { text: `${words}. ${needsNewTasks(before, wanted) ? restartText(report, wanted) : ''}`.trim(), isAny: true };
+}
+
+/** Sending the same definition again finishes a deployment that was interrupted. */
+function describeUnchanged(report: AppReport): DescribedChange {
+  const outdated = outdatedText(report);
+  if (outdated !== undefined) return { text: `unchanged. ${outdated}. Finishes that deployment.`, isAny: true };
+  const { deployments, problem } = report;
+  const warning = problem?.severity === 'bad' && deployments.length === 0 ? ` It ${problem.summary}.` : '';
+  return { text: `nothing changes.${warning}`, isAny: false };
 }
 
 /** `mem 256 -> 512, env +MODE`; '': there is none. */

@@ -1,5 +1,7 @@
 /** `app run`: an app of one command, kept running from now on; waits until it is ready and prints where. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { absoluteId, faultOfAppId } from '../../services/spec/app-id.js';
 import { readApp } from '../../services/spec/read-app.js';
@@ -47,10 +49,11 @@ async function run(id: string, app: object, change: ChangeSession, flags: AppRun
     const deploymentId = await create().catch((error) => refuseTaken(error, name));
     const report = await wait.ready(id, deploymentId, { isNew: true });
     if (report === undefined) return 128 + (interrupts.first?.signal ?? 0);
-    const { instances = [] } = (await services.app(id, AbortSignal.timeout(timeoutMs))) ?? report;
+    const { instances = [] } = report;
     const hosts = [...new Set(instances.flatMap(({ place }) => place?.host ?? []))];
     const where = hosts.length === 1 ? hosts[0] : `${hosts.length} agents`;
-    console.say(`${name} runs on ${where} (${wait.span}). Logs: mesoctl app logs -f ${name}`);
+    if (hosts.length === 0) console.say(sh`${name} has no instances. Start one: mesoctl app scale ${name} 1`);
+    else console.say(`${name} runs on ${where} (${wait.span}). Logs: ${sh`mesoctl app logs -f ${name}`}`);
     await console.print(flags.json ? `${JSON.stringify(appRecord(report))}\n` : addressLines(report));
     return 0;
   } finally {
@@ -59,10 +62,11 @@ async function run(id: string, app: object, change: ChangeSession, flags: AppRun
 }
 
 function refuseTaken(error: unknown, name: string): never {
-  if (!(error instanceof MesoError) || error.code !== 'REFUSED' || 'deployments' in error.details) throw error;
+  if (!(error instanceof MesoError) || error.code !== 'REFUSED' || !error.message.includes('already exists'))
+    throw error;
   throw new MesoError('REFUSED', `there is an app "${name}" already`, {
     cause: error,
-    suggestions: [`mesoctl app show ${name}`, `mesoctl app delete ${name}`],
+    suggestions: [`mesoctl app show ${name}`, sh`mesoctl app set ${name} -- COMMAND`],
   });
 }
 

@@ -9,6 +9,8 @@ import {
   formatTimeAndAge,
 } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { isOutdated, outdatedText } from '../../views/facts/app.js';
+import { nextCommandOf } from '../../views/facts/problems.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
@@ -94,12 +96,14 @@ export function describeApp(report: AppReport, now: number): string {
 }
 
 function factsOf(report: AppReport, now: number): readonly Fact[] {
-  const { addresses, by, lastFailure, rollout, spec, version, wait } = report;
+  const { addresses, by, lastFailure, problem, rollout, spec, version, wait } = report;
   const { cmd, args, container, cpus, gpus, mem } = spec;
   const failure =
     lastFailure &&
     `${lastFailure.message || lastFailure.state} on ${lastFailure.host}, ${formatAgeOf(lastFailure.at / 1000, now)} ago`;
   return [
+    ['problem', problem && [problem.summary, problem.cause].filter(Boolean).join('; ')],
+    ['outdated', outdatedText(report)],
     ['runs', cmd ?? args?.join(' ')],
     ['image', container?.docker?.image],
     [
@@ -150,7 +154,8 @@ function nextOf(report: AppReport): string | undefined {
   const { id, rollout, state } = report;
   const name = nameOfApp(id);
   if (rollout?.state === 'failed') return `mesoctl app rollback ${name}`;
+  if (isOutdated(report)) return nextCommandOf({ kind: 'app', id, code: 'outdated' });
   if (awaitedOf(report)[0]?.obstacle !== undefined) return `mesoctl why app ${name}`;
   if (state === 'failing' || state === 'degraded') return `mesoctl app logs ${name}`;
-  return state === 'waiting' ? `mesoctl why app ${name}` : undefined;
+  return state === 'waiting' || report.problem !== undefined ? `mesoctl why app ${name}` : undefined;
 }

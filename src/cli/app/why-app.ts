@@ -1,7 +1,9 @@
 /** `why app`: what keeps an app from being as it is wanted: room, failures, checks; and what to do first. */
 
 import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { outdatedText, rolloutText } from '../../views/facts/app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
 import { sentence } from '../services/plain-cause.js';
@@ -60,37 +62,91 @@ function leavingText({ instances = [] }: AppReport): string {
   return `Maintenance from ${first} on ends ${formatCounted(times.length, 'instance')}, replaced or not. `;
 }
 
+function toAnswer(summary: string, first_step: string, ...commands: string[]): WhyAnswer {
+  return { summary, first_step, commands };
+}
+
+const READ_LOG = 'See in its log why.';
+
 /** Pure. */
-export function explainState({ id, instances = [], lastFailure, ready, state, wait, wanted }: AppReport): WhyAnswer {
+export function explainState(report: AppReport): WhyAnswer {
+  const { id, lastFailure, ready, state, wait, wanted } = report;
   const name = nameOfApp(id);
-  const told = (summary: string, first_step: string, ...commands: string[]): WhyAnswer => ({
-    summary,
-    first_step,
-    commands,
-  });
-  if (state === 'deleting') return told(`${name} is being deleted.`, 'Wait: its tasks have their grace period to end.');
+  if (state === 'deleting')
+    return toAnswer(`${name} is being deleted.`, 'Wait: its tasks have their grace period to end.');
   if (state === 'suspended')
-    return told(`${name} has no instances, as was asked for.`, 'Start it again.', `mesoctl app scale ${name} 1`);
-  if (wait !== undefined) {
-    const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
-    const again = `${formatCounted(wait.count, 'instance')} of ${name} ${wait.count === 1 ? 'starts' : 'start'} again in ${formatAge(wait.delayLeftMs / 1000)}`;
-    return told(`${again}, because its tasks keep ending${cause}.`, 'See in its log why.', `mesoctl app logs ${name}`);
+    return toAnswer(`${name} has no instances, as was asked for.`, 'Start it again.', sh`mesoctl app scale ${name} 1`);
+  if (wait === undefined)
+    return explainRollout(report) ?? (ready >= wanted ? explainReady(report) : explainUnready(report));
+  const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
+  const again = `${formatCounted(wait.count, 'instance')} of ${name} ${wait.count === 1 ? 'starts' : 'start'} again in ${formatAge(wait.delayLeftMs / 1000)}`;
+  return toAnswer(`${again}, because its tasks keep ending${cause}.`, READ_LOG, sh`mesoctl app logs ${name}`);
+}
+
+/** Explains a deployment that goes no further by itself. Undefined if there is none. */
+function explainRollout(report: AppReport): WhyAnswer | undefined {
+  const { id, problem, ready, rollout, wanted } = report;
+  const name = nameOfApp(id);
+  const [abort, resume] = [sh`mesoctl app abort ${name}`, sh`mesoctl app resume ${name}`];
+  const outdated = outdatedText(report);
+  const sentences = [`${ready} of ${wanted} ready`, rollout && rolloutText(rollout), outdated].filter(Boolean);
+  const facts = `${sentences.join('. ')}.`;
+  if (rollout?.state === 'awaiting')
+    return toAnswer(`${name}: ${facts}`, 'Promote the new version, or abort.', sh`mesoctl app promote ${name}`, abort);
+  const withFailure = `${name}: ${facts}${lastFailureText(report)}`;
+  if (rollout?.state === 'paused') return toAnswer(withFailure, 'Resume the deployment, or abort it.', resume, abort);
+  if (problem?.code === 'deployment-failed' || (rollout?.state === 'failed' && outdated !== undefined))
+    return toAnswer(withFailure, 'Deploy a corrected definition, or roll back.', sh`mesoctl app rollback ${name}`);
+  if (outdated !== undefined)
+    return toAnswer(`${name} is outdated: ${facts}`, 'Finish the deployment, or abort it.', resume, abort);
+  if (rollout?.state === 'blocked')
+    return toAnswer(`${name}: ${facts}`, 'Check the apps that it depends on.', 'mesoctl app list');
+  return undefined;
+}
+
+/** Enough instances are ready, but a deployment may be stuck, and tasks may have failed. */
+function explainReady(report: AppReport): WhyAnswer {
+  const { id, instances = [], problem, ready, rollout, wanted } = report;
+  const name = nameOfApp(id);
+  if (instances.some(isUnready)) return explainUnready(report);
+  const change = rollout === undefined ? '' : ` ${sentence(rolloutText(rollout))}`;
+  const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${lastFailureText(report)}`;
+  if (problem?.code === 'restarted') return toAnswer(summary, READ_LOG, sh`mesoctl app logs ${name}`);
+  if (problem !== undefined) return toAnswer(summary, 'Check its last deployment.', sh`mesoctl app show ${name}`);
+  return toAnswer(summary, report.state === 'deploying' ? 'Wait.' : 'Nothing.');
+}
+
+function explainUnready(report: AppReport): WhyAnswer {
+  const { id, instances = [], ready, wanted } = report;
+  const name = nameOfApp(id);
+  const count = `${ready} of ${wanted} instances of ${name} are ready`;
+  const lost = instances.find(({ phase }) => phase === 'unreachable')?.place;
+  if (lost !== undefined)
+    return toAnswer(
+      `${count}; one is on ${lost.host}, which is unreachable.`,
+      'Bring that agent back. Otherwise the unreachableStrategy of the app decides when the instance is replaced.',
+      sh`mesoctl agent show ${lost.host}`,
+    );
+  const bad = instances.find(isUnready);
+  if (bad === undefined) {
+    const summary = `${name} starts: ${ready} of ${wanted} ready.${lastFailureText(report)}`;
+    return toAnswer(summary, 'Wait.', sh`mesoctl app show ${name}`);
   }
-  if (ready >= wanted) return told(`${name} runs: ${ready} of ${wanted} ready.`, 'Nothing.');
-  const bad = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
-  if (bad === undefined)
-    return told(`${name} starts: ${ready} of ${wanted} ready.`, 'Wait.', `mesoctl app show ${name}`);
   const cause = bad.health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;
   const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
-  // Within its grace period it has no results: the one before it tells more.
-  const before =
-    cause === undefined && lastFailure?.version === bad.version
-      ? ` Last failure: ${sentence(lastFailure.message || lastFailure.state)}`
-      : '';
-  return told(
-    `${ready} of ${wanted} instances of ${name} are ready; one${where} ${check}.${before}`,
-    'See in its log why.',
-    `mesoctl app logs ${name}`,
-  );
+  // An instance has no results during its grace period, so the failure of its predecessor says more.
+  const before = cause === undefined && report.lastFailure?.version === bad.version ? lastFailureText(report) : '';
+  return toAnswer(`${count}; one${where} ${check}.${before}`, READ_LOG, sh`mesoctl app logs ${name}`);
+}
+
+function isUnready({ isReady, phase }: NonNullable<AppReport['instances']>[number]): boolean {
+  return phase === 'running' && !isReady;
+}
+
+/** With a leading space; '' if no task has failed, or if a later definition has been deployed successfully since. */
+function lastFailureText({ instances = [], lastFailure, rollout }: AppReport): string {
+  if (lastFailure === undefined) return '';
+  const isCurrent = rollout !== undefined || instances.some(({ version }) => version === lastFailure.version);
+  return isCurrent ? ` Last failure: ${sentence(lastFailure.message || lastFailure.state)}` : '';
 }

@@ -31,7 +31,7 @@ export default class AppRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app logs -f NAME · mesoctl app scale NAME N · mesoctl app delete NAME',
     exits:
-      '1 it never ran · 2 bad flag · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout, it goes on',
+      '1 it never ran, or keeps exiting · 2 bad flag · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout, it goes on',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -46,8 +46,9 @@ it('says where an instance waits for its volumes, and what is in the way', () =>
   const report = reportOf({ obstacle: 'draining' });
   expect(explainVolumes(report)).toMatchObject({
     summary: 'Instance 7f3a0000 of db waits for its volumes on node-1, which is drained or deactivated.',
-    commands: ['mesoctl agent reactivate node-1', 'mesoctl app wipe db/7f3a0000'],
+    commands: ['mesoctl agent reactivate node-1'],
   });
+  expect(explainVolumes(reportOf({ obstacle: 'absent' }))?.commands).toEqual(['mesoctl app wipe db/7f3a0000']);
   const shown = describeApp(report, 60);
   expect(shown).toContain('its volumes are on node-1');
   expect(shown).toMatch(/7f3a0000 +created +node-1 +the agent is drained or deactivated/);

@@ -1,0 +1,52 @@
+/** Adds the last task failure and the end of that task's log to the error of a deployment, so that the user needs no second command. */
+import { MesoError } from '../../base/error.js';
+import type { Session } from '../cluster/session.js';
+import { sentence } from '../services/plain-cause.js';
+import type { LogName } from '../task/task-logs.js';
+
+/** The task that shows best why a deployment does not succeed. */
+export interface FailedTask {
+  readonly taskId: string;
+  /** Why it ended, or why it is not ready; '' if that is unknown. */
+  readonly message: string;
+}
+
+const LINES_PER_STREAM = 10;
+const MAX_LINE_LENGTH = 500;
+const LOG_TIMEOUT_MS = 5_000;
+
+/** Never rejects: a log that cannot be read is left out. */
+export async function withFailedTask(error: MesoError, task: FailedTask, session: Session): Promise<MesoError> {
+  const log = await readLastLines(task.taskId, session);
+  const cause = sentence(task.message);
+  const lines = [
+    error.message,
+    ...(task.message === '' || error.message.includes(cause) ? [] : [`Last failure: ${cause}`]),
+    ...(log.length === 0 ? [] : [`Last log lines of task ${task.taskId}:`, ...log.map((line) => `  ${line}`)]),
+  ];
+  const details = { ...error.details, task: task.taskId, log };
+  return new MesoError(error.code, lines.join('\n'), { details, suggestions: error.suggestions });
+}
+
+async function readLastLines(taskId: string, session: Session): Promise<readonly string[]> {
+  const names = ['stdout', 'stderr'] as const;
+  const chunks: Record<LogName, Uint8Array[]> = { stdout: [], stderr: [] };
+  try {
+    const { readLogs } = await import('../task/task-logs.js');
+    await readLogs(
+      { reference: taskId, framework: undefined, names, follow: false, tail: LINES_PER_STREAM },
+      { ...session, timeoutMs: LOG_TIMEOUT_MS },
+      {
+        write: async (name, data) => void chunks[name].push(data),
+        say: () => undefined,
+        interrupt: AbortSignal.timeout(LOG_TIMEOUT_MS),
+      },
+    );
+  } catch {
+    // The task may never have reached an agent, or the user may not be allowed to read its sandbox.
+  }
+  return names
+    .flatMap((name) => Buffer.concat(chunks[name]).toString('utf8').split(/\r?\n/))
+    .filter((line) => line.trim() !== '')
+    .map((line) => line.slice(0, MAX_LINE_LENGTH));
+}
