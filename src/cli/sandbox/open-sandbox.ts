@@ -12,9 +12,9 @@ import { sandboxOf } from '../../views/facts/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { findOne, TASK_REFERENCE } from '../cluster/find-one.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
+import { findTask, type TaskSource } from '../task/find-task.js';
 import { findAgentOf } from '../task/task-agent.js';
 
 /** One connected agent's files of a task. */
@@ -44,11 +44,11 @@ const AGENT_TIMEOUT_MS = 10_000;
 /** Finds the task and its agent, and proves that this has the sandbox. */
 export async function openSandbox(
   { canWait, framework, reference, subject }: SandboxRequest,
-  session: Session,
+  session: Session & Pick<TaskSource, 'services'>,
 ): Promise<Sandbox> {
   const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
-    return findOne(session.client, TASK_REFERENCE, reference, { signal, frameworkId });
+    return findTask(session, reference, { signal, frameworkId });
   });
   const { task } = found;
   const path = sandboxOf(found);

@@ -3,6 +3,7 @@ import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { FRAMEWORK_REFERENCE, findOne, type ReferenceKind } from '../cluster/find-one.js';
 import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { findTask } from '../task/find-task.js';
 
 export interface ShowFlags extends SessionFlags {
   readonly output?: OutputForm | undefined;
@@ -37,7 +38,10 @@ export function showOne(
   return withSession(flags, async (session) => {
     const shown = await withinTimeout(session.timeoutMs, `the ${of.one}`, async (signal) => {
       const frameworkId = await frameworkIdOf(session, flags.framework, signal);
-      const match = await findOne(session.client, of, reference, { signal, frameworkId });
+      const options = { signal, frameworkId };
+      const match = await (of.kind === 'TASKS'
+        ? findTask(session, reference, options)
+        : findOne(session.client, of, reference, options));
       return describe(match, { session, signal, now: session.nowMs() / 1000 });
     });
     await printShown(shown, form, session);

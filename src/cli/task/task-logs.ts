@@ -11,12 +11,15 @@ import { isTerminal } from '../../wire/task-state.js';
 import type { Session } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { openSandbox, type Sandbox, unreadableError } from '../sandbox/open-sandbox.js';
+import type { TaskSource } from './find-task.js';
 import { lastLines } from './last-lines.js';
 import { LogRelay } from './log-relay.js';
 import { openOutput } from './output.js';
 import { endOf } from './task-end.js';
 
 export type LogName = 'stdout' | 'stderr';
+
+type LogSession = Session & Pick<TaskSource, 'services'>;
 
 export interface LogOptions {
   readonly reference: string;
@@ -28,7 +31,7 @@ export interface LogOptions {
 }
 
 /** Returns the exit status. */
-export async function showLogs(options: LogOptions, session: Session): Promise<number> {
+export async function showLogs(options: LogOptions, session: LogSession): Promise<number> {
   const interrupts = new Interrupts(1);
   // One stream alone is data, whichever it is; both keep their names.
   const output = openOutput(interrupts);
@@ -59,7 +62,7 @@ export interface LogTarget {
 }
 
 /** Of one of several tasks as well. Resolves when all is written, or `interrupt` aborted. */
-export async function readLogs(options: LogOptions, session: Session, target: LogTarget): Promise<void> {
+export async function readLogs(options: LogOptions, session: LogSession, target: LogTarget): Promise<void> {
   const { follow, framework, reference } = options;
   const sandbox = await openSandbox({ reference, framework, subject: 'logs', canWait: follow }, session);
   try {

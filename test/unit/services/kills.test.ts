@@ -77,14 +77,15 @@ describe('a KILL that the master has dropped', () => {
   });
 
   it('is not repeated for a run that was given up as unreachable', () => {
-    let kills = 0;
-    const world = new JobWorld({ onEffect: ({ kind }) => void (kills += kind === 'kill' ? 1 : 0) });
+    const effects: string[] = [];
+    const world = new JobWorld({ onEffect: ({ kind }) => effects.push(kind) });
     const task = runJob(world, { timeoutSeconds: 5 });
     world.cluster.loseAgent('a1', 'unreachable');
     world.advance(11 * MINUTE);
-    kills = 0;
+    effects.length = 0;
     world.advance(10 * MINUTE);
-    expect([world.ends, kills]).toEqual([['timed-out'], 0]);
+    expect(world.ends).toEqual(['timed-out']);
+    expect(effects).not.toContain('kill');
     world.cluster.returnAgent('a1');
     world.settle();
     expect(task.state).toBe('TASK_KILLED');

@@ -1,0 +1,94 @@
+/**
+ * Finds a task for the commands that read its logs, files or outcome. Masters keep ended tasks in memory only, and only the newest. If the master
+ * does not know the id of an app's or a job's task, the scheduler's own records supply its agent and outcome.
+ */
+import { MesoError } from '../../base/error.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { reachServices } from '../../services/client/reach-services.js';
+import type { ServicesClient } from '../../services/client/services-client.js';
+import type { EndedTask } from '../../services/core/ended-tasks.js';
+import { appIdOf, executorIdOf, parseTaskId } from '../../services/core/instance-id.js';
+import type { Run, RunState } from '../../services/jobs/protocol.js';
+import { runIdOf } from '../../services/jobs/run.js';
+import { jobIdOf } from '../../services/jobs/run-id.js';
+import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
+import type { TaskState } from '../../wire/gen/mesos.js';
+import { type FindOptions, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
+import type { Session } from '../cluster/session.js';
+
+export interface TaskSource extends Pick<Session, 'access'> {
+  readonly client: Pick<OperatorClient, 'find'> & Partial<Pick<OperatorClient, 'callExtension'>>;
+  /** The scheduler, if the command is already connected to it. */
+  readonly services?: ServicesRecords | undefined;
+}
+
+type ServicesRecords = Pick<ServicesClient, 'app' | 'frameworkId' | 'job'>;
+
+const TASK_STATES: Readonly<Partial<Record<RunState, TaskState>>> = {
+  succeeded: 'TASK_FINISHED',
+  failed: 'TASK_FAILED',
+  'timed-out': 'TASK_KILLED',
+  stopped: 'TASK_KILLED',
+};
+
+/** Rejects as `findOne` does. */
+export async function findTask(source: TaskSource, reference: string, options: FindOptions): Promise<Response_Match> {
+  try {
+    return await findOne(source.client, TASK_REFERENCE, reference, options);
+  } catch (error) {
+    const isOfServices = parseTaskId(reference) !== undefined || runIdOf(reference) !== undefined;
+    if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || !isOfServices) throw error;
+    // The master's answer stands if the scheduler is unavailable or refuses the caller.
+    const task = await askScheduler(source, reference, options).catch(() => undefined);
+    if (task === undefined) throw error;
+    const request = { kind: 'AGENTS', reference: task.agent_id?.value ?? '', limit: 1 } as const;
+    const { matches = [] } = await source.client.find(request, { signal: options.signal });
+    return { task, agent: matches[0]?.agent };
+  }
+}
+
+async function askScheduler(source: TaskSource, taskId: string, options: FindOptions): Promise<Task | undefined> {
+  const { signal } = options;
+  const services = source.services ?? (await connect(source, signal));
+  const ended = services && (await endedTasksLike(services, taskId, signal)).find((task) => task.taskId === taskId);
+  const frameworkId = ended && (await services?.frameworkId(signal));
+  if (ended === undefined || frameworkId === undefined || (options.frameworkId ?? frameworkId) !== frameworkId)
+    return undefined;
+  const { agentId, at, message, reason, state } = ended;
+  const name = parseTaskId(taskId);
+  return {
+    framework_id: { value: frameworkId },
+    task_id: { value: taskId },
+    agent_id: { value: agentId },
+    place: 'COMPLETED',
+    state,
+    reason,
+    message,
+    since: at / 1000,
+    ...(name?.container === undefined ? {} : { executor_id: { value: executorIdOf(name) }, in_group: true }),
+  };
+}
+
+async function connect({ access, client }: TaskSource, signal: AbortSignal): Promise<ServicesRecords | undefined> {
+  const callExtension = client.callExtension?.bind(client);
+  return callExtension && reachServices({ access, client: { callExtension } }, signal);
+}
+
+/** The ended tasks of the app or job that the id belongs to. */
+async function endedTasksLike(
+  services: ServicesRecords,
+  taskId: string,
+  signal: AbortSignal,
+): Promise<readonly EndedTask[]> {
+  const name = parseTaskId(taskId);
+  if (name !== undefined) return (await services.app(appIdOf(name.instanceId), signal))?.endedTasks ?? [];
+  const job = await services.job(jobIdOf(runIdOf(taskId) ?? ''), signal);
+  return job?.runs.flatMap(endedTasksOfRun) ?? [];
+}
+
+function endedTasksOfRun(run: Run): readonly EndedTask[] {
+  const { earlierTasks = [], endedAt: at, message, place, taskId } = run;
+  const state = TASK_STATES[run.state];
+  if (state === undefined || place === undefined || at === undefined) return earlierTasks;
+  return [{ taskId, agentId: place.agentId, state, message, at }, ...earlierTasks];
+}
