@@ -8,12 +8,14 @@
 import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
+import { delegatedCheckOf } from './check-targets.js';
 import type { Context } from './context.js';
+import { drainSecondsOf } from './draining.js';
 import { instanceIdOf } from './instance-id.js';
 import { launchTimeoutMessage } from './launch-timeout.js';
 import { type Instance, type Place, type Reservation, taskIdOf, taskIdsOf } from './model.js';
 import { endProbes } from './probes.js';
-import { tellInstance } from './tell.js';
+import { tell, tellInstance, tellStatus } from './tell.js';
 
 /** Replaces the record; its app will be looked at. */
 export function put(context: Context, book: AppBook, instance: Instance): Instance {
@@ -24,7 +26,11 @@ export function put(context: Context, book: AppBook, instance: Instance): Instan
     context.changed.add(instance.appId);
   if (before?.phase !== instance.phase) tellInstance(context, instance);
   // A successor goes on with what was ready: load balancers would find nobody until all are checked again.
-  if (before !== undefined && before.isReady !== instance.isReady) context.outbox.put({ kind: 'instance', instance });
+  if (before !== undefined && before.isReady !== instance.isReady) {
+    context.outbox.put({ kind: 'instance', instance });
+    const { appId, id: instanceId, isReady } = instance;
+    tell(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
+  }
   return instance;
 }
 
@@ -56,6 +62,8 @@ export function addWaiting(context: Context, book: AppBook, version: string, hom
 export function placeIn(context: Context, book: AppBook, waiting: Instance, place: Place): void {
   const { id, appId, incarnation, version } = waiting;
   const phaseSince = context.now.unixMs;
+  const spec = book.appOf(version)?.spec;
+  const hasDelegatedCheck = spec !== undefined && delegatedCheckOf(spec, place.ports) !== undefined;
   const placed = put(context, book, {
     id,
     appId,
@@ -63,7 +71,7 @@ export function placeIn(context: Context, book: AppBook, waiting: Instance, plac
     version,
     phase: 'placed',
     phaseSince,
-    place,
+    place: hasDelegatedCheck ? { ...place, hasDelegatedCheck } : place,
     health: [],
     isReady: false,
   });
@@ -113,8 +121,13 @@ export function stop(context: Context, book: AppBook, instance: Instance, drainM
   const out = { isReady: false, health: [], isHealthy: undefined } as const;
   const stopping = put(context, book, { ...instance, ...out, phase: 'stopping', phaseSince });
   context.outbox.put({ kind: 'instance', instance: stopping });
-  if (isDraining) killLater(context, book, stopping, drainMs);
-  else kill(context, book, stopping);
+  if (!isDraining) {
+    kill(context, book, stopping);
+    return;
+  }
+  // marathon-lb and Traefik reload after a status update, and the agent sends none until the drain is over.
+  for (const value of taskIdsOf(stopping)) tellStatus(context, stopping, { task_id: { value }, state: 'TASK_KILLING' });
+  killLater(context, book, stopping, drainMs);
 }
 
 /** Also for one that a predecessor was stopping: who sends it requests may have heard of that from nobody. */
@@ -123,7 +136,7 @@ export function killLater(context: Context, book: AppBook, stopping: Instance, d
 }
 
 export function drainMsOf({ app }: AppBook): number {
-  return app.isDeleting ? 0 : (app.spec.rollout?.drainSeconds ?? 0) * 1000;
+  return app.isDeleting ? 0 : drainSecondsOf(app.spec) * 1000;
 }
 
 export function kill(context: Context, book: AppBook, instance: Instance): void {
