@@ -2,6 +2,7 @@
 import type { Random } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
 import type { JobsHost } from '../core/jobs-part.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
 import { type NextDue, nextDueOf } from './due-times.js';
 import type { JobBook } from './job-book.js';
 import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
@@ -47,6 +48,13 @@ function putJob(spec: JobSpec, isNew: boolean, { book, host, nextDue }: JobsDesk
   const now = host.now.unixMs;
   const before = book.jobs.get(spec.id);
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
+  if (before === undefined && book.hasDnsLabel(dnsLabelOf(spec))) {
+    const name = `${dnsLabelOf(spec)}.marathon.mesos`;
+    return refuse(
+      422,
+      `cannot create job "${spec.id}": its DNS name ${name} belongs to another job. Choose another id`,
+    );
+  }
   const schedules = readSchedules(spec.schedules, now);
   if (isRejection(schedules)) return refuse(422, schedules.message);
   const kept = { ...spec, schedules };

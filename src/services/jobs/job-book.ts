@@ -1,5 +1,6 @@
 /** Jobs and their runs: what is stored, and what others may read. Every change of a record goes through here, and into the store. */
 import type { JobsHost } from '../core/jobs-part.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
 import type { Job, JobRecord, JobsView, Run } from './protocol.js';
 import { isOver } from './run.js';
@@ -12,10 +13,12 @@ export class JobBook implements JobsView {
   readonly #live = new Map<string, Map<string, Run>>();
   readonly #ended = new Map<string, readonly Run[]>();
   readonly #jobOfRun = new Map<string, string>();
+  /** The number of jobs with each DNS label. Jobs that an earlier version created may share one. */
+  readonly #dnsLabels = new Map<string, number>();
 
   load(records: readonly JobRecord[], host: JobsHost): void {
     for (const record of records) {
-      if (record.kind === 'job') this.jobs.set(record.job.spec.id, record.job);
+      if (record.kind === 'job') this.#setJob(record.job);
       else if (record.kind === 'runs') this.#ended.set(record.jobId, record.runs);
       else this.#keep(record.run);
     }
@@ -52,8 +55,12 @@ export class JobBook implements JobsView {
     return this.liveOf(this.#jobOfRun.get(runId) ?? '').get(runId);
   }
 
+  hasDnsLabel(label: string): boolean {
+    return this.#dnsLabels.has(label);
+  }
+
   putJob(job: Job, host: JobsHost): void {
-    this.jobs.set(job.spec.id, job);
+    this.#setJob(job);
     host.put({ kind: 'job', job });
   }
 
@@ -87,8 +94,22 @@ export class JobBook implements JobsView {
       tellRun({ ...run, state: 'stopped' }, host);
     }
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
+    this.#countDnsLabel(this.jobs.get(jobId), -1);
     this.jobs.delete(jobId);
     host.remove({ kind: 'job', id: jobId });
+  }
+
+  #setJob(job: Job): void {
+    if (!this.jobs.has(job.spec.id)) this.#countDnsLabel(job, 1);
+    this.jobs.set(job.spec.id, job);
+  }
+
+  #countDnsLabel(job: Job | undefined, change: 1 | -1): void {
+    if (job === undefined) return;
+    const label = dnsLabelOf(job.spec);
+    const count = (this.#dnsLabels.get(label) ?? 0) + change;
+    if (count === 0) this.#dnsLabels.delete(label);
+    else this.#dnsLabels.set(label, count);
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobsHost): void {
