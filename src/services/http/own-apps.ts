@@ -1,4 +1,5 @@
 /** The read-only routes below `/mesoctl/v1` for apps, their histories and the problem list. */
+import { endpointOf } from '../core/task-addresses.js';
 import { hostAndPort } from '../../net/address.js';
 import { appFilter, compareApps } from '../client/app-order.js';
 import { type App, type Instance, taskIdOf } from '../core/model.js';
@@ -59,6 +60,7 @@ export function showApp({ rights, services }: ApiRequest, id: string): Reply {
   const instances = Array.from(view.instancesOf(id).values(), (instance) => ({
     ...instance,
     taskId: taskIdOf(instance),
+    address: addressOf(view, app, instance),
   }));
   // Those of an app that had this id before may be of another role.
   const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
@@ -97,7 +99,7 @@ export function reportOf(
     outdated,
     problem,
     by: app.by,
-    addresses: ready.flatMap((instance) => addressOf(instance) ?? []).slice(0, MAX_ADDRESSES),
+    addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
     deployments,
     rollout: view.rolloutOf(id),
     lastFailure: view.lastFailureOf(id),
@@ -105,9 +107,12 @@ export function reportOf(
   };
 }
 
-function addressOf({ place }: Instance): string | undefined {
-  const port = place?.ports.find((candidate) => candidate !== null);
-  return place === undefined || port === undefined || port === null ? undefined : hostAndPort(place.host, port);
+/** An instance of an earlier definition has the ports of that definition. */
+function addressOf(view: ServicesView, app: App, instance: Instance): string | undefined {
+  const isOwn = ({ lastConfigChangeAt }: App) => lastConfigChangeAt === instance.version;
+  const { spec } = isOwn(app) ? app : (view.versionsOf(app.spec.id).find(isOwn) ?? app);
+  const endpoint = endpointOf(spec, instance);
+  return endpoint && hostAndPort(endpoint.host, endpoint.port);
 }
 
 export async function listProblems({ rights, services: { jobs, view } }: ApiRequest): Promise<Reply> {

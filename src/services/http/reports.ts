@@ -6,6 +6,12 @@ import type { SeenReservation, Wait } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
+interface InstanceReport extends Instance {
+  readonly taskId: string;
+  /** HOST:PORT at which other machines reach its first port. Earlier releases do not report it. */
+  readonly address?: string | undefined;
+}
+
 /** GET /mesoctl/v1/apps: `{apps: AppReport[]}`, without `instances` and `reservations`. GET /mesoctl/v1/apps/ID: one, with them. */
 export interface AppReport {
   readonly id: string;
@@ -25,7 +31,7 @@ export interface AppReport {
   readonly rollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
   readonly wait?: Wait | undefined;
-  readonly instances?: readonly (Instance & { readonly taskId: string })[] | undefined;
+  readonly instances?: readonly InstanceReport[] | undefined;
   /** The most recently ended tasks, newest first. Present together with `instances`. */
   readonly endedTasks?: readonly EndedTask[] | undefined;
   readonly reservations?: readonly SeenReservation[] | undefined;

@@ -21,7 +21,7 @@ export async function changeApp(
         return;
       case 'rollback': {
         const { force, from, version } = change;
-        await services.changeApp(app, { version }, { force, version: from }, signal);
+        await services.changeApp(app, { version }, { force, keepInstances: true, version: from }, signal);
         return;
       }
       case 'delete':

@@ -94,9 +94,8 @@ export function programOf({ args, cmd, container }: Pick<AppReport['spec'], 'arg
 /** Problems first, then the newest. `frameworkId` undefined: no page of a task can be named. */
 export function instanceRows({ instances = [], rollout }: AppReport, frameworkId: string | undefined): InstanceRow[] {
   const rows = instances.map((instance): InstanceRow => {
-    const { id, phaseSince, place, task, taskId, version } = instance;
+    const { address, id, phaseSince, place, taskId, version } = instance;
     const port = place?.ports.find((candidate) => candidate !== null) ?? null;
-    const host = task?.addresses[0]?.ipAddress ?? place?.host;
     return {
       key: id,
       ...standingOf(instance),
@@ -104,7 +103,7 @@ export function instanceRows({ instances = [], rollout }: AppReport, frameworkId
       task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
       agentId: place?.agentId ?? '',
       host: place?.host ?? '',
-      address: port === null || host === undefined ? '' : hostAndPort(host, port),
+      address: address ?? (port === null || place === undefined ? '' : hostAndPort(place.host, port)),
       since: phaseSince / 1000,
     };
   });
