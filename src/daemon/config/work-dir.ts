@@ -1,6 +1,8 @@
 /** Where a daemon keeps what must survive, where nobody says otherwise. */
+
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { sh } from '../../base/text/shell-word.js';
 import type { FlagContext } from './flag.js';
 
 /** /var/lib for root, the state directory of the XDG specification for everybody else. */
@@ -12,3 +14,10 @@ export function defaultWorkDir(daemon: string, { isRoot, env }: FlagContext): st
 
 /** Below a master's work directory: who may open it is an admin of the cluster. */
 export const ADMIN_SOCKET = 'security/admin.sock';
+
+/** The start of a command that reaches the master with this work directory through its admin socket. Commands look only in the default directory. */
+export function adminCommand(workDir: string, isRoot: boolean): string {
+  if (workDir === defaultWorkDir('master', { isRoot: true, env: {} })) return 'sudo mesoctl';
+  const command = sh`MESOCTL_ADMIN_SOCKET=${resolve(workDir, ADMIN_SOCKET)} mesoctl`;
+  return isRoot ? `sudo ${command}` : command;
+}
