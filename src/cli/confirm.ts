@@ -3,8 +3,10 @@
  * for what cannot be undone, takes the name of the thing. In a context with `confirm: name` level 1 takes the name of the context. Where
  * nobody can answer, nothing happens.
  */
+
 import { MesoError } from '../base/error.js';
 import { formatCount } from '../base/text/format.js';
+import { sh } from '../base/text/shell-word.js';
 import type { Console } from './console.js';
 import type { Context } from './context/contexts.js';
 
@@ -77,7 +79,7 @@ function confirmContext(
   if (yes && given === undefined)
     throw new MesoError('BAD_INPUT', `${text} --yes does not answer this: nothing was done.`, {
       details: { question: text, items },
-      suggestions: [`--confirm ${name}`, ...dryRunHint(question)],
+      suggestions: [sh`--confirm ${name}`, ...dryRunHint(question)],
     });
   return confirmByName({ text, items, name, isFinal: false, hasDryRun }, { confirm: given, noInput }, console);
 }
@@ -111,7 +113,7 @@ export async function confirmByName(
   const refuse = (why: string) =>
     new MesoError('BAD_INPUT', `${text} ${why}: nothing was done.`, {
       details: { question: text, items },
-      suggestions: [`--confirm ${name} to do it without a question`, ...dryRunHint({ hasDryRun })],
+      suggestions: [sh`--confirm ${name} to do it without a question`, ...dryRunHint({ hasDryRun })],
     });
   if (given !== undefined) throw refuse(`--confirm ${given} is another name`);
   if (noInput || !console.canAsk) throw refuse(noInput ? '--no-input' : 'No terminal');

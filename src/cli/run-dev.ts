@@ -2,8 +2,10 @@
  * `mesoctl dev`: a cluster on this machine, for one task or until Ctrl-C. stdout is the task's output and nothing else;
  * what the cluster is, and with which isolation, goes to stderr.
  */
+
 import { accountName } from '../base/system/account.js';
 import type { LogLevel } from '../base/system/logger.js';
+import { sh } from '../base/text/shell-word.js';
 import { type DevCluster, startDevCluster } from '../daemon/dev/dev-cluster.js';
 import { takeAgentUmask } from '../daemon/lifecycle/umask.js';
 import { formatAddress } from '../net/address.js';
@@ -125,7 +127,7 @@ async function stayUp(cluster: DevCluster, interrupts: Interrupts, { say }: Outp
   const master = formatAddress({ host: cluster.master.ip, port: cluster.master.port });
   const count = cluster.agentUrls.length;
   say(`master http://${master}, ${count === 1 ? 'one agent' : `${count} agents`}: ${cluster.agentUrls.join(' ')}`);
-  say(`try: mesoctl task launch --master ${master} -- echo hello`);
+  say(`try: ${sh`mesoctl task launch --master ${master} -- echo hello`}`);
   say(`Ctrl-C ends it and removes ${cluster.directory}`);
   void cluster.servicesUrl?.then((url) => say(`apps and jobs ${url}/v2/apps`));
   const stopping = interrupts.stage(0);

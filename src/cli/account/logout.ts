@@ -1,5 +1,7 @@
 /** `logout`: the token of a context counts no more, and its file is gone. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { Context } from '../context/contexts.js';
 import { type AccountSession, askAccounts } from './account-calls.js';
 import { forgetToken, sharersOf } from './saved-login.js';
@@ -35,7 +37,9 @@ export async function logOut(
   // One that the master does not know any more is as good as deleted.
   const isGone = problem === undefined || (problem instanceof MesoError && GONE.has(problem.code));
   if (!isGone)
-    console.say(`No master took the token back: it counts until it ends. To delete it: mesoctl token delete ${id}`);
+    console.say(
+      `No master took the token back: it counts until it ends. To delete it: ${sh`mesoctl token delete ${id}`}`,
+    );
 }
 
 const GONE: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'NOT_FOUND']);

@@ -1,7 +1,9 @@
 /** `token create`, `list`, `delete`: what people and frameworks show, and what lets machines join. stdout has the secret alone. */
+
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
+import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { CreateToken, Token } from '../../wire/gen/mesoctl-security.js';
 import { formatDocument, type OutputForm } from '../output-form.js';
@@ -81,10 +83,10 @@ export function driverText({ user = '' }: Token): string {
 
 /** The command to paste. */
 function whereTo({ join, user }: CreateTokenOptions, secret: string, master: string): string {
-  if (join === 'agent') return `On the new machine:\nmesoctl agent join ${master} --token ${secret}`;
+  if (join === 'agent') return `On the new machine:\n${sh`mesoctl agent join ${master} --token ${secret}`}`;
   if (join === 'master')
-    return `On the new machine:\nmesoctl master start --ip IP --join HOST:RAFT_PORT --token ${secret}`;
-  return `${user ?? 'Whoever has it'} types:\nmesoctl login ${master}    and pastes it`;
+    return `On the new machine:\n${sh`mesoctl master start --ip IP --join HOST:RAFT_PORT --token ${secret}`}`;
+  return `${user ?? 'Whoever has it'} types:\n${sh`mesoctl login ${master}`}    and pastes it`;
 }
 
 export async function listTokens(

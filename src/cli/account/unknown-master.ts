@@ -2,8 +2,10 @@
  * The authorities of a cluster that this machine does not know yet: asked of a master before anybody knows that it is one. Nothing secret is
  * said on that connection; who trusts what comes of it decides by its SHA-256.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { MesoError, messageOf } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { reasonOf } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { dial, encryptUnverified } from '../../net/dial.js';
@@ -32,7 +34,7 @@ export async function askAuthorities(address: Address, { former = false } = {}):
   const { status, text } = await asked.catch((error: NodeJS.ErrnoException) => {
     if (speaksNoTls(error))
       throw new MesoError('REFUSED', `${name} is open: it asks nobody who they are`, {
-        suggestions: [`mesoctl context add NAME --master ${name}`, `mesoctl --master ${name} task list`],
+        suggestions: [sh`mesoctl context add NAME --master ${name}`, sh`mesoctl --master ${name} task list`],
       });
     throw new MesoError('NO_MASTER', `${name}: ${reasonOf(error)}`, {
       cause: error,

@@ -1,7 +1,7 @@
 /** `user create`, `set`, `list`, `show`, `delete`: who may come to a secured cluster, and what they may there. */
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { shellWord } from '../../base/text/shell-word.js';
+import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { SetUser, User } from '../../wire/gen/mesoctl-security.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
@@ -44,9 +44,9 @@ export async function createUser(
   await console.print(`${secret}\n`);
   if (mayBeRoot(user))
     console.say(
-      `${name} may run tasks as any user of any agent, root included. To bind that: mesoctl user set ${shellWord(name)} --run-as USER,...`,
+      `${name} may run tasks as any user of any agent, root included. To bind that: ${sh`mesoctl user set ${name} --run-as USER,...`}`,
     );
-  const login = `${name} types: mesoctl login ${masterText(client)}    and pastes it`;
+  const login = `${name} types: ${sh`mesoctl login ${masterText(client)}`}    and pastes it`;
   console.say(token.driver === true ? driverText(token) : login);
 }
 
@@ -54,7 +54,7 @@ export async function changeUser(settings: UserSettings, session: AccountSession
   const { json, level, name, password, role, runAs } = settings;
   if (level === undefined && role === undefined && runAs === undefined && password === undefined)
     throw new MesoError('BAD_INPUT', `what is to change of ${name}?`, {
-      suggestions: [`mesoctl user set ${shellWord(name)} --level view`, 'mesoctl user set --help'],
+      suggestions: [sh`mesoctl user set ${name} --level view`, 'mesoctl user set --help'],
     });
   const user = await setUser(settings, false, session);
   await session.console.print(json ? await formatDocument('json', userRecord(user)) : `Changed ${sentenceOf(user)}\n`);

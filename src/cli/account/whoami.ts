@@ -1,4 +1,5 @@
 /** `whoami`: who the masters take the user for, and what that may. */
+import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
 import { formatDocument, type OutputForm } from '../output-form.js';
@@ -16,7 +17,7 @@ export async function whoAmI(form: OutputForm, session: AccountSession): Promise
     console.say(
       isOpen ? 'This cluster is open: it asks nobody who they are.' : 'Nobody: the masters were shown nothing.',
     );
-    if (!isOpen) console.say(`Try: mesoctl login ${masterText(session.client)}`);
+    if (!isOpen) console.say(`Try: ${sh`mesoctl login ${masterText(session.client)}`}`);
     return undefined;
   }
   await console.print(

@@ -2,8 +2,10 @@
  * `agent drain`, `deactivate`, `reactivate`, `gone`: what an operator wants of one agent. A drain that kills tasks asks (level 1); what
  * takes the agent away for good asks for its name (level 2). The master judges and keeps it; a drain goes on without this command.
  */
+
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
@@ -47,7 +49,7 @@ export async function changeAgent(change: AgentChange, options: ChangeAgentOptio
   if (!dryRun && !(await mayChange(agent, change, options, session))) return 1;
   // Of the other changes the master is not asked before.
   if (!dryRun || change.kind === 'drain') {
-    const look = `mesoctl agent show ${agent.agent_id.value}`;
+    const look = sh`mesoctl agent show ${agent.agent_id.value}`;
     await sendChange(callOf(agent, change), { dryRun, look }, session);
   }
   const result: ChangeResult = {
@@ -84,7 +86,7 @@ async function mayChange(
   if (options.yes && options.confirm === undefined)
     throw new MesoError('BAD_INPUT', `${text} --yes does not answer this: nothing was done.`, {
       details: { question: text, items },
-      suggestions: [`--confirm ${name}`, '--dry-run to see what would come of it'],
+      suggestions: [sh`--confirm ${name}`, '--dry-run to see what would come of it'],
     });
   return confirmByName({ text, items, name }, options, session.console);
 }

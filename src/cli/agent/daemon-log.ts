@@ -2,8 +2,10 @@
  * `agent logs` and `master logs`: what a daemon logs, from the file that its `--external-log-file` names, over restarts of the daemon and
  * rotations of the file.
  */
+
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { systemRandom } from '../../base/system/random.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { FilePart } from '../../client/agent-client.js';
 import { openAgent } from '../../client/agent-place.js';
 import { BackOff, pause } from '../../client/back-off.js';
@@ -169,6 +171,6 @@ function noLogFile({ hostname, kind, name }: Daemon): MesoError {
 
 function unreachable(hostname: string, why: string): MesoError {
   return new MesoError('AGENT_UNREACHABLE', `the log of the agent is on ${hostname}, which does not answer: ${why}`, {
-    suggestions: [`mesoctl agent show ${hostname}`],
+    suggestions: [sh`mesoctl agent show ${hostname}`],
   });
 }

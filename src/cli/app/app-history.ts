@@ -1,5 +1,7 @@
 /** `app history`: the versions of an app, each with who made it, what changed, and why. */
+
 import { formatAgeOf } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { App } from '../../services/core/model.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
@@ -28,7 +30,7 @@ export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
     ]);
     const heads = ['VERSION', { head: 'AGE', align: 'right' }, 'BY', 'CHANGE', 'MESSAGE'] as const;
     await console.print(`${formatTable(heads, rows).join('\n')}\n`);
-    if (records.length > 1) console.hint(`\nBack: mesoctl app rollback ${nameOfApp(id)} VERSION`);
+    if (records.length > 1) console.hint(`\nBack: ${sh`mesoctl app rollback ${nameOfApp(id)} VERSION`}`);
   });
 }
 

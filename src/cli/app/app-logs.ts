@@ -2,7 +2,9 @@
  * `app logs`: what the tasks of an app write, each line with the instance that wrote it. With -f instances that come later are followed as well, so a new
  * version is seen from its first line on.
  */
+
 import { MesoError, messageOf } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -75,7 +77,7 @@ class AppLogs {
     }
     if (tasks.length === 0)
       throw new MesoError('NOT_FOUND', this.#missing(report), {
-        suggestions: [`mesoctl app show ${nameOfApp(report.id)}`],
+        suggestions: [sh`mesoctl app show ${nameOfApp(report.id)}`],
       });
     for (const task of tasks)
       if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1 ? labelWidthOf(report) : undefined);

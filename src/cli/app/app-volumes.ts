@@ -72,7 +72,7 @@ export function explainVolumes(report: AppReport): WhyAnswer | undefined {
     commands: [
       ...(obstacle === 'absent'
         ? []
-        : [`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
+        : [sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
       ...(mayBeLost ? [sh`mesoctl app wipe ${name}/${labelOf(first)}`] : []),
     ],
   };
@@ -86,6 +86,6 @@ function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport)
   return {
     summary: `The volumes of ${nameOfApp(id)} could not be made on ${failed.place.host}: ${failed.reason}.`,
     first_step: 'Mend that: it is tried again, on other agents too.',
-    commands: [`mesoctl agent show ${failed.place.host}`],
+    commands: [sh`mesoctl agent show ${failed.place.host}`],
   };
 }

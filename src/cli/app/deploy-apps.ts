@@ -1,5 +1,7 @@
 /** `app deploy`: makes the cluster be as files say, all of it in one deployment; says what that restarts, and waits. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
@@ -119,7 +121,7 @@ async function follow(
   const resting = restingText(report);
   if (resting !== undefined) return console.say(resting);
   const isFirst = before === undefined || report.versions.length === 1;
-  const next = isFirst ? `Logs: mesoctl app logs -f ${name}` : `Back: mesoctl app rollback ${name}`;
+  const next = isFirst ? `Logs: ${sh`mesoctl app logs -f ${name}`}` : `Back: ${sh`mesoctl app rollback ${name}`}`;
   console.say(`${name}: done, ${report.ready} of ${report.wanted} ready (${wait.span}). ${next}`);
 }
 

@@ -1,5 +1,7 @@
 /** `app exec`: `task exec` in an instance of an app. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -42,9 +44,9 @@ export function chooseInstance(
     const running = instances.filter(({ phase }) => phase === 'running');
     const [best] = running.sort((a, b) => Number(b.isReady) - Number(a.isReady) || (a.id < b.id ? -1 : 1));
     if (best !== undefined) return best;
-    throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [`mesoctl why app ${name}`] });
+    throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [sh`mesoctl why app ${name}`] });
   }
-  const suggestions = [`mesoctl app show ${name}`];
+  const suggestions = [sh`mesoctl app show ${name}`];
   const [first, ...others] = instances.filter((one) => one.id === meant || uuidOf(one.id).startsWith(meant));
   const shown = sanitize(meant);
   if (first === undefined) throw new MesoError('NOT_FOUND', `${name} has no instance ${shown}`, { suggestions });

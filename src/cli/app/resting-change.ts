@@ -1,5 +1,7 @@
 /** Changes of apps that go no further until somebody says so: what to say of them, and what comes next. */
+
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { nameOfApp } from './app-name.js';
 
@@ -11,10 +13,11 @@ export function isResting({ rollout }: AppReport, deploymentId: string): boolean
 /** undefined: nothing waits. */
 export function restingText({ id, rollout, spec }: AppReport): string | undefined {
   const name = nameOfApp(id);
-  const back = `Back: mesoctl app abort ${name}`;
-  if (rollout?.state === 'paused') return `${name}: the change is paused. Go on: mesoctl app resume ${name}. ${back}`;
+  const back = `Back: ${sh`mesoctl app abort ${name}`}`;
+  if (rollout?.state === 'paused')
+    return `${name}: the change is paused. Go on: ${sh`mesoctl app resume ${name}`}. ${back}`;
   if (rollout?.state !== 'awaiting') return undefined;
   const canaries = Math.min(spec.rollout?.canary ?? 0, spec.instances);
   const ready = `${formatCounted(canaries, 'new instance')} ${canaries === 1 ? 'is' : 'are'} ready beside the old ones`;
-  return `${name}: ${ready}. Go on: mesoctl app promote ${name}. ${back}`;
+  return `${name}: ${ready}. Go on: ${sh`mesoctl app promote ${name}`}. ${back}`;
 }

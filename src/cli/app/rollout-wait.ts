@@ -4,6 +4,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import { pause } from '../../client/back-off.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -131,7 +132,7 @@ export class RolloutWait {
   }
 
   #leave(name: string): undefined {
-    this.#options.session.console.say(`${name} goes on without you. See: mesoctl app show ${name}`);
+    this.#options.session.console.say(`${name} goes on without you. See: ${sh`mesoctl app show ${name}`}`);
     return undefined;
   }
 

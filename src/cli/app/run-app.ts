@@ -41,7 +41,7 @@ async function run(id: string, app: object, change: ChangeSession, flags: AppRun
   const create = () => withinTimeout(timeoutMs, 'the answer', (signal) => services.createApp(app, signal));
   if (flags.detach) {
     await create().catch((error) => refuseTaken(error, name));
-    console.say(`${name} is accepted. See: mesoctl app show ${name}`);
+    console.say(`${name} is accepted. See: ${sh`mesoctl app show ${name}`}`);
     return 0;
   }
   const wait = await RolloutWait.open(change);
@@ -66,7 +66,7 @@ function refuseTaken(error: unknown, name: string): never {
     throw error;
   throw new MesoError('REFUSED', `there is an app "${name}" already`, {
     cause: error,
-    suggestions: [`mesoctl app show ${name}`, sh`mesoctl app set ${name} -- COMMAND`],
+    suggestions: [sh`mesoctl app show ${name}`, sh`mesoctl app set ${name} -- COMMAND`],
   });
 }
 

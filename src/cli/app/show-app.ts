@@ -8,6 +8,7 @@ import {
   formatSize,
   formatTimeAndAge,
 } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { isOutdated, outdatedText } from '../../views/facts/app.js';
 import { nextCommandOf } from '../../views/facts/problems.js';
@@ -153,9 +154,9 @@ function instanceLines(instances: readonly Instance[], now: number): readonly st
 function nextOf(report: AppReport): string | undefined {
   const { id, rollout, state } = report;
   const name = nameOfApp(id);
-  if (rollout?.state === 'failed') return `mesoctl app rollback ${name}`;
+  if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
   if (isOutdated(report)) return nextCommandOf({ kind: 'app', id, code: 'outdated' });
-  if (awaitedOf(report)[0]?.obstacle !== undefined) return `mesoctl why app ${name}`;
-  if (state === 'failing' || state === 'degraded') return `mesoctl app logs ${name}`;
-  return state === 'waiting' || report.problem !== undefined ? `mesoctl why app ${name}` : undefined;
+  if (awaitedOf(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;
+  if (state === 'failing' || state === 'degraded') return sh`mesoctl app logs ${name}`;
+  return state === 'waiting' || report.problem !== undefined ? sh`mesoctl why app ${name}` : undefined;
 }

@@ -1,5 +1,7 @@
 /** `app wipe`: deletes the persistent volumes of one instance. It cannot be undone, so the name of the app has to be typed. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
 import { confirmByName } from '../confirm.js';
@@ -18,7 +20,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
   const [, app, beginning] = /^(.+)\/([^/]+)$/.exec(target) ?? [];
   if (app === undefined || beginning === undefined)
     throw new MesoError('BAD_INPUT', `"${target}" names no instance: write APP/INSTANCE`, {
-      suggestions: [`mesoctl app show ${target}`],
+      suggestions: [sh`mesoctl app show ${target}`],
     });
   return withServices(flags, async ({ cluster, console, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
@@ -32,7 +34,9 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
     const options = { confirm: flags.confirm, noInput: flags['no-input'] };
     if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
     await withinTimeout(cluster.timeoutMs, 'the answer', (signal) => services.wipe(report.id, instanceId, signal));
-    console.say(`${shown} is wiped: its data goes as soon as ${place.host} offers it. See: mesoctl app show ${name}`);
+    console.say(
+      `${shown} is wiped: its data goes as soon as ${place.host} offers it. See: ${sh`mesoctl app show ${name}`}`,
+    );
     if (flags.json) await console.print(`${JSON.stringify({ id: report.id, instance: instanceId })}\n`);
     return 0;
   });
@@ -41,7 +45,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
 /** Throws NOT_FOUND, AMBIGUOUS. */
 function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
   const name = nameOfApp(id);
-  const suggestions = [`mesoctl app show ${name}`];
+  const suggestions = [sh`mesoctl app show ${name}`];
   const [first, ...others] = reservations.filter(
     ({ instanceId, state }) => state !== 'released' && uuidOf(instanceId).startsWith(beginning),
   );

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
-import { shellWord } from '../../base/text/shell-word.js';
+import { sh, shellWord } from '../../base/text/shell-word.js';
 import { type Access, bearer } from '../../client/access.js';
 import { certificatesIn } from '../../security/certificates/pem.js';
 import { pastedToken } from '../../security/tokens/pasted.js';
@@ -34,7 +34,7 @@ export function accessByFiles(files: AccessFiles): Access {
     throw new MesoError('BAD_INPUT', `${TOKEN} is set, and nothing says by which authority its masters are known`, {
       suggestions: [`${CA}=ca.pem`, 'mesoctl login HOST:PORT'],
     });
-  const login = [context === undefined ? 'mesoctl login HOST:PORT' : `mesoctl login -c ${context.name}`];
+  const login = [context === undefined ? 'mesoctl login HOST:PORT' : sh`mesoctl login -c ${context.name}`];
   const origin = caFile === '' ? `context ${context?.name}, ca` : CA;
   const authorities = ca === undefined ? known : readAuthorities(ca, origin, login);
   if (token === undefined) return { authorities };

@@ -1,7 +1,7 @@
 /** `context add`, `use` and `remove`: changes of the file that say what they did and what comes next. */
 import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
-import { shellWord } from '../../base/text/shell-word.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
 import { type Document, isMap, isScalar, YAMLMap } from '../yaml.js';
@@ -36,7 +36,7 @@ export async function addContext(options: AddOptions, env: NodeJS.ProcessEnv, co
     if (!isNew && !force) throw thereAlready(name, entries.get(name));
     if (isNew && masters === undefined)
       throw new MesoError('BAD_INPUT', `--master is missing: where is ${name}?`, {
-        suggestions: [`mesoctl context add ${shellWord(name)} --master m1:5050,m2:5050`],
+        suggestions: [sh`mesoctl context add ${name} --master m1:5050,m2:5050`],
       });
     const fields = fieldsOf(document, name);
     if (masters !== undefined) fields.set('masters', document.createNode(masters, { flow: true }));
@@ -47,8 +47,7 @@ export async function addContext(options: AddOptions, env: NodeJS.ProcessEnv, co
     return { context: checked(parseContext(name, contextsOf(document, path).entries.get(name)), path), isNew };
   });
   await console.print(`${isNew ? 'Added' : 'Changed'} ${name}: ${mastersText(context)}${use ? ', now in use' : ''}\n`);
-  if (!use)
-    console.hint(`Try: mesoctl context use ${shellWord(name)}    or, once: mesoctl -c ${shellWord(name)} task list`);
+  if (!use) console.hint(`Try: ${sh`mesoctl context use ${name}`}    or, once: ${sh`mesoctl -c ${name} task list`}`);
   if (use) warnOfEnvironment(env, console);
 }
 

@@ -2,12 +2,14 @@
  * Which cluster a command is about: what was typed, then the environment, then the current context, then this machine. Two names of the same
  * rank are refused: a command must never go to another cluster than the one that somebody has in mind.
  */
+
 import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
+import { sh } from '../../base/text/shell-word.js';
 import { unquoted } from '../../base/text/unquoted.js';
 import { type Address, DEFAULT_MASTERS, parseAddresses } from '../../net/address.js';
 import type { Context, Contexts } from './contexts.js';
@@ -126,13 +128,13 @@ export function withContext(error: unknown, { context, source }: ChosenCluster):
     return new MesoError(error.code, `${context.name}: ${error.message}`, {
       cause: error,
       details: { ...error.details, context: context.name },
-      suggestions: [`mesoctl login -c ${context.name}`],
+      suggestions: [sh`mesoctl login -c ${context.name}`],
     });
   if (context === undefined || error.code !== 'NO_MASTER') return error;
   return new MesoError(error.code, `${context.name}: ${error.message}`, {
     cause: error,
     details: { ...error.details, context: context.name },
-    suggestions: [`mesoctl context test ${context.name}`, 'mesoctl context list'],
+    suggestions: [sh`mesoctl context test ${context.name}`, 'mesoctl context list'],
   });
 }
 

@@ -1,5 +1,7 @@
 /** What a context forbids: commands that change the cluster, where it is read-only. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type ClusterFlags, chooseCluster } from './choose-cluster.js';
 import type { Context } from './contexts.js';
 
@@ -18,7 +20,7 @@ export async function refuseReadonly(
   if (context?.readonly !== true) return;
   throw new MesoError('REFUSED', readonlyText(context), {
     details: { context: context.name },
-    suggestions: [`mesoctl context add ${context.name} --force --no-readonly`],
+    suggestions: [sh`mesoctl context add ${context.name} --force --no-readonly`],
   });
 }
 

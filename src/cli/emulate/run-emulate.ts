@@ -1,4 +1,5 @@
 /** `mesoctl emulate`: finds or starts the masters, runs the emulation until it is over or interrupted, and prints what came of it. */
+
 import { MesoError } from '../../base/error.js';
 import { seededRandom } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
@@ -6,6 +7,7 @@ import { systemClock } from '../../base/system/clock.js';
 import { findOpenFileLimit } from '../../base/system/open-files.js';
 import { systemRandom } from '../../base/system/random.js';
 import { formatCount, formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { Emulation, type Moment } from '../../daemon/emulator/emulation.js';
 import type { Masters } from '../../daemon/emulator/masters.js';
@@ -68,7 +70,7 @@ async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
   const own = options.master === undefined ? await startMasters(options, ending) : undefined;
   try {
     const masters = own ?? (await checkEmpty(options.master ?? ''));
-    if (!plan.isSecured) console.hint(`To look at it: mesoctl top --master ${masters.addresses.join(',')}`);
+    if (!plan.isSecured) console.hint(`To look at it: ${sh`mesoctl top --master ${masters.addresses.join(',')}`}`);
     const agents = { ...plan.agents, logLevel, random };
     const result = await Emulation.run({
       ...plan,

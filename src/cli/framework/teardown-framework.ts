@@ -1,6 +1,8 @@
 /** `framework teardown`: ends a framework and everything it runs. Many would feel it, so it asks (level 1). */
+
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { Framework, Response_Find } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
@@ -42,7 +44,7 @@ export async function teardownFramework(options: TeardownOptions, session: Sessi
   if (framework === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without a framework');
   if (framework.state === 'COMPLETED')
     throw new MesoError('REFUSED', `framework ${nameOf(framework)} has ended already`, {
-      suggestions: [`mesoctl framework show ${framework.framework_id.value}`],
+      suggestions: [sh`mesoctl framework show ${framework.framework_id.value}`],
     });
   if (!options.dryRun && !(await mayTearDown(framework, tasks, options, session))) return 1;
   if (!options.dryRun) await tearDown(framework, session);
@@ -69,7 +71,7 @@ async function tearDown({ framework_id }: Framework, { client, timeoutMs }: Sess
     await withinTimeout(timeoutMs, 'the answer to TEARDOWN', (signal) => client.teardown(framework_id, { signal }));
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'OUTCOME_UNKNOWN') throw error;
-    throw outcomeUnknown('the teardown', error, `mesoctl framework show ${framework_id.value}`);
+    throw outcomeUnknown('the teardown', error, sh`mesoctl framework show ${framework_id.value}`);
   }
 }
 

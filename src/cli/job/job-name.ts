@@ -1,6 +1,8 @@
 /** Jobs by their ids, which are short and typed whole; runs by a beginning or an end of theirs. Pure. */
+
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { JOB_ID_RULE, SEGMENT } from '../../services/spec/app-id.js';
@@ -41,7 +43,7 @@ export function findRun({ runs, spec }: JobReport, name: string): Run {
   const [first, ...others] = runs.filter(
     ({ id }) => id.startsWith(name) || id.startsWith(`${spec.id}.${name}`) || id.endsWith(name),
   );
-  const suggestions = [`mesoctl job show ${spec.id}`];
+  const suggestions = [sh`mesoctl job show ${spec.id}`];
   if (first === undefined) throw new MesoError('NOT_FOUND', `${spec.id} has no run ${name}`, { suggestions });
   if (others.length === 0) return first;
   throw new MesoError('AMBIGUOUS', `${others.length + 1} runs of ${spec.id} fit "${name}"`, { suggestions });

@@ -42,7 +42,7 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
     if (known !== undefined && others.length > 0) throw new MesoError('BAD_INPUT', `--${others[0]}: ${ENV_ONLY}`);
     if (known === undefined && input.words.length === 0 && input.image === undefined)
       throw new MesoError('NOT_FOUND', `there is no job "${id}"`, {
-        suggestions: [`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
+        suggestions: [sh`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
       });
     return followNewRun(session, flags, async () => {
       if (known === undefined)
@@ -75,10 +75,10 @@ function lastFailed(report: JobReport): Run {
   const { id } = report.spec;
   if (report.runs.some(isLive))
     throw new MesoError('REFUSED', `${id} has a run that is not over`, {
-      suggestions: [`mesoctl job logs -f ${id}`, `mesoctl job stop ${id}`],
+      suggestions: [sh`mesoctl job logs -f ${id}`, sh`mesoctl job stop ${id}`],
     });
   const why = report.runs.length === 0 ? `${id} has not run yet` : `the last run of ${id} has not failed`;
-  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [`mesoctl job run ${id}`] });
+  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [sh`mesoctl job run ${id}`] });
 }
 
 /** Returns the exit status. */
@@ -156,7 +156,7 @@ class RunWatch {
       const { first } = this.#interrupts;
       if (first === undefined) throw error;
       await Promise.all(this.#logs.values());
-      this.#target.say(`${jobId} goes on without you. See: mesoctl job show ${jobId}`);
+      this.#target.say(`${jobId} goes on without you. See: ${sh`mesoctl job show ${jobId}`}`);
       return 128 + first.signal;
     } finally {
       clearTimeout(timer);
@@ -183,7 +183,7 @@ class RunWatch {
     if (exitStatus !== undefined && exitStatus !== 0) return exitStatus;
     const why = message === undefined ? '.' : `: ${sentence(message)}`;
     throw new MesoError('TASK_FAILED', `${jobId} ${END_WORDS[state] ?? state}${why}`, {
-      suggestions: [`mesoctl job show ${jobId}`],
+      suggestions: [sh`mesoctl job show ${jobId}`],
     });
   }
 

@@ -1,6 +1,8 @@
 /** `job schedule`: creates a job that runs by itself, or changes when one does; prints the next three times. */
+
 import { MesoError } from '../../base/error.js';
 import { parseDuration } from '../../base/text/duration.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { Schedule } from '../../services/jobs/job-spec.js';
 import { faultOf, nextDue } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/write-job.js';
@@ -31,13 +33,13 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
     const hasCommand = input.words.length > 0 || input.image !== undefined;
     if (known === undefined && !hasCommand)
       throw new MesoError('NOT_FOUND', `there is no job "${id}"`, {
-        suggestions: [`mesoctl job schedule ${id} --cron "${flags.cron}" -- COMMAND`],
+        suggestions: [sh`mesoctl job schedule ${id} --cron ${flags.cron} -- COMMAND`],
       });
     const kept = known && writeJob(known.spec);
     const run = kept ? runWith(kept.run as Record<string, unknown>, input, process.env) : runOf(input, process.env);
     const job = { id, ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
     const report = await withinTimeout(timeoutMs, 'the answer', (signal) => services.putJob(id, job, signal));
-    if (isSuspended(report)) console.say(`${id} stays suspended. After mesoctl job resume ${id} it runs at:`);
+    if (isSuspended(report)) console.say(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);
     else console.say(`${id} runs by itself${known === undefined ? '' : ' from now on'}, next at:`);
     const times = timesOf(report.spec.schedules[0]);
     await console.print(

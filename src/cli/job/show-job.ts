@@ -1,6 +1,8 @@
 /** `job show` and `job logs`: one job with its runs, and what a run wrote. */
+
 import { MesoError } from '../../base/error.js';
 import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { dueTimeText, scheduleText } from '../../views/facts/job.js';
@@ -25,7 +27,7 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
     if (form === 'name') return console.print(`${report.spec.id}\n`);
     if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, jobDetailRecord(report)));
     await console.print(describeJob(report, nowMs()));
-    if (report.runs[0]?.state === 'failed') console.hint(`\nNext: mesoctl job logs ${report.spec.id}`);
+    if (report.runs[0]?.state === 'failed') console.hint(`\nNext: ${sh`mesoctl job logs ${report.spec.id}`}`);
   });
 }
 
@@ -101,5 +103,5 @@ export function showJobLogs(target: string, flags: AppLogFlags): Promise<number>
 function lastPlaced({ runs, spec }: JobReport): Run {
   const run = runs.find(({ place }) => place !== undefined);
   if (run !== undefined) return run;
-  throw new MesoError('NOT_FOUND', `${spec.id} has not run yet`, { suggestions: [`mesoctl job show ${spec.id}`] });
+  throw new MesoError('NOT_FOUND', `${spec.id} has not run yet`, { suggestions: [sh`mesoctl job show ${spec.id}`] });
 }

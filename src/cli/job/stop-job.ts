@@ -1,6 +1,8 @@
 /** `job stop`: ends runs that live, and waits until they are over. The job and its schedule stay. */
+
 import { MesoError } from '../../base/error.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { isLive } from '../../views/facts/job.js';
@@ -78,7 +80,7 @@ async function endsOf(job: string, runs: readonly Run[], change: ChangeSession):
   } catch (error) {
     if (deadline.aborted)
       throw new MesoError('TIMEOUT', `${job} has not ended within ${formatSpan(timeoutMs)}. It is being stopped.`, {
-        suggestions: [`mesoctl job show ${job}`],
+        suggestions: [sh`mesoctl job show ${job}`],
       });
     if (interrupts.first === undefined) throw error;
   } finally {

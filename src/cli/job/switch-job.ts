@@ -1,5 +1,7 @@
 /** `job suspend` and `job resume`: whether a job runs by itself. */
+
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { ScheduleStep } from '../../services/client/services-client.js';
 import type { JobReport } from '../../services/http/reports.js';
 import { dueTimeText, isLive, isSuspended } from '../../views/facts/job.js';
@@ -27,6 +29,6 @@ function describeSwitch(report: JobReport): string {
   if (!isSuspended(report))
     return `${spec.id} runs by itself${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
   const live = runs.filter(isLive).length;
-  const going = `${formatCounted(live, 'run')} ${live === 1 ? 'goes' : 'go'} on: mesoctl job stop ${spec.id}`;
-  return `${spec.id} is suspended. ${live === 0 ? `Back: mesoctl job resume ${spec.id}` : going}`;
+  const going = `${formatCounted(live, 'run')} ${live === 1 ? 'goes' : 'go'} on: ${sh`mesoctl job stop ${spec.id}`}`;
+  return `${spec.id} is suspended. ${live === 0 ? `Back: ${sh`mesoctl job resume ${spec.id}`}` : going}`;
 }

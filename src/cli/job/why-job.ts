@@ -1,5 +1,7 @@
 /** `why job`: how its last run ended, or what it waits for. */
+
 import { formatAgeOf } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import { dueTimeText, isSuspended } from '../../views/facts/job.js';
 import type { WhyAppFlags } from '../app/why-app.js';
@@ -50,9 +52,9 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
     runs: [run],
     spec: { id, schedules },
   } = report;
-  const never = isSuspended(report) ? `It is suspended until mesoctl job resume ${id}.` : 'It has no next time.';
+  const never = isSuspended(report) ? `It is suspended until ${sh`mesoctl job resume ${id}`}.` : 'It has no next time.';
   const next = nextDueAt === undefined ? never : `Next at ${dueTimeText(nextDueAt, schedules)}.`;
-  const run0 = [`mesoctl job run ${id}`];
+  const run0 = [sh`mesoctl job run ${id}`];
   if (run === undefined)
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };
   const age = formatAgeOf((run.endedAt ?? run.startedAt ?? run.dueAt) / 1000, nowMs / 1000);
@@ -61,7 +63,7 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
     return {
       summary: `${id} is ${run.state} for ${age}${because}.`,
       first_step: 'Wait.',
-      commands: [`mesoctl job logs -f ${id}`],
+      commands: [sh`mesoctl job logs -f ${id}`],
     };
   const summary = `The last run of ${id} ${END_WORDS[run.state] ?? run.state} ${age} ago${because}. ${next}`;
   if (run.state === 'succeeded') return { summary, first_step: 'Nothing.', commands: [] };
@@ -69,6 +71,6 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
   return {
     summary,
     first_step: isUnmade ? 'Run it now, if it matters.' : 'See in its log why.',
-    commands: isUnmade ? run0 : [`mesoctl job logs ${id}`],
+    commands: isUnmade ? run0 : [sh`mesoctl job logs ${id}`],
   };
 }

@@ -2,7 +2,9 @@
  * Why no offer fits, in one or two sentences with numbers: what was asked, what the best agent has. Asks the master (WHY); a
  * master that does not know the question, such as one of Mesos, is asked for its agents instead.
  */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { availableScalar, hasPort } from '../../client/offer-resources.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAmounts, formatExactAmounts } from '../../offers/resources/amount-text.js';
@@ -69,10 +71,10 @@ async function askMaster(client: OperatorClient, request: Need, frameworkId?: st
 export function whyCommand(request: Need): string {
   const { amounts, onLoan, role } = request;
   const ports = countPorts(request);
-  const size = namedOf(amounts).map(([name, amount]) => `--${name} ${formatExactAmounts(name, amount)[0]}`);
-  if (ports > 0) size.push(`--ports ${ports}`);
+  const size = namedOf(amounts).flatMap(([name, amount]) => [`--${name}`, `${formatExactAmounts(name, amount)[0]}`]);
+  if (ports > 0) size.push('--ports', String(ports));
   if (onLoan === true) size.push('--revocable');
-  return `mesoctl why ${size.join(' ')}${role === '*' ? '' : ` --role ${role}`} --agents`;
+  return sh`mesoctl why ${[...size, ...(role === '*' ? [] : ['--role', role])]} --agents`;
 }
 
 /** `2 agents are too small even when idle: ...; 1 agent is draining: node-3. Ask for no more than cpus 2, ...` */

@@ -1,5 +1,7 @@
 /** From how tasks ended to exit status and error; the same for `task launch` and `dev`. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
 import { CommandFailure } from '../command-failure.js';
 import { describePorts, type TaskPlace } from './task-place.js';
@@ -54,8 +56,8 @@ export function describePlaces(places: readonly TaskPlace[], isEncrypted: boolea
   if (places.length === 1) return describePlace(first, isEncrypted);
   return [
     ...places.flatMap((place) => [whereText(place, isEncrypted), ...describePorts(place).map((line) => `  ${line}`)]),
-    `  output: mesoctl task logs -f ${first.taskId}`,
-    `  end them all: mesoctl framework teardown ${first.frameworkId}`,
+    `  output: ${sh`mesoctl task logs -f ${first.taskId}`}`,
+    `  end them all: ${sh`mesoctl framework teardown ${first.frameworkId}`}`,
   ].join('\n');
 }
 
@@ -65,8 +67,8 @@ function describePlace(place: TaskPlace, isEncrypted: boolean): string {
     whereText(place, isEncrypted),
     `  framework ${place.frameworkId}, agent ${place.agentId}`,
     ...describePorts(place).map((line) => `  ${line}`),
-    `  output: mesoctl task logs -f ${place.taskId}`,
-    `  end it: mesoctl task kill ${place.taskId}`,
+    `  output: ${sh`mesoctl task logs -f ${place.taskId}`}`,
+    `  end it: ${sh`mesoctl task kill ${place.taskId}`}`,
   ].join('\n');
 }
 

@@ -5,6 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { type Machine, machineArgument, machineName, tasksOn } from '../../views/facts/maintenance.js';
 import { withoutMachines, withWindow } from '../../views/facts/maintenance-schedule.js';
@@ -63,17 +64,23 @@ function refuseWrongState({ id, mode }: Machine, { kind }: MaintenanceChange): v
       suggestions: [suggestion, LOOK],
     });
   if (kind === 'start' && mode === 'UP')
-    throw refuse(`${name} is not in the maintenance schedule`, `mesoctl maintenance schedule ${argument} --start now`);
+    throw refuse(
+      `${name} is not in the maintenance schedule`,
+      sh`mesoctl maintenance schedule ${argument} --start now`,
+    );
   if (kind === 'start' && mode === 'DOWN')
-    throw refuse(`${name} is down already`, `mesoctl maintenance stop ${argument}`);
+    throw refuse(`${name} is down already`, sh`mesoctl maintenance stop ${argument}`);
   if (kind === 'stop' && mode === 'UP')
     throw refuse(`${name} is not down: it is not even scheduled`, 'mesoctl agent list');
   if (kind === 'stop' && mode === 'DRAINING')
-    throw refuse(`${name} is not down, only scheduled`, `mesoctl maintenance schedule ${argument} --clear`);
+    throw refuse(`${name} is not down, only scheduled`, sh`mesoctl maintenance schedule ${argument} --clear`);
   if (kind === 'clear' && mode === 'UP')
     throw refuse(`${name} is not in the maintenance schedule`, 'mesoctl agent list');
   if (kind === 'clear' && mode === 'DOWN')
-    throw refuse(`${name} is down: it leaves the schedule when it is up again`, `mesoctl maintenance stop ${argument}`);
+    throw refuse(
+      `${name} is down: it leaves the schedule when it is up again`,
+      sh`mesoctl maintenance stop ${argument}`,
+    );
 }
 
 async function mayChange(

@@ -1,5 +1,7 @@
 /** `maintenance show`: windows, how far each machine is, and what frameworks answered to being asked to leave. */
+
 import { formatAge, formatAgeOf, formatCount, formatTime } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { agentNames, type Machine, machineArgument, tasksOn, type Window } from '../../views/facts/maintenance.js';
 import { sanitize } from '../../views/text/width.js';
@@ -45,7 +47,7 @@ export async function printMaintenance(form: OutputForm, session: Session): Prom
   const [first] = machines;
   if (first !== undefined)
     console.hint(
-      `\nNext: mesoctl maintenance ${first.mode === 'DOWN' ? 'stop' : 'start'} ${machineArgument(first.id)}`,
+      `\nNext: ${sh`mesoctl maintenance ${first.mode === 'DOWN' ? 'stop' : 'start'} ${machineArgument(first.id)}`}`,
     );
 }
 

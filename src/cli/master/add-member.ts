@@ -2,8 +2,10 @@
  * `master add NAME=HOST:PORT`: a master that is started with `--join` becomes a member that votes. One that comes before it is
  * announced is refused, so this comes first and waits.
  */
+
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type NamedAddress, parseNamedAddress } from '../../daemon/config/flag-kinds.js';
 import {
   leaderOf,
@@ -58,7 +60,7 @@ export async function addMember(
   }
   const leader = leaderOf(rows)?.raft_address ?? 'HOST:PORT';
   console.hint(
-    `Start ${newcomer.name} now, if it does not run: mesoctl master start --name ${newcomer.name} --join ${leader}`,
+    `Start ${newcomer.name} now, if it does not run: ${sh`mesoctl master start --name ${newcomer.name} --join ${leader}`}`,
   );
   const outcome = await carryOut(additionOf(newcomer), session);
   if (outcome.kind === 'left') return outcome.exitStatus;

@@ -2,7 +2,9 @@
  * `master remove NAME`: a master leaves the cluster for good. Cannot be undone: the directory of one that left is refused
  * ever after, so the name must be typed (level 2).
  */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import {
   leaderOf,
   type MemberRow,
@@ -88,7 +90,9 @@ function judge(name: string, rows: readonly MemberRow[]): Removal {
   const names = away.map(({ member }) => member.name).join(', ');
   throw new MesoError('REFUSED', `without ${name} there would be no majority: ${names} cannot be reached`, {
     details: { name, away: away.map(({ member }) => member.name) },
-    suggestions: away.slice(0, 2).map(({ member }) => `start ${member.name}, or: mesoctl master remove ${member.name}`),
+    suggestions: away
+      .slice(0, 2)
+      .map(({ member }) => `start ${member.name}, or: ${sh`mesoctl master remove ${member.name}`}`),
   });
 }
 
@@ -107,7 +111,7 @@ async function mayRemove(
   if (options.yes && options.confirm === undefined)
     throw new MesoError('BAD_INPUT', `Remove ${name} from ${cluster}? --yes does not answer this: nothing was done.`, {
       details: { items },
-      suggestions: [`--confirm ${name}`, '--dry-run to see what would come of it'],
+      suggestions: [sh`--confirm ${name}`, '--dry-run to see what would come of it'],
     });
   return confirmByName({ text: `Remove ${name} from ${cluster}?`, items, name }, options, session.console);
 }

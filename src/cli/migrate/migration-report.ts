@@ -1,5 +1,7 @@
 /** Reads another cluster and says what of it works here; nothing there is changed. docs/schemas/migrate-check.json has its JSON. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type Address, splitAddress } from '../../net/address.js';
 import { type FrameworkReport, FrameworkUses, text } from './framework-uses.js';
 import type { TakenLists } from './json-parts.js';
@@ -118,7 +120,7 @@ function refuseOthers(source: string, state: Json | undefined, flags: Json): voi
     'PROTOCOL',
     isAgent ? `${source} is an agent of Mesos, not a master` : `${source} is no master of Mesos`,
     {
-      suggestions: [`mesoctl migrate check http://${isAgent && master !== '' ? master : 'MASTER'}:5050`],
+      suggestions: [sh`mesoctl migrate check http://${isAgent && master !== '' ? master : 'MASTER'}:5050`],
     },
   );
 }

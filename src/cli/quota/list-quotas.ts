@@ -1,4 +1,5 @@
 /** `quota list`: what is guaranteed and allowed to each role, and what it has of that. */
+import { sh } from '../../base/text/shell-word.js';
 import { plainContext } from '../../views/facts/field.js';
 import { loadModel } from '../cluster/load-model.js';
 import { type Session, type SessionFlags, withSession } from '../cluster/session.js';
@@ -41,5 +42,5 @@ async function printTable(rows: readonly QuotaRow[], flags: QuotaListFlags, { co
   const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
   await console.print(`${lines.join('\n')}\n`);
   const unmet = rows.find(({ met }) => met !== undefined && met < 1);
-  if (unmet !== undefined) console.hint(`\nNext: mesoctl why role ${unmet.role}`);
+  if (unmet !== undefined) console.hint(`\nNext: ${sh`mesoctl why role ${unmet.role}`}`);
 }

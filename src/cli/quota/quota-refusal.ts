@@ -2,8 +2,10 @@
  * Why a master refuses a quota, and what to do about it. Its words say what is wrong; which of the reasons it is, is found out by the rules
  * themselves (the tree of quotas) and by asking the master about parts of the change, never by reading its words.
  */
+
 import { MesoError } from '../../base/error.js';
 import { thousandths } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts } from '../../offers/resources/amount-text.js';
 import { isStrictSubroleOf, parentRole } from '../../offers/resources/roles.js';
 import { type Amounts, configsOf, type Quota } from '../../views/facts/quota.js';
@@ -55,8 +57,8 @@ function limitContradiction(change: RefusedChange): Explanation | undefined {
             reason: 'LIMIT_ABOVE_PARENT',
             message: `the limit of ${texts[0]} ${name} of role ${role} is above the ${texts[1]} of role ${above}, which covers it`,
             suggestions: change.wanted.has(role)
-              ? [`mesoctl quota set ${above} --limit ${name}=${limit}`, `--limit ${name}=${most}`]
-              : [`mesoctl quota set ${role} --limit ${name}=${most}`, `--limit ${name}=${limit}`],
+              ? [sh`mesoctl quota set ${above} --limit ${name}=${limit}`, `--limit ${name}=${most}`]
+              : [sh`mesoctl quota set ${role} --limit ${name}=${most}`, `--limit ${name}=${limit}`],
           };
         }
   return undefined;
@@ -73,14 +75,14 @@ function guaranteeContradiction(change: RefusedChange): Explanation | undefined 
       const own = after.get(parent)?.guarantees[name] ?? 0;
       if (sum <= own) continue;
       const texts = formatExactAmounts(name, own, sum);
-      const names = children.map(([role]) => role).join(' ');
+      const names = children.map(([role]) => role);
       return {
         reason: 'GUARANTEE_BELOW_CHILDREN',
-        message: `role ${parent} would guarantee ${texts[0]} ${name}, less than the ${texts[1]} of the roles below it (${names})`,
+        message: `role ${parent} would guarantee ${texts[0]} ${name}, less than the ${texts[1]} of the roles below it (${names.join(' ')})`,
         suggestions: [
           Object.keys(change.wanted.get(parent)?.guarantees ?? { [name]: sum }).length > 0
-            ? `mesoctl quota set ${parent} --guarantee ${name}=${sum}`
-            : `mesoctl quota remove ${names}, or with ${parent} in one command`,
+            ? sh`mesoctl quota set ${parent} --guarantee ${name}=${sum}`
+            : `${sh`mesoctl quota remove ${names}`}, or with ${parent} in one command`,
         ],
       };
     }
@@ -100,7 +102,7 @@ async function askedReason({ wanted, force }: RefusedChange, session: Session): 
   if (await isTaken(guarantees, false, session))
     return {
       reason: 'LIMIT_BELOW_USE',
-      suggestions: ['--force (what runs goes on, nothing new starts)', `mesoctl task list --filter role=${role}`],
+      suggestions: ['--force (what runs goes on, nothing new starts)', sh`mesoctl task list --filter role=${role}`],
     };
   return {
     reason: 'BEYOND_CLUSTER',

@@ -1,5 +1,7 @@
 /** `quota set` from its command line, checked before anything is sent. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { setQuota } from './change-quota.js';
@@ -21,7 +23,7 @@ export async function runSetQuota(role: string, flags: SetQuotaFlags): Promise<v
   const limits = parseAmounts('--limit', flags.limit);
   if (Object.keys(guarantees).length + Object.keys(limits).length === 0)
     throw new MesoError('BAD_INPUT', 'nothing to set: no guarantee and no limit is named', {
-      suggestions: [`mesoctl quota set ${role} --limit cpus=8,mem=16G`, `mesoctl quota remove ${role}`],
+      suggestions: [sh`mesoctl quota set ${role} --limit cpus=8,mem=16G`, sh`mesoctl quota remove ${role}`],
     });
   const { force, json } = flags;
   const options = { role, guarantees, limits, force, json, dryRun: flags['dry-run'] };

@@ -2,8 +2,10 @@
  * What a sandbox holds, by paths below it. Names come from tasks and are hostile: what leads out of where it stands is no entry. Pure, but for
  * the questions to the agent.
  */
+
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { RoamingAgent } from '../../client/roaming-agent.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -91,7 +93,7 @@ export function noSuchFile({ task }: Pick<Sandbox, 'task'>, path: string): MesoE
   const above = path.split('/').slice(0, -1).join('/');
   return new MesoError('NOT_FOUND', sanitize(`the sandbox of ${id} has no ${path}`), {
     details: { task: task.task_id.value, path },
-    suggestions: [`mesoctl task files ${id}${above === '' ? '' : ` ${sanitize(above)}`}`],
+    suggestions: [sh`mesoctl task files ${above === '' ? [id] : [id, above]}`],
   });
 }
 

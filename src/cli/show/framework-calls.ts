@@ -1,4 +1,5 @@
 /** `framework show --calls`: what a framework's scheduler called lately, and what became of it. */
+
 import { MesoError } from '../../base/error.js';
 import {
   formatAge,
@@ -9,6 +10,7 @@ import {
   formatTimeAndAge,
   shortId,
 } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { callReasons, callSubjectText } from '../../views/facts/call-text.js';
 import { FRAMEWORK_CALLS_JSON, type KnownCalls } from '../../views/facts/framework-calls.js';
 import type { FrameworkMatch } from '../../views/facts/framework-detail.js';
@@ -59,7 +61,7 @@ export function describeFrameworkCalls(known: KnownCalls, now: number, isWide: b
     id,
     record: () => recordOf(FRAMEWORK_CALLS_JSON, known),
     text: () => `${[...headLines(known, now), ...callLines(known.answer, now, isWide)].join('\n')}\n`,
-    next: [`mesoctl framework show ${id}`, `mesoctl task list --filter framework_id==${id}`],
+    next: [sh`mesoctl framework show ${id}`, sh`mesoctl task list --filter framework_id==${id}`],
   };
 }
 

@@ -1,6 +1,7 @@
 /** `agent show`: state, resources four ways, and what each role has of it. */
 
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { agentAddress, attributesText } from '../../views/facts/agent.js';
 import {
   type AgentMatch,
@@ -44,7 +45,7 @@ export function describeAgent(match: AgentMatch, now: number): Shown {
         networkSection(match),
         containerSection(match),
       ]),
-    next: [`mesoctl task list --filter host=${match.agent.hostname ?? id}`, 'mesoctl agent list'],
+    next: [sh`mesoctl task list --filter host=${match.agent.hostname ?? id}`, 'mesoctl agent list'],
   };
 }
 

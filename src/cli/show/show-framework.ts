@@ -1,4 +1,5 @@
 /** `framework show`: whether its scheduler is there, what it has, and its newest tasks. */
+
 import {
   formatAge,
   formatAgeOf,
@@ -7,6 +8,7 @@ import {
   formatShare,
   formatTimeAndAge,
 } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { capabilityNames } from '../../views/facts/agent-detail.js';
 import { amountsInWords } from '../../views/facts/amounts.js';
 import { type FrameworkMatch, frameworkDetailRecord, frameworkRow } from '../../views/facts/framework-detail.js';
@@ -62,8 +64,8 @@ export function describeFramework(match: FrameworkMatch, holdings: FrameworkHold
     record: () => frameworkDetailRecord(match, holdings.oldestOfferAt),
     text: () => formatFacts(headlineOf(match, now), factsOf(match, holdings, now), [taskSection(holdings, now)]),
     next: [
-      `mesoctl task list --filter framework_id==${id}`,
-      ...(match.framework.state === 'COMPLETED' ? [] : [`mesoctl framework teardown ${id}`]),
+      sh`mesoctl task list --filter framework_id==${id}`,
+      ...(match.framework.state === 'COMPLETED' ? [] : [sh`mesoctl framework teardown ${id}`]),
     ],
   };
 }

@@ -1,5 +1,7 @@
 /** `task show`: what one task is doing, why it ended, what it was given, and how it came there. */
+
 import { formatAgeOf, formatSpan, formatTime, formatTimeAndAge } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { amountsInWords } from '../../views/facts/amounts.js';
 import { portsAtAddress, publishedText, taskStateWord } from '../../views/facts/task.js';
 import { checkText, healthText } from '../../views/facts/task-checks.js';
@@ -37,9 +39,9 @@ export function describeTask(match: TaskMatch, now: number): Shown {
     record: () => taskDetailRecord(match, now),
     text: () => formatFacts(headlineOf(match, now), factsOf(match, now), [statusSection(match)]),
     next: [
-      ...(sandboxOf(match) === undefined || neverBegan(match.task) ? [] : [`mesoctl task logs ${id}`]),
-      ...(isTerminal(match.task.state) ? [] : [`mesoctl task kill ${id}`]),
-      ...(host === undefined ? [] : [`mesoctl agent show ${host}`]),
+      ...(sandboxOf(match) === undefined || neverBegan(match.task) ? [] : [sh`mesoctl task logs ${id}`]),
+      ...(isTerminal(match.task.state) ? [] : [sh`mesoctl task kill ${id}`]),
+      ...(host === undefined ? [] : [sh`mesoctl agent show ${host}`]),
     ],
   };
 }

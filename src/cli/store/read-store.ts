@@ -1,7 +1,9 @@
 /** `store list` and `store show`: what frameworks keep in the masters. A value goes to stdout as it is. */
+
 import { isUtf8 } from 'node:buffer';
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Entry, Read } from '../../wire/gen/mesoctl-store.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
@@ -78,6 +80,6 @@ export function readEntries(read: Read, { client, timeoutMs }: StoreSession): Pr
 export function noKey({ key, namespace }: StoreKey): MesoError {
   return new MesoError('NOT_FOUND', `${namespace} has no key ${key}`, {
     details: { namespace, key },
-    suggestions: [`mesoctl store list ${namespace}`],
+    suggestions: [sh`mesoctl store list ${namespace}`],
   });
 }

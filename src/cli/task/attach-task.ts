@@ -1,5 +1,7 @@
 /** `task attach`: the user's own terminal becomes that of a task, until the task ends or the user leaves it. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { Session } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { openOutput } from './output.js';
@@ -52,6 +54,6 @@ function explainFailure(error: unknown, { hostname, taskId }: TaskContainer): un
   return new MesoError('REFUSED', `${taskId} was launched without a terminal: there is nothing to attach to`, {
     cause: error,
     details: error.details,
-    suggestions: [`mesoctl task logs -f ${taskId}`, `mesoctl task exec -it ${taskId} -- sh`],
+    suggestions: [sh`mesoctl task logs -f ${taskId}`, sh`mesoctl task exec -it ${taskId} -- sh`],
   });
 }

@@ -1,7 +1,7 @@
 /** `task exec`: runs a program in the container of a task, joined to the user's own streams, and ends as it does. */
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
-import { shellCommand } from '../../base/text/shell-word.js';
+import { sh } from '../../base/text/shell-word.js';
 import { AgentClient } from '../../client/agent-client.js';
 import { pause } from '../../client/back-off.js';
 import { taskStateWord } from '../../views/facts/task.js';
@@ -82,10 +82,12 @@ export function checkWords(
   noun: 'task' | 'app' = 'task',
 ): void {
   if (words.length > 0 && misplaced.length === 0) return;
-  const command = shellCommand([...misplaced, ...words]);
+  const command = [...misplaced, ...words];
   throw new MesoError('BAD_INPUT', `write the ${noun}, then -- and then the command`, {
     suggestions: [
-      `mesoctl ${noun} exec ${command === '' ? '-it ' : ''}${reference} -- ${command === '' ? 'sh' : command}`,
+      command.length === 0
+        ? sh`mesoctl ${noun} exec -it ${reference} -- sh`
+        : sh`mesoctl ${noun} exec ${reference} -- ${command}`,
     ],
   });
 }

@@ -4,8 +4,10 @@
  *
  * Invariant: nothing is sent before every task is found and, where it takes one, the question is answered.
  */
+
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { pause } from '../../client/back-off.js';
 import { causeOf } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
@@ -156,7 +158,7 @@ async function hasEnded({ task }: KillTarget, client: Session['client']): Promis
 function unknownOutcomeOf(error: unknown, { task }: KillTarget): unknown {
   if (!(error instanceof MesoError) || error.code !== 'OUTCOME_UNKNOWN') return error;
   const { value: id } = task.task_id;
-  return outcomeUnknown(`the kill of ${id}`, error, `mesoctl task show ${id}`);
+  return outcomeUnknown(`the kill of ${id}`, error, sh`mesoctl task show ${id}`);
 }
 
 /** The kills that were sent and the ends that are waited for. */
@@ -295,7 +297,7 @@ class Killing {
       `${names} ${have} not ended within ${formatSpan(this.#session.timeoutMs)}, and ${have} been told to`,
       {
         details: { pending, ended: [...this.#results.values()] },
-        suggestions: ['--timeout 5mins to wait longer', `mesoctl task show ${pending[0] ?? ''}`],
+        suggestions: ['--timeout 5mins to wait longer', sh`mesoctl task show ${pending[0] ?? ''}`],
       },
     );
   }

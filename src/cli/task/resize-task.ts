@@ -1,5 +1,7 @@
 /** `task resize`: a running task gets more or less cpus and memory. The master judges it and answers when the task has it. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts, parseAmount } from '../../offers/resources/amount-text.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -39,7 +41,7 @@ export async function runResize(reference: string, flags: ResizeFlags): Promise<
   const mem_mb = amountFrom('mem', flags.mem);
   if (cpus === undefined && mem_mb === undefined)
     throw new MesoError('BAD_INPUT', 'nothing to change: say --cpus or --mem', {
-      suggestions: [`mesoctl task resize ${reference} --mem 2G`],
+      suggestions: [sh`mesoctl task resize ${reference} --mem 2G`],
     });
   await withSession(flags, (session) => resizeTask(reference, { ...flags, cpus, mem_mb }, session));
 }
@@ -82,7 +84,7 @@ export async function resizeTask(reference: string, options: ResizeOptions, sess
 
 function explained(error: unknown, id: string): unknown {
   if (!(error instanceof MesoError) || error.code !== 'OUTCOME_UNKNOWN') return error;
-  return outcomeUnknown(`the new size of ${id}`, error, `mesoctl task show ${id}`);
+  return outcomeUnknown(`the new size of ${id}`, error, sh`mesoctl task show ${id}`);
 }
 
 function sizeOf({ cpus = 0, mem_mb = 0 }: api.Amounts): Size {

@@ -1,5 +1,7 @@
 /** The container of a running task, and the agent that has it: where `task exec` and `task attach` go. */
+
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type ReachedAgent, reachAgent } from '../../client/agent-place.js';
 import { taskStateWord } from '../../views/facts/task.js';
 import { containerOf } from '../../views/facts/task-detail.js';
@@ -40,14 +42,14 @@ export async function findContainer({ framework, reference }: TaskReference, ses
   if (isOver(task) || containerId === undefined)
     throw new MesoError('REFUSED', `${sanitize(taskId)} does not run: it is ${taskStateWord(task.state)}`, {
       details: { task: taskId, state: task.state },
-      suggestions: [`mesoctl task show ${sanitize(taskId)}`],
+      suggestions: [sh`mesoctl task show ${taskId}`],
     });
   const agent = await findAgentOf(match, session);
   const hostname = sanitize(agent?.hostname ?? task.agent_id?.value ?? 'an unknown agent');
   if (agent?.ip === undefined || agent.port === undefined || agent.state === 'UNREACHABLE')
     throw new MesoError('AGENT_UNREACHABLE', `${sanitize(taskId)} is on ${hostname}, which cannot be reached`, {
       details: { task: taskId, agent: task.agent_id?.value },
-      suggestions: [`mesoctl agent show ${hostname}`],
+      suggestions: [sh`mesoctl agent show ${hostname}`],
     });
   const hasTerminal = match.task_detail?.container?.tty_info !== undefined;
   const place = { agentId: agent.agent_id.value, host: agent.ip, port: agent.port };
@@ -63,6 +65,6 @@ export function tooOldError(error: unknown, hostname: string): MesoError | undef
   return new MesoError('REFUSED', `the agent on ${hostname} is too old for this: it must be upgraded first`, {
     cause: error,
     details: error.details,
-    suggestions: [`mesoctl agent show ${hostname}`],
+    suggestions: [sh`mesoctl agent show ${hostname}`],
   });
 }

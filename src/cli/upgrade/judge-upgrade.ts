@@ -3,7 +3,9 @@
  *
  * No agent is to be newer than a master: so masters go first, one at a time and the leader last, and on the way back agents do.
  */
+
 import { compareVersions, isBuildOf } from '../../base/release.js';
+import { sh } from '../../base/text/shell-word.js';
 import { leaderOf, majorityOf, votersOf } from '../../views/facts/member-rows.js';
 import {
   type AgentGroup,
@@ -109,7 +111,7 @@ function decideOne(machine: Machine, next: Step | undefined, cluster: ClusterRel
   const leads = machine.kind === 'master' && leaderOf(cluster.masters)?.name === name;
   const first = next.names.join(', ');
   const message = leads
-    ? `${name} leads: upgrade ${first} first, or mesoctl master transfer ${next.names[0]}`
+    ? `${name} leads: upgrade ${first} first, or ${sh`mesoctl master transfer ${next.names[0]}`}`
     : `masters go first: ${first}`;
   return { ...wait('NOT_ITS_TURN', message), next };
 }

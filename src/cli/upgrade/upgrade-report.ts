@@ -1,6 +1,8 @@
 /** What `upgrade check` prints, for people and for programs. Pure. */
+
 import { compareVersions } from '../../base/release.js';
 import { formatCount } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { stateText } from '../../views/facts/member-columns.js';
 import type { MemberRow } from '../../views/facts/member-rows.js';
 import { sanitize } from '../../views/text/width.js';
@@ -94,12 +96,12 @@ function stepText(step: Step): string {
 function adviceOf(step: Step, target: string | undefined): readonly string[] {
   if (step.kind === 'agents') {
     const filter = `!version${target?.includes('+') ? '==' : '='}${target}`;
-    return target === undefined ? [] : [`which: mesoctl agent list --filter '${filter}'`];
+    return target === undefined ? [] : [`which: ${sh`mesoctl agent list --filter ${filter}`}`];
   }
   if (step.pauses) return ['the cluster pauses while it is away: tasks run on, nothing can be launched or changed'];
   return step.transferTo === undefined
     ? []
-    : [`it leads; to spare an election, first: mesoctl master transfer ${step.transferTo}`];
+    : [`it leads; to spare an election, first: ${sh`mesoctl master transfer ${step.transferTo}`}`];
 }
 
 function backLine(who: string, { to, isOpen, reason }: WayBack): string {

@@ -1,6 +1,8 @@
 /** What `mesoctl why` was asked, checked: a subject, or a task of some size. Pure. */
+
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
@@ -39,7 +41,7 @@ export function subjectOf({ kind, id }: WhyArgs): { readonly kind: WhyKind; read
   if (kind === undefined) return undefined;
   if (id === undefined)
     throw new MesoError('BAD_INPUT', `which ${kind}: its id or name is missing`, {
-      suggestions: [`mesoctl ${kind} list`],
+      suggestions: [sh`mesoctl ${kind} list`],
     });
   return { kind: kind as WhyKind, reference: id };
 }

@@ -1,5 +1,7 @@
 /** `why task`: a task is not waiting for offers, it was launched. Where it is and since when, or how it ended, and what to do. Pure. */
+
 import { formatAgeOf } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { findCulprit } from '../../client/task-end.js';
 import { isBadEnd } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
@@ -67,17 +69,17 @@ interface Step {
 function firstStep(match: TaskMatch): Step {
   const { task, agent } = match;
   const id = task.task_id.value;
-  const logs = [`mesoctl task logs ${id} --tail 50`];
+  const logs = [sh`mesoctl task logs ${id} --tail 50`];
   const host = agent?.hostname ?? agent?.agent_id.value;
-  const onAgent = host === undefined ? ['mesoctl agent list'] : [`mesoctl agent show ${host}`];
+  const onAgent = host === undefined ? ['mesoctl agent list'] : [sh`mesoctl agent show ${host}`];
   if (task.state === 'TASK_FINISHED') return { text: 'Nothing: it ended well.', commands: logs };
   if (task.state === 'TASK_KILLED' && isBadEnd(task))
     return { text: 'See in its log why it was not healthy.', commands: logs };
   const culprit = task.state === 'TASK_KILLED' ? findCulprit(task) : undefined;
   if (culprit !== undefined)
-    return { text: `See how ${culprit} ended: it took its group along.`, commands: [`mesoctl why task ${culprit}`] };
+    return { text: `See how ${culprit} ended: it took its group along.`, commands: [sh`mesoctl why task ${culprit}`] };
   if (task.state === 'TASK_KILLED')
-    return { text: 'Nothing: somebody killed it.', commands: [`mesoctl task show ${id}`] };
+    return { text: 'Nothing: somebody killed it.', commands: [sh`mesoctl task show ${id}`] };
   if (isTerminal(task.state)) return afterEnd(task, logs, onAgent);
   if (task.place === 'UNREACHABLE')
     return { text: `${startAgent(host)}: the task comes back with it, or how it ended.`, commands: onAgent };
@@ -86,9 +88,9 @@ function firstStep(match: TaskMatch): Step {
   if (task.state === 'TASK_RUNNING')
     return task.healthy === false
       ? { text: 'See in its log why it is not healthy.', commands: logs }
-      : { text: 'Nothing: it runs.', commands: [`mesoctl task logs -f ${id}`] };
+      : { text: 'Nothing: it runs.', commands: [sh`mesoctl task logs -f ${id}`] };
   if (task.state === 'TASK_KILLING')
-    return { text: 'Wait: it has its grace period to end.', commands: [`mesoctl task show ${id}`] };
+    return { text: 'Wait: it has its grace period to end.', commands: [sh`mesoctl task show ${id}`] };
   if (neverBegan(task)) return { text: 'Wait; after a minute, look at its agent.', commands: onAgent };
   return { text: 'Wait; after a minute, look at the log and at its agent.', commands: [...logs, ...onAgent] };
 }
@@ -108,7 +110,7 @@ function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onA
       commands: onAgent,
     };
   if (state === 'TASK_ERROR')
-    return { text: 'Mend what it was launched with.', commands: [`mesoctl task show ${task_id.value}`] };
+    return { text: 'Mend what it was launched with.', commands: [sh`mesoctl task show ${task_id.value}`] };
   if (reason === 'REASON_CONTAINER_LAUNCH_FAILED')
     return { text: 'Mend what the message says: it never began, so there is no log.', commands: onAgent };
   if (reason === 'REASON_EXECUTOR_TERMINATED')

@@ -2,12 +2,14 @@
  * From what users gave to the settings of a daemon. Throws BAD_INPUT with what to do; returns
  * warnings for what is legal and probably not meant.
  */
+
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import { formatDuration } from '../../base/text/duration.js';
+import { sh } from '../../base/text/shell-word.js';
 import { AUTO_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime/isolators/names.js';
 import { parseWrittenJsonText } from '../../wire/json.js';
 import type { AgentConfig } from './agent-config.js';
@@ -95,7 +97,7 @@ export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfi
   const { masters } = values;
   if (masters === undefined)
     throw new MesoError('BAD_INPUT', 'which masters is this agent to join?', {
-      suggestions: [`mesoctl agent join ${hostname()}:5050`],
+      suggestions: [sh`mesoctl agent join ${hostname()}:5050`],
     });
   checkCapabilities(values);
   checkLending(values);

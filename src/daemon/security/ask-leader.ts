@@ -4,8 +4,10 @@
  *
  * Invariant: connecting to a master, its answer and the rest of that have `STEP_MS` each; `signal` counts until the answer begins.
  */
+
 import { MesoError, type MesoErrorCode, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
 import { ConnectionFailure, readBody, sendRequest } from '../../client/http-request.js';
 import { type Address, formatAddress, parseAddress, parseLocation } from '../../net/address.js';
 import { speaksNoTls, type Trust, UntrustedServer } from '../../net/trust.js';
@@ -85,7 +87,7 @@ function readAnswer(status: number, text: string, request: JoinRequest): JoinAns
 }
 
 function waysToJoin({ kind }: JoinRequest): string[] {
-  return kind === undefined ? [] : [`on a master: mesoctl token create --join ${kind.toLowerCase()}`];
+  return kind === undefined ? [] : [`on a master: ${sh`mesoctl token create --join ${kind.toLowerCase()}`}`];
 }
 
 /** undefined: somebody else may answer, or the same one later. */

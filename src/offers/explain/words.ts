@@ -1,5 +1,7 @@
 /** Reasons as sentences, and the one thing to do first about each, as somebody reads them who was just woken. Pure. */
+
 import { formatCounted, formatShare, formatSpan, shortId } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
@@ -124,7 +126,7 @@ const AWAY: Readonly<Record<string, string>> = {
 /** What to do about it, a sentence; commands that can be pasted. */
 export function firstStepOf(told: Told, question: Question): { readonly text: string; readonly commands: string[] } {
   const { detail, best, who } = told;
-  const onAgent = [`mesoctl agent show ${best}`];
+  const onAgent = [sh`mesoctl agent show ${best}`];
   switch (detail.code) {
     case 'NO_AGENTS':
       return step('Start an agent on a machine that can reach the masters.', 'mesoctl agent join HOST:5050');
@@ -160,7 +162,7 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
         ? step(`Reactivate ${best} if that work is over (REACTIVATE_AGENT).`, ...onAgent)
         : step(
             `Wait until the tasks of ${best} have ended and their frameworks know: then it can be reactivated.`,
-            `mesoctl task list --filter host==${best}`,
+            sh`mesoctl task list --filter host==${best}`,
           );
     case 'MAINTENANCE':
       // No command shows it: the agent of a machine that is down is not known any more.
@@ -196,7 +198,7 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
     case 'IN_USE':
       return step(
         `Wait for tasks to end, or free ${lackText(detail.shortages)} on ${best}.`,
-        `mesoctl task list --filter host==${best}`,
+        sh`mesoctl task list --filter host==${best}`,
       );
     case 'OFFERED':
       return offeredStep(told);
@@ -235,7 +237,7 @@ function absentStep({ detail, who, frameworkId }: Told): { readonly text: string
 
 /** By the end of its id: names may hold blanks. */
 function showFramework(frameworkId: string | undefined): string {
-  return frameworkId === undefined ? 'mesoctl framework list' : `mesoctl framework show ${shortId(frameworkId)}`;
+  return frameworkId === undefined ? 'mesoctl framework list' : sh`mesoctl framework show ${shortId(frameworkId)}`;
 }
 
 function step(text: string, ...commands: string[]): { readonly text: string; readonly commands: string[] } {
@@ -307,7 +309,7 @@ function offeredSentence(told: Told, agents: string, is: string): string {
 function offeredStep(told: Told): { readonly text: string; readonly commands: string[] } {
   const { detail, best } = told;
   const [holder] = detail.holders ?? [];
-  const command = `mesoctl offer list --filter host==${best}`;
+  const command = sh`mesoctl offer list --filter host==${best}`;
   if (detail.isOwn === true)
     return step(`${subjectOf(told.who)} has to accept or decline the offer it holds.`, command);
   const name = holder === undefined ? 'the holder' : holderName(holder);

@@ -2,6 +2,7 @@
  * What a master has because its cluster is secured: its keys, accounts, who lets nodes join, and whose agent is whose. Made before the master
  * listens; undefined in an open cluster, where nothing of this costs anything.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { hostname } from 'node:os';
@@ -9,6 +10,7 @@ import type { Clock } from '../../../base/clock.js';
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { RaftSecurity } from '../../../raft/node/settings.js';
 import { pinOf, publicKeyOf } from '../../../security/certificates/certificate.js';
 import { isCertificateName } from '../../../security/certificates/names.js';
@@ -71,7 +73,7 @@ export class SecuredMaster {
         registry.addMember(name, address).then(
           () => logger.info({ name, address }, 'another master has joined'),
           (error: unknown) => {
-            const remedy = `mesoctl master add ${name}=${address}`;
+            const remedy = sh`mesoctl master add ${name}=${address}`;
             logger.warn({ name, address, error: messageOf(error), remedy }, 'a master that joined is no member yet');
           },
         );

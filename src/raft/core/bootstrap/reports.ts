@@ -1,4 +1,5 @@
 /** What a directory tells people while it is no member yet, and of `--peers` that do not count any more. Pure. */
+import { sh } from '../../../base/text/shell-word.js';
 import type { Member } from '../configuration.js';
 import { type KnownPeers, peersDigest } from './peers.js';
 import type { GiveUpCode, Peer } from './protocol.js';
@@ -88,9 +89,9 @@ export function suggestionFor(code: GiveUpCode, { name, address }: Member): stri
     case 'name-in-use':
       return 'choose another --name, or stop the other one first';
     case 'not-expected':
-      return `mesoctl master add ${name}=${address}, and start this master again while that waits`;
+      return `${sh`mesoctl master add ${name}=${address}`}, and start this master again while that waits`;
     case 'removed':
-      return `to bring it back: 'mesoctl master add ${name}=${address}', then start it with --join and a new --work-dir`;
+      return `to bring it back: '${sh`mesoctl master add ${name}=${address}`}', then start it with --join and a new --work-dir`;
     default:
       return 'start it with the --peers or --join of its own cluster, or with a new --work-dir';
   }

@@ -1,7 +1,7 @@
 /** The plain commands that show what a screen shows: the screen teaches them. Pure. */
 
 import { shortId } from '../../../base/text/format.js';
-import { shellWord } from '../../../base/text/shell-word.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { TableName } from '../../facts/rows.js';
 
 /** Singular, as the command line names things. */
@@ -19,17 +19,17 @@ export function taskIdOf(key: string): string {
 }
 
 export function listCommand(table: TableName): string {
-  return `mesoctl ${NOUNS[table]} list`;
+  return sh`mesoctl ${NOUNS[table]} list`;
 }
 
 /** Offers and roles have no page of their own on the command line: their list. */
 export function showCommand(table: TableName, key: string): string {
   switch (table) {
     case 'tasks':
-      return `mesoctl task show ${shellWord(taskIdOf(key))}`;
+      return sh`mesoctl task show ${taskIdOf(key)}`;
     case 'agents':
     case 'frameworks':
-      return `mesoctl ${NOUNS[table]} show ${shellWord(shortId(key))}`;
+      return sh`mesoctl ${NOUNS[table]} show ${shortId(key)}`;
     case 'offers':
     case 'roles':
       return listCommand(table);
@@ -39,5 +39,5 @@ export function showCommand(table: TableName, key: string): string {
 }
 
 export function logCommand(key: string, file: 'stdout' | 'stderr'): string {
-  return `mesoctl task logs -f${file === 'stderr' ? ' --stderr' : ''} ${shellWord(taskIdOf(key))}`;
+  return sh`mesoctl task logs ${file === 'stderr' ? ['-f', '--stderr'] : ['-f']} ${taskIdOf(key)}`;
 }

@@ -2,7 +2,9 @@
  * One app or job opened: facts, and below them its instances or runs, each of which leads to its task. The last picture stays when the thing
  * is no more. What the two have of their own is in `app-screen.ts` and `job-screen.ts`.
  */
+
 import { formatCount } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
 import type { AnyRow } from '../../model/table.js';
 import { sanitize } from '../../text/width.js';
@@ -142,7 +144,7 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
   }
 
   command(): string {
-    return this.found === undefined ? `mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, this.found.row);
+    return this.found === undefined ? sh`mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, this.found.row);
   }
 
   help(): readonly KeyHint[] {

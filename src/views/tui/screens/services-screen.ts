@@ -1,5 +1,7 @@
 /** All apps, or all jobs: the two pages of the eighth screen. Below the rows stands in full what the selected one has to say. */
+
 import { formatCount } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
 import { rankOf } from '../../facts/health.js';
 import type { Severity } from '../../facts/rows.js';
@@ -93,7 +95,7 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
 
   command(): string {
     const { selected } = this.list;
-    return selected === undefined ? `mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, selected.row);
+    return selected === undefined ? sh`mesoctl ${this.kind.noun} list` : showCommandOf(this.kind, selected.row);
   }
 
   help(): readonly KeyHint[] {

@@ -1,10 +1,12 @@
 /** What a cluster without agents is told. */
+import { sh } from '../../../base/text/shell-word.js';
 import { Say } from './say.js';
 
 export function NoAgents() {
   return (
     <Say title="No agents have joined">
-      Tasks need one. On a machine that shall run them: <code className="copy">mesoctl agent join {location.host}</code>
+      Tasks need one. On a machine that shall run them:{' '}
+      <code className="copy">{sh`mesoctl agent join ${location.host}`}</code>
     </Say>
   );
 }

@@ -1,5 +1,7 @@
 /** Who leads, and who votes: handed over, added, removed. What takes long says so; the leader judges each change. */
+
 import { useState } from 'react';
+import { sh } from '../../../../base/text/shell-word.js';
 import { ask } from '../../live/hooks.js';
 import { AskingButton } from '../../parts/asking-button.js';
 import { Question } from '../../parts/question.js';
@@ -106,9 +108,7 @@ export function AddMaster({ cluster, contact }: AddMasterProps) {
       </div>
       <p>
         Then start it on its machine; the leader waits a minute for it:{' '}
-        <code className="copy">
-          mesoctl master start --name {name.trim() || 'NAME'} --join {contact}
-        </code>
+        <code className="copy">{sh`mesoctl master start --name ${name.trim() || 'NAME'} --join ${contact}`}</code>
       </p>
     </AskingButton>
   );
