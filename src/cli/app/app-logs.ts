@@ -15,7 +15,7 @@ import { openOutput } from '../task/output.js';
 import { type LogName, type LogTarget, logNamesOf, readLogs } from '../task/task-logs.js';
 import { findAppAndInstance, nameOfApp } from './app-name.js';
 import { AppWatch } from './app-watch.js';
-import { failedSince, type LogTask, labelWidthOf, logTasksOf } from './log-tasks.js';
+import { failedSince, type LogTask, labelWidthOf, lastEndedTasks, logTasksOf } from './log-tasks.js';
 import { refuseUnknownContainer } from './pod-containers.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
@@ -71,9 +71,14 @@ class AppLogs {
   async print(report: AppReport): Promise<void> {
     const tasks = this.#chosen(logTasksOf(report, this.#instance));
     const { lastFailure } = report;
-    if (tasks.length === 0 && lastFailure !== undefined && this.#instance === undefined) {
-      this.#out.say(`${nameOfApp(report.id)} does not run: this is what its last task wrote`);
-      tasks.push({ taskId: this.#besideOf(lastFailure.taskId), label: '' });
+    if (tasks.length === 0) {
+      const ended = this.#chosen(lastEndedTasks(report, this.#instance));
+      // An older scheduler reports the last failure only.
+      if (ended.length === 0 && lastFailure !== undefined && this.#instance === undefined)
+        ended.push({ taskId: this.#besideOf(lastFailure.taskId), label: '' });
+      const subject = [nameOfApp(report.id), this.#instance].filter(Boolean).join('/');
+      if (ended.length > 0) this.#out.say(`${subject} does not run: this is what its last task wrote`);
+      tasks.push(...ended);
     }
     if (tasks.length === 0)
       throw new MesoError('NOT_FOUND', this.#missing(report), {
@@ -135,7 +140,8 @@ class AppLogs {
     const lines = new LabelledLines(label, labelWidth ?? 0, this.#out.write);
     const write: LogTarget['write'] =
       labelWidth === undefined ? this.#out.write : (name, data) => lines.write(name, data);
-    await readLogs(options, this.#session.cluster, { ...this.#out, write });
+    const { cluster, services } = this.#session;
+    await readLogs(options, { ...cluster, services }, { ...this.#out, write });
     await lines.flush();
   }
 }

@@ -31,6 +31,21 @@ export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, mea
   });
 }
 
+/** The tasks of the instance that ended last, among those that `meant` matches. */
+export function lastEndedTasks(
+  { endedTasks = [] }: Pick<AppReport, 'endedTasks'>,
+  meant: string | undefined,
+): LogTask[] {
+  const named = endedTasks.flatMap(({ taskId }) => {
+    const name = parseTaskId(taskId);
+    return name === undefined ? [] : ifMeant(name.instanceId, taskId, meant).map((task) => ({ ...name, task }));
+  });
+  const [last] = named;
+  return named
+    .filter(({ incarnation, instanceId }) => instanceId === last?.instanceId && incarnation === last.incarnation)
+    .map(({ task }) => task);
+}
+
 /** A task that fails at once comes and goes between two looks, and its log is the one that people want. */
 export function failedSince(
   before: Pick<AppReport, 'lastFailure'>,

@@ -8,6 +8,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
 import { sentence } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
+import { explainLaunch } from '../task/explain-launch.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
@@ -109,11 +110,12 @@ function explainReady(report: AppReport): WhyAnswer {
   const { id, instances = [], problem, ready, rollout, wanted } = report;
   const name = nameOfApp(id);
   if (instances.some(isUnready)) return explainUnready(report);
+  const launch = explainLaunch(report);
   const change = rollout === undefined ? '' : ` ${sentence(rolloutText(rollout))}`;
-  const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${lastFailureText(report)}`;
+  const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;
   if (problem?.code === 'restarted') return toAnswer(summary, READ_LOG, sh`mesoctl app logs ${name}`);
   if (problem !== undefined) return toAnswer(summary, 'Check its last deployment.', sh`mesoctl app show ${name}`);
-  return toAnswer(summary, report.state === 'deploying' ? 'Wait.' : 'Nothing.');
+  return toAnswer(summary, report.state === 'deploying' ? launch.firstStep : 'Nothing.');
 }
 
 function explainUnready(report: AppReport): WhyAnswer {
@@ -129,8 +131,9 @@ function explainUnready(report: AppReport): WhyAnswer {
     );
   const bad = instances.find(isUnready);
   if (bad === undefined) {
-    const summary = `${name} starts: ${ready} of ${wanted} ready.${lastFailureText(report)}`;
-    return toAnswer(summary, 'Wait.', sh`mesoctl app show ${name}`);
+    const { firstStep, text } = explainLaunch(report);
+    const summary = `${name} starts: ${ready} of ${wanted} ready.${text || lastFailureText(report)}`;
+    return toAnswer(summary, firstStep, sh`mesoctl app show ${name}`);
   }
   const cause = bad.health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;

@@ -91,17 +91,21 @@ export function showJobLogs(target: string, flags: AppLogFlags): Promise<number>
   const { job, run: wanted } = splitTarget(target);
   return withServices(flags, async (session) => {
     const report = await jobOf(job, session);
-    const run = wanted === undefined ? lastPlaced(report) : findRun(report, wanted);
+    const reference = lastTaskOf(report, wanted === undefined ? undefined : findRun(report, wanted));
     const { follow, tail } = flags;
     return showLogs(
-      { reference: run.taskId, framework: undefined, names: logNamesOf(flags), follow, tail },
-      session.cluster,
+      { reference, framework: undefined, names: logNamesOf(flags), follow, tail },
+      { ...session.cluster, services: session.services },
     );
   });
 }
 
-function lastPlaced({ runs, spec }: JobReport): Run {
-  const run = runs.find(({ place }) => place !== undefined);
-  if (run !== undefined) return run;
-  throw new MesoError('NOT_FOUND', `${spec.id} has not run yet`, { suggestions: [sh`mesoctl job show ${spec.id}`] });
+/** The newest task that was sent to an agent. While a run waits for a retry, that is the task of its previous attempt. */
+function lastTaskOf({ runs, spec }: JobReport, wanted: Run | undefined): string {
+  for (const { earlierTasks = [], place, taskId } of wanted === undefined ? runs : [wanted]) {
+    const launched = place === undefined ? earlierTasks[0]?.taskId : taskId;
+    if (launched !== undefined) return launched;
+  }
+  const message = wanted === undefined ? `${spec.id} has not run yet` : `${wanted.id} has no logs: it has not started`;
+  throw new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl job show ${spec.id}`] });
 }

@@ -14,6 +14,7 @@ import {
 } from '../cluster/find-one.js';
 import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { findTask } from '../task/find-task.js';
 import { type WhyAnswer, type WhySubject, whyRecord, whyText } from './why-answer.js';
 import {
   nothingAsked,
@@ -75,7 +76,7 @@ export interface Asked {
 
 /** Rejects with NOT_FOUND or AMBIGUOUS for what is not there, or not only once. */
 export async function askWhy(
-  { client, nowMs }: Pick<Session<WhyClient>, 'client' | 'nowMs'>,
+  { access, client, nowMs }: Pick<Session<WhyClient>, 'access' | 'client' | 'nowMs'>,
   { subject, question, flags, signal }: Asked,
 ): Promise<Told> {
   const idOf = async (kind: WhyKind, reference: string | undefined) => {
@@ -84,7 +85,7 @@ export async function askWhy(
   };
   const frameworkId = await idOf('framework', flags.framework);
   if (subject?.kind === 'task') {
-    const match = await findOne(client, TASK_REFERENCE, subject.reference, { signal, frameworkId });
+    const match = await findTask({ access, client }, subject.reference, { signal, frameworkId });
     const { task } = match;
     if (task === undefined) throw new MesoError('PROTOCOL', 'the master found a task and did not say which');
     const told = { kind: 'task', id: task.task_id.value, state: task.state } as const;

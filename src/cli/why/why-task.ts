@@ -6,6 +6,7 @@ import { findCulprit } from '../../client/task-end.js';
 import { isBadEnd } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
 import { neverBegan, statusesOf, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
+import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { WhyAnswer } from './why-answer.js';
@@ -91,6 +92,8 @@ function firstStep(match: TaskMatch): Step {
       : { text: 'Nothing: it runs.', commands: [sh`mesoctl task logs -f ${id}`] };
   if (task.state === 'TASK_KILLING')
     return { text: 'Wait: it has its grace period to end.', commands: [sh`mesoctl task show ${id}`] };
+  if (task.state === 'TASK_STARTING' && isDownloadMessage(task.message))
+    return { text: 'Wait: its agent is still downloading.', commands: [sh`mesoctl task show ${id}`] };
   if (neverBegan(task)) return { text: 'Wait; after a minute, look at its agent.', commands: onAgent };
   return { text: 'Wait; after a minute, look at the log and at its agent.', commands: [...logs, ...onAgent] };
 }
