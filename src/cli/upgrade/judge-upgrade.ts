@@ -111,7 +111,7 @@ function decideOne(machine: Machine, next: Step | undefined, cluster: ClusterRel
   const leads = machine.kind === 'master' && leaderOf(cluster.masters)?.name === name;
   const first = next.names.join(', ');
   const message = leads
-    ? `${name} leads: upgrade ${first} first, or ${sh`mesoctl master transfer ${next.names[0]}`}`
+    ? `${name} leads: upgrade ${first} first, or ${sh`mesoctl master transfer ${next.names.slice(0, 1)}`}`
     : `masters go first: ${first}`;
   return { ...wait('NOT_ITS_TURN', message), next };
 }
