@@ -2,8 +2,10 @@
  * The files of a task on its agent, while it runs and after, as long as its sandbox is there; and why they cannot be had. What people read of
  * it names what they asked for: logs, or files.
  */
+
 import { MesoError } from '../../base/error.js';
 import { formatAgeOf } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { openAgent } from '../../client/agent-place.js';
 import { findAgentAddress, RoamingAgent } from '../../client/roaming-agent.js';
 import { causeOf } from '../../views/facts/health.js';
@@ -57,7 +59,7 @@ export async function openSandbox(
       'NOT_FOUND',
       `${task?.task_id.value ?? 'the task'} was never on an agent: it has no ${subject}`,
       {
-        suggestions: [`mesoctl task show ${task?.task_id.value ?? ''}`],
+        suggestions: [sh`mesoctl task show ${task?.task_id.value ?? ''}`],
       },
     );
   const agent = await findAgentOf(found, session);
@@ -93,7 +95,7 @@ export function unreadableError(
     const host = match.agent?.hostname ?? 'its agent';
     return new MesoError('NOT_FOUND', `${id} has no sandbox on ${host}: it never started there, or it was cleaned up`, {
       details: error.details,
-      suggestions: [`mesoctl task show ${id}`],
+      suggestions: [sh`mesoctl task show ${id}`],
     });
   }
   // One that is starting answers 503.
@@ -116,7 +118,7 @@ function unreachableError(
   return new MesoError('AGENT_UNREACHABLE', sanitize(`${subject} of ${id} are on ${host}, ${state}.${last}`), {
     ...(cause === undefined ? {} : { cause }),
     details: { task: id, agent: agent?.agent_id.value ?? task?.agent_id?.value, reason: cause?.message },
-    suggestions: [`mesoctl agent show ${host}`],
+    suggestions: [sh`mesoctl agent show ${host}`],
   });
 }
 

@@ -2,6 +2,7 @@
  * `task logs`: stdout and stderr of a task from its agent, while it runs and after, as long as the sandbox is there. stdout
  * carries the bytes of the log and nothing else.
  */
+import { sh } from '../../base/text/shell-word.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
 import { causeOf, isBadEnd } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
@@ -102,7 +103,7 @@ async function hintAtOther({ names, sandbox, session }: LogJob, source: FileSour
   const files = await source.list();
   const other = name === 'stdout' ? 'stderr' : 'stdout';
   if (sizeOf(files, name) > 0 || sizeOf(files, other) === 0) return;
-  session.console.hint(`Nothing on ${name}. Try: mesoctl task logs ${sandbox.task.task_id.value} --${other}`);
+  session.console.hint(`Nothing on ${name}. Try: ${sh`mesoctl task logs ${sandbox.task.task_id.value} --${other}`}`);
 }
 
 async function copyAll({ write, say, interrupt }: LogJob, source: FileSource, name: LogName): Promise<void> {
