@@ -62,6 +62,8 @@ export interface Instance {
   readonly notBefore?: number | undefined;
   /** It waits in place of a task that was lost through no fault of its own: it goes first. */
   readonly isReplacement?: boolean | undefined;
+  /** True while it stops because it is no longer wanted. The replacement of any other stopping instance waits for the task to end. */
+  readonly isRetired?: boolean | undefined;
   readonly place?: Place | undefined;
   /** Of a pod: all its tasks as one. */
   readonly task?: TaskFacts | undefined;

@@ -10,6 +10,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { type Census, countLive, type Standing, type Standings } from './census.js';
 import type { App, Instance, Rollout } from './model.js';
+import { stopBeforeStart } from './stop-before-start.js';
 import { byAge, chooseVictims, firstOf } from './victims.js';
 
 export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
@@ -28,7 +29,7 @@ export interface AppFacts {
 /** `most`: launches and ends at most, each; asked again it says the next ones. */
 export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.POSITIVE_INFINITY): Decision {
   if (app.isDeleting) return endAll(census, 'deleted', most);
-  const { launch, end } = decide(app, rollout, census, most);
+  const { launch, end } = stopBeforeStart(app, census, decide(app, rollout, census, most));
   let left = most;
   const within = launch.map(({ version, count }) => {
     const now = Math.min(left, count);

@@ -40,7 +40,7 @@ function lookAt(context: Context, appId: string): number {
   const { launch, end } = reconcileApp(book, MOST_AT_ONCE);
   for (const { instance, why } of end) {
     if (instance.phase === 'waiting') forget(context, book, instance, 'Killed');
-    else stop(context, book, instance, why === 'deleted' ? 0 : drainMsOf(book));
+    else stop(context, book, { ...instance, isRetired: true }, why === 'deleted' ? 0 : drainMsOf(book));
   }
   const added = isResident ? addResidents(context, book, launch) : addAll(context, book, launch);
   if (book.app.isDeleting && book.instances.size === 0) removeApp(context, appId);

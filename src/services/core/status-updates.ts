@@ -5,6 +5,7 @@
  * given up on purpose.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
+import { isSingleInstance } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
 import type { Context } from './context.js';
@@ -83,7 +84,7 @@ function handleLife(
   const task = factsOf(status, before, context.now.unixMs);
   const after = { ...before, task };
   if (before.phase === 'stopping') {
-    if (meaning === 'unreachable') forget(context, book, after, 'Unreachable');
+    if (meaning === 'unreachable') loseStopping(context, book, after, status);
     else put(context, book, after);
   } else if (meaning === 'unreachable') becomeUnreachable(context, book, after, status);
   else if (meaning === 'coming') handleComing(context, book, after);
@@ -179,6 +180,16 @@ function judgeContainers(context: Context, book: AppBook, id: string, speaker: s
 }
 
 /* ---------------------------------------------------------------- unreachable */
+
+/** A single-instance app must not start again while this task may still run, so it keeps the instance and repeats the KILL. */
+function loseStopping(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+  if (!isSingleInstance(book.app.spec) || book.app.isDeleting) {
+    forget(context, book, instance, 'Unreachable');
+    return;
+  }
+  orderKills(context, book, instance);
+  becomeUnreachable(context, book, { ...instance, isRetired: undefined }, status);
+}
 
 function becomeUnreachable(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   if (instance.phase === 'unreachable' || instance.phase === 'replaced') {

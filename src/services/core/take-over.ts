@@ -105,6 +105,7 @@ function loadInstance(context: Context, stored: Instance): void {
     ends,
     notBefore,
     isReplacement,
+    isRetired: stored.isRetired,
     health: isReady ? (book.appOf(version)?.spec.healthChecks ?? []).map(() => GOOD) : [],
     isHealthy: isReady || undefined,
     isReady,

@@ -1,0 +1,35 @@
+/**
+ * Holds back launches that would run next to the task that they replace. The reconciler passes each decision through here.
+ *
+ * Invariants: a task that is killed in order to be replaced ends before its replacement starts. A single-instance app launches a task only when
+ * its previous task has ended, was given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
+ */
+import { isSingleInstance } from '../spec/app-traits.js';
+import { type Census, countLive } from './census.js';
+import type { App } from './model.js';
+import type { Decision } from './reconcile-app.js';
+
+export function stopBeforeStart(app: App, census: Census, decision: Decision): Decision {
+  if (isSingleInstance(app.spec)) return limitToOneTask(app, census, decision);
+  const launch = decision.launch.map(({ version, count }) => {
+    let restarting = 0;
+    for (const { isRetired } of census.of(version).stopping.values()) if (isRetired !== true) restarting++;
+    return { version, count: count - restarting };
+  });
+  return { ...decision, launch: launch.filter(({ count }) => count > 0) };
+}
+
+function limitToOneTask({ lastConfigChangeAt }: App, census: Census, decision: Decision): Decision {
+  // An unreachable task cannot be stopped, only forgotten, and it may still be running.
+  const end = decision.end.filter(({ instance }) => instance.phase !== 'unreachable');
+  let tasks = 0;
+  for (const version of census.versions()) {
+    const standings = census.of(version);
+    tasks += countLive(standings) + standings.leaving.size + standings.stopping.size;
+    if (version === lastConfigChangeAt || !decision.launch.some((it) => it.version === lastConfigChangeAt)) continue;
+    // Other apps stop such a task when its replacement is ready. Here the update would wait until the maintenance begins.
+    for (const instance of standings.leaving.values()) end.push({ instance, why: 'maintenance' });
+  }
+  const launch = tasks > 0 ? [] : decision.launch.slice(0, 1).map(({ version }) => ({ version, count: 1 }));
+  return { launch, end };
+}
