@@ -7,6 +7,7 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSingleInstance } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
+import { agentCheckIndexOf } from './check-targets.js';
 import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
 import type { Context } from './context.js';
 import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
@@ -15,7 +16,7 @@ import { storeApp } from './history.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
 import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
-import { beginProbes, endProbes, isOurs } from './probes.js';
+import { beginProbes, endProbes } from './probes.js';
 import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
 import { tell, tellStatus } from './tell.js';
 
@@ -107,7 +108,9 @@ function handleRunning(
   const isNew = before.phase !== 'running' || before.task === undefined;
   const running = isNew ? becomeRunning(context, book, before, after) : put(context, book, after);
   const spec = book.appOf(running.version)?.spec;
-  const check = spec?.healthChecks.findIndex((how) => !isOurs(how)) ?? -1;
+  // A probe of the task's own address can begin only when an update has reported that address.
+  if (!isNew && before.task?.addresses.length !== after.task?.addresses.length) beginProbes(context, book, running);
+  const check = spec === undefined ? -1 : agentCheckIndexOf(spec, running.place);
   if (spec !== undefined && check !== -1 && status.healthy !== undefined)
     handleHealth(context, book, running, spec, { check, isGood: status.healthy, cause: status.message });
   else judge(context, book, running);
