@@ -60,6 +60,7 @@ export class FakeServices implements Services {
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lastFailureOf: (id) => this.failures.get(id),
+      endedTasksOf: () => [],
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
       unusedOffersOf: () => [],
