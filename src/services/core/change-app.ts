@@ -6,6 +6,7 @@ import type { Context } from './context.js';
 import { putApp, storeApp } from './history.js';
 import type { App, ChangeNote, DeploymentAction, Rollout } from './model.js';
 import { beginProbes } from './probes.js';
+import { lastHealthyOf } from './releases.js';
 import { setRollout } from './rollouts.js';
 
 export interface AppOutcome {
@@ -47,7 +48,7 @@ function deleteApp(context: Context, book: AppBook): AppOutcome {
 
 function createApp(context: Context, { appId, version, by, deploymentId }: WantedApp, spec: AppSpec): AppOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
-  const book = putApp(context, app);
+  const book = putApp(context, { ...app, isUnproven: true });
   setRollout(context, book, {
     appId,
     deploymentId,
@@ -64,12 +65,14 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   const { app: before, rollout: unfinished } = book;
   const configuration = wanted.restarts ? version : configurationOf(book, spec, version);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
+  const healthy = lastHealthyOf([before, ...book.older])?.lastConfigChangeAt;
   const after: App = {
     spec,
     version,
     lastScalingAt: isScaled ? version : before.lastScalingAt,
     lastConfigChangeAt: configuration,
     isDeleting: false,
+    isUnproven: configuration !== healthy,
     by,
   };
   putApp(context, after);

@@ -2,6 +2,7 @@
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import type { App } from './model.js';
+import { lastHealthyOf } from './releases.js';
 
 export const MAX_OLDER = 50;
 
@@ -17,6 +18,17 @@ export function putApp(context: Context, app: App): AppBook {
   return books.setApp(app);
 }
 
+/** Records that the current configuration has been healthy, in every version that has it. */
+export function markHealthy(context: Context, book: AppBook): void {
+  const { lastConfigChangeAt, spec } = book.app;
+  const needsMark = (app: App): boolean => app.isUnproven === true && app.lastConfigChangeAt === lastConfigChangeAt;
+  if (book.older.some(needsMark)) {
+    book.older = book.older.map((app) => (needsMark(app) ? { ...app, isUnproven: false } : app));
+    context.outbox.put({ kind: 'versions', appId: spec.id, versions: book.older });
+  }
+  storeApp(context, context.books.setApp({ ...book.app, isUnproven: false }));
+}
+
 /** Stores the app with everything about it that a successor needs. */
 export function storeApp(context: Context, { app, endedTasks, lastFailure, rollout }: AppBook): void {
   context.outbox.put({ kind: 'app', app, rollout, endedTasks, lastFailure });
@@ -24,6 +36,6 @@ export function storeApp(context: Context, { app, endedTasks, lastFailure, rollo
 
 /** Of each configuration that tasks have, or that a rollout may go back to, the last version stays. */
 function withoutOldest(versions: readonly App[], { census, rollout }: AppBook): readonly App[] {
-  const needed = new Set([...census.versions(), rollout?.from]);
+  const needed = new Set([...census.versions(), rollout?.from, lastHealthyOf(versions)?.lastConfigChangeAt]);
   return versions.filter(({ lastConfigChangeAt }, at) => needed.delete(lastConfigChangeAt) || at < MAX_OLDER);
 }

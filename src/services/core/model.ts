@@ -17,6 +17,8 @@ export interface App {
   readonly lastConfigChangeAt: string;
   /** Its last instances are ending. */
   readonly isDeleting: boolean;
+  /** True until all wanted instances of this configuration have been ready at once. Undefined in versions that an earlier release stored. */
+  readonly isUnproven?: boolean | undefined;
   /** Who changed it, and why; shown in its history. */
   readonly by?: ChangeNote | undefined;
 }
@@ -202,7 +204,7 @@ export type RolloutState =
 export interface Rollout {
   readonly appId: string;
   readonly deploymentId: string;
-  /** `lastConfigChangeAt` before; undefined: it is new. */
+  /** The configuration to return to, and to keep running while the rollout is held. Undefined for a new app. */
   readonly from?: string | undefined;
   readonly to: string;
   /** Wanted before. */

@@ -7,7 +7,7 @@
 import type { AppBook } from './app-book.js';
 import { countLive } from './census.js';
 import type { Context } from './context.js';
-import { putApp, storeApp } from './history.js';
+import { markHealthy, putApp, storeApp } from './history.js';
 import type { App, Rollout, RolloutState } from './model.js';
 import { isCanaryPhase } from './reconcile-app.js';
 import { tellRollout } from './tell.js';
@@ -38,6 +38,7 @@ export function beginRollout(context: Context, book: AppBook, rollout: Rollout):
 
 /** After each look at the app: what has come true of it. */
 export function advanceRollout(context: Context, book: AppBook): void {
+  if (book.app.isUnproven === true && isProven(book)) markHealthy(context, book);
   const { rollout } = book;
   if (rollout === undefined || hasEnded(rollout)) return;
   if (rollout.state !== 'rolling' && rollout.state !== 'returning') return;
@@ -56,6 +57,13 @@ export function advanceRollout(context: Context, book: AppBook): void {
     return;
   }
   watchDeadline(context, book);
+}
+
+/** Old instances may still be stopping. Canaries prove nothing until they are promoted. */
+function isProven({ app, census, rollout }: AppBook): boolean {
+  const { instances } = app.spec;
+  if (instances === 0 || census.of(app.lastConfigChangeAt).ready.size < instances) return false;
+  return rollout?.isPromoted !== false || (hasEnded(rollout) && [...census.versions()].length === 1);
 }
 
 function endCanaryPhase(context: Context, book: AppBook, rollout: Rollout): void {

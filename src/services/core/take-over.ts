@@ -8,7 +8,7 @@
 import { askAgainMs } from './ask-again.js';
 import type { Context } from './context.js';
 import { drainMsOf, killLater } from './instances.js';
-import { type HealthResult, type Instance, taskIdsOf } from './model.js';
+import { type HealthResult, type Instance, type Rollout, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
 import { loadReservation } from './reservations.js';
 import { beginRollout } from './rollouts.js';
@@ -57,13 +57,18 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
 
 function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
   const { app, endedTasks = [], lastFailure, rollout } = record;
-  const book = context.books.setApp(app);
+  const book = context.books.setApp({ ...app, isUnproven: app.isUnproven ?? isUnfinishedUpdate(rollout) });
   book.endedTasks = endedTasks;
   book.lastFailure = lastFailure;
   if (!app.isDeleting) context.books.servicePorts.add(app.spec);
   context.sawVersion(app.version);
   book.rollout = rollout && { ...rollout, progressAt: context.now.unixMs };
   context.changed.add(app.spec.id);
+}
+
+/** Earlier releases did not store whether a version was healthy, so it is inferred from its rollout. */
+function isUnfinishedUpdate(rollout: Rollout | undefined): boolean {
+  return rollout !== undefined && rollout.from !== rollout.to && !['returning', 'returned'].includes(rollout.state);
 }
 
 /** A request too large for one write may have left apps without the deployment that would begin them. Of one that failed there is a reason. */
