@@ -86,8 +86,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   setRollout(context, book, {
     appId,
     deploymentId,
-    from:
-      unfinished?.from !== undefined && unfinished.from !== configuration ? unfinished.from : before.lastConfigChangeAt,
+    from: healthy ?? servingConfigurationOf(book, configuration) ?? before.lastConfigChangeAt,
     to: configuration,
     instancesBefore: unfinished?.instancesBefore ?? (before.isDeleting ? 0 : before.spec.instances),
     state: 'blocked',
@@ -106,6 +105,13 @@ function configurationOf(book: AppBook, spec: AppSpec, version: string): string 
     return app !== undefined && !needsNewTasks(app.spec, spec);
   };
   return known.find(isIt) ?? version;
+}
+
+/** The configuration other than `target` with the most ready instances. An app can serve requests without ever having been complete. */
+function servingConfigurationOf({ census }: AppBook, target: string): string | undefined {
+  const readyIn = (version: string): number => census.of(version).ready.size;
+  const serving = [...census.versions()].filter((version) => version !== target && readyIn(version) > 0);
+  return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
 }
 
 /** false: some new ones have to prove themselves first; undefined: there is nothing to compare them with. */
