@@ -1,8 +1,10 @@
 /**
- * Which changes of an app need new tasks. What never reaches a task, and says nothing about where it may run, changes in place.
+ * Decides which changes of an app need new tasks. Keys that only steer the scheduler change in place.
+ *
+ * Health and readiness checks belong to the configuration, as in Marathon. A wrong check can kill every instance, so it has to pass a rollout.
+ * The checks of an instance therefore never change, and its results can be kept by index.
  */
-import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
-import { isOurs } from './probes.js';
+import type { AppSpec } from '../spec/app-spec.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'instances',
@@ -13,7 +15,6 @@ const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'upgradeStrategy',
   'killSelection',
   'unreachableStrategy',
-  'readinessChecks',
   'rollout',
 ]);
 
@@ -22,11 +23,7 @@ export function needsNewTasks(before: AppSpec, after: AppSpec): boolean {
 }
 
 function partOfTasks(spec: AppSpec): Record<string, unknown> {
-  const entries = Object.entries(spec).filter(([key, value]) => !IN_PLACE.has(key) && value !== undefined);
-  return {
-    ...Object.fromEntries(entries),
-    healthChecks: spec.healthChecks.filter((check: HealthCheck) => !isOurs(check)),
-  };
+  return Object.fromEntries(Object.entries(spec).filter(([key]) => !IN_PLACE.has(key)));
 }
 
 /** By content; a key that is undefined is not there. */
