@@ -5,7 +5,6 @@ import { isSame, needsNewTasks } from './configuration.js';
 import type { Context } from './context.js';
 import { putApp, storeApp } from './history.js';
 import type { App, ChangeNote, DeploymentAction, Rollout } from './model.js';
-import { beginProbes } from './probes.js';
 import { lastHealthyOf } from './releases.js';
 import { setRollout } from './rollouts.js';
 
@@ -76,7 +75,6 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
     by,
   };
   putApp(context, after);
-  if (!isSame(before.spec.healthChecks, spec.healthChecks)) probeAnew(context, book);
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   if (!isReconfigured && !isScaled && unfinished === undefined) {
     storeApp(context, book);
@@ -119,9 +117,4 @@ function canaryOf(book: AppBook, spec: AppSpec, configuration: string): Rollout[
   if ((spec.rollout?.canary ?? 0) === 0) return undefined;
   const hasOthers = [...book.census.versions()].some((version) => version !== configuration);
   return hasOthers && configuration !== book.rollout?.from ? false : undefined;
-}
-
-function probeAnew(context: Context, book: AppBook): void {
-  for (const instance of book.instances.values())
-    if (instance.phase === 'running' && instance.task !== undefined) beginProbes(context, book, instance);
 }
