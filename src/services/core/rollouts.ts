@@ -10,6 +10,7 @@ import type { Context } from './context.js';
 import { markHealthy, putApp, storeApp } from './history.js';
 import type { App, Rollout, RolloutState } from './model.js';
 import { isCanaryPhase } from './reconcile-app.js';
+import { withInstances } from './releases.js';
 import { tellRollout } from './tell.js';
 
 const LAST: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
@@ -118,7 +119,9 @@ export function turnBack(context: Context, book: AppBook, rollout: Rollout, reas
   const before = from === undefined || from === to ? undefined : book.appOf(from);
   if (before === undefined || from === undefined) return false;
   const version = context.newVersion();
-  const app: App = { ...before, version, by: { message: `back from ${book.app.version}: ${reason}` } };
+  const spec = withInstances(before.spec, book.app.spec.instances);
+  const by = { message: `back from ${book.app.version}: ${reason}` };
+  const app: App = { ...book.app, spec, version, lastConfigChangeAt: from, isUnproven: before.isUnproven, by };
   const progressAt = context.now.unixMs;
   book.progress = undefined;
   book.delays.reset();
