@@ -17,8 +17,6 @@ import { tell } from './tell.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 
-const MAX_DEPLOYMENTS = 100;
-
 interface Plan {
   /** null: to go. */
   readonly specs: ReadonlyMap<string, AppSpec | null>;
@@ -36,8 +34,6 @@ export function changeApps(context: Context, change: AppsChange, by: ChangeNote)
   if (clash !== undefined) return refuse(409, clash);
   const locks = new Set(change.apps.flatMap(({ id }) => books.lockOf(id) ?? []));
   if (locks.size > 0 && !change.force) return { type: 'locked', deployments: [...locks] };
-  if (books.deployments.size - locks.size >= MAX_DEPLOYMENTS)
-    return refuse(403, `${MAX_DEPLOYMENTS} deployments are running: wait until one of them has ended`);
 
   const groups = changedGroups(context, change);
   const idClash = findIdClash(books, change.apps, groups);
@@ -63,7 +59,7 @@ function clashOf({ books }: Context, { id, spec }: AppChange): string | undefine
   return `${id} is ${kind}: ${before.isDeleting ? 'wait until it is gone' : 'delete it first'}, or take another id`;
 }
 
-function refuse(status: 403 | 409 | 422, message: string): Answer {
+function refuse(status: 409 | 422, message: string): Answer {
   return { type: 'refused', status, message };
 }
 
