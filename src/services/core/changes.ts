@@ -6,11 +6,12 @@
 import { isRejection } from '../../base/rejection.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { type AppOutcome, changeApp } from './change-app.js';
+import { isSame } from './configuration.js';
 import type { Context } from './context.js';
 import { Dependencies } from './dependencies.js';
 import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
 import { findIdClash } from './id-clashes.js';
-import type { App, ChangeNote, Group } from './model.js';
+import type { App, ChangeNote, Deployment, Group } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
 import { reservationClash } from './residents.js';
 import { tell } from './tell.js';
@@ -22,18 +23,29 @@ interface Plan {
   readonly specs: ReadonlyMap<string, AppSpec | null>;
   readonly groups: ReadonlyMap<string, Group | null>;
   readonly depths: ReadonlyMap<string, number>;
+  /** A deployment that is already making one of the requested changes. */
+  readonly running: Deployment | undefined;
 }
 
-export function changeApps(context: Context, change: AppsChange, by: ChangeNote): Answer {
+/** `cancels`: a deployment that ends even if the request changes none of its apps. */
+export function changeApps(context: Context, request: AppsChange, by: ChangeNote, cancels?: string): Answer {
   const { books } = context;
-  if (change.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
+  if (request.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
-  const clash = change.apps
+  const clash = request.apps
     .map((app) => clashOf(context, app) ?? reservationClash(books, app))
     .find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
-  const locks = new Set(change.apps.flatMap(({ id }) => books.lockOf(id) ?? []));
-  if (locks.size > 0 && !change.force) return { type: 'locked', deployments: [...locks] };
+  const locks = conflictsOf(context, request);
+  if (cancels !== undefined) locks.add(cancels);
+  if (locks.size > 0 && !request.force) return { type: 'locked', deployments: [...locks] };
+  // An unchanged app stays in its deployment. If that deployment is cancelled, the app continues in the new one.
+  const continuing = ({ id }: AppChange): Deployment | undefined => {
+    const lock = books.lockOf(id);
+    return lock === undefined || locks.has(lock) ? undefined : books.deployments.get(lock);
+  };
+  const change = { ...request, apps: request.apps.filter((app) => continuing(app) === undefined) };
+  const running = request.apps.map(continuing).find((deployment) => deployment !== undefined);
 
   const groups = changedGroups(context, change);
   const idClash = findIdClash(books, change.apps, groups);
@@ -47,7 +59,22 @@ export function changeApps(context: Context, change: AppsChange, by: ChangeNote)
     const deployment = books.deployments.get(id);
     if (deployment !== undefined) cancelDeployment(context, deployment);
   }
-  return carryOut(context, change, by, { specs, groups, depths });
+  return carryOut(context, change, by, { specs, groups, depths, running });
+}
+
+/** The deployments that hold an app which the request changes. */
+function conflictsOf(context: Context, { apps }: AppsChange): Set<string> {
+  const { books } = context;
+  const changed = apps.filter((app) => books.lockOf(app.id) !== undefined && !isUnchanged(context, app));
+  return new Set(changed.flatMap(({ id }) => books.lockOf(id) ?? []));
+}
+
+function isUnchanged({ books, options }: Context, { id, spec, restarts }: AppChange): boolean {
+  const before = books.apps.get(id);
+  if (before === undefined || before.isDeleting) return spec === null;
+  if (spec === null || restarts === true) return false;
+  // A service port that the request leaves open keeps its number.
+  return isSame(before.spec, options.giveServicePorts(spec, before.spec, new Set(), options.random));
 }
 
 /** Apps and pods share their ids, and neither becomes the other: clients of the one kind would not know its history. */
@@ -63,7 +90,8 @@ function refuse(status: 409 | 422, message: string): Answer {
   return { type: 'refused', status, message };
 }
 
-function carryOut(context: Context, change: AppsChange, by: ChangeNote, { specs, groups, depths }: Plan): Answer {
+function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Plan): Answer {
+  const { specs, groups, depths, running } = plan;
   const version = context.newVersion();
   const id = context.options.uuid();
   putGroups(context, groups, version);
@@ -77,6 +105,9 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, { specs,
     original[appId] = before ?? null;
     outcomes.push(outcome);
   }
+  // The client of a repeated request waits for the deployment in its answer, so that must not be an empty one.
+  if (outcomes.length === 0 && running !== undefined)
+    return { type: 'deployed', deploymentId: running.id, version: running.version };
   const steps = stepsOf(outcomes, depths);
   const affectedApps = outcomes.map(({ appId }) => appId);
   const groupId = groupOf(affectedApps);

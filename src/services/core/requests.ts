@@ -81,7 +81,7 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
     const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;
     return { type: 'refused', status: 409, message };
   }
-  return changeApps(context, { type: 'apps', apps, force: true }, by);
+  return changeApps(context, { type: 'apps', apps, force: true }, by, deploymentId);
 }
 
 function resetDelay(context: Context, appId: string): Answer {
