@@ -7,12 +7,14 @@ import { Delays } from './delays.js';
 import type { EndedTask } from './ended-tasks.js';
 import type { App, Instance, Rollout, TaskFailure } from './model.js';
 import { OfferCounts } from './offer-counts.js';
+import { ProgressClock } from './progress-clock.js';
 
 export class AppBook {
   readonly instances = new Map<string, Instance>();
   readonly census = new Census();
   readonly delays = new Delays();
   readonly offers = new OfferCounts();
+  readonly progress = new ProgressClock();
   /** Agents that could not make its volumes a moment ago. */
   readonly shunned = new Set<string>();
   app: App;
@@ -26,8 +28,6 @@ export class AppBook {
   losses = 0;
   /** How often an instance of it began to wait. */
   waits = 0;
-  /** Most new instances that were ready at once since the rollout began. */
-  progress: number | undefined;
   /** When its rollout has to be looked at though nothing happens. */
   look: TimerHandle | undefined;
   revision = 1;

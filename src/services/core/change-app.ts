@@ -80,7 +80,6 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
     storeApp(context, book);
     return { appId, isNew: false };
   }
-  book.progress = undefined;
   setRollout(context, book, {
     appId,
     deploymentId,

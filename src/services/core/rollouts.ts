@@ -24,6 +24,7 @@ export function hasEnded({ state }: Rollout): boolean {
 /** Stored with its app; one that is done is forgotten. Of one that came to something else people are told until the next change. */
 export function setRollout(context: Context, book: AppBook, rollout: Rollout): void {
   book.rollout = rollout.state === 'done' ? undefined : rollout;
+  book.progress.reset();
   book.revision++;
   context.changed.add(rollout.appId);
   storeApp(context, book);
@@ -45,15 +46,14 @@ export function advanceRollout(context: Context, book: AppBook): void {
   if (rollout.state !== 'rolling' && rollout.state !== 'returning') return;
   const young = book.census.of(rollout.to);
   const ready = young.ready.size;
-  if (ready > (book.progress ?? 0)) {
-    book.progress = ready;
-    book.rollout = { ...rollout, progressAt: context.now.unixMs };
-  }
+  if (book.progress.noteReady(ready)) book.rollout = { ...rollout, progressAt: context.now.unixMs };
   if (isCanaryPhase(rollout)) {
     const canaries = Math.min(book.app.spec.rollout?.canary ?? 0, book.app.spec.instances);
-    if (ready >= canaries) endCanaryPhase(context, book, rollout);
+    if (ready >= canaries) {
+      endCanaryPhase(context, book, rollout);
+      return;
+    }
   } else if (isComplete(book, rollout)) {
-    book.progress = undefined;
     setRollout(context, book, { ...rollout, state: rollout.state === 'returning' ? 'returned' : 'done' });
     return;
   }
@@ -97,7 +97,7 @@ function watchDeadline(context: Context, book: AppBook): void {
     return;
   }
   if (deadlineSeconds === undefined) return;
-  const leftMs = rollout.progressAt + deadlineSeconds * 1000 - context.now.unixMs;
+  const leftMs = Math.floor(deadlineSeconds * 1000 - book.progress.update(context.now.monotonicMs, true));
   if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${deadlineSeconds}s`);
   else context.lookAgain(book, leftMs);
 }
@@ -123,7 +123,6 @@ export function turnBack(context: Context, book: AppBook, rollout: Rollout, reas
   const by = { message: `back from ${book.app.version}: ${reason}` };
   const app: App = { ...book.app, spec, version, lastConfigChangeAt: from, isUnproven: before.isUnproven, by };
   const progressAt = context.now.unixMs;
-  book.progress = undefined;
   book.delays.reset();
   const { pausedFrom: _, isPromoted: __, ...rest } = rollout;
   context.books.servicePorts.remove(book.app.spec);
