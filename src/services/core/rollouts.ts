@@ -97,9 +97,20 @@ function watchDeadline(context: Context, book: AppBook): void {
     return;
   }
   if (deadlineSeconds === undefined) return;
-  const leftMs = Math.floor(deadlineSeconds * 1000 - book.progress.update(context.now.monotonicMs, true));
+  const isRunning = context.books.framework.isConnected && isWaitingForNewInstances(book, rollout);
+  const leftMs = Math.floor(deadlineSeconds * 1000 - book.progress.update(context.now.monotonicMs, isRunning));
   if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${deadlineSeconds}s`);
-  else context.lookAgain(book, leftMs);
+  else if (isRunning) context.lookAgain(book, leftMs);
+}
+
+/** False if all new instances are ready, or if the next one may be waiting only for an old task to end or for news after a takeover. */
+function isWaitingForNewInstances({ app, census }: AppBook, { to }: Rollout): boolean {
+  const young = census.of(to);
+  if (young.ready.size >= app.spec.instances) return false;
+  if (young.coming.size + young.up.size > 0) return true;
+  const isEnding = (version: string): boolean =>
+    [...census.of(version).stopping.values()].some(({ isRetired }) => version !== to || isRetired === true);
+  return young.unheard.size === 0 && ![...census.versions()].some(isEnding);
 }
 
 function fail(context: Context, book: AppBook, rollout: Rollout, reason: string): void {

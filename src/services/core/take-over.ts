@@ -127,6 +127,7 @@ export function handleConnected(context: Context, frameworkId: string, region: s
   books.framework = { id: frameworkId, isConnected: true };
   books.region = region;
   tell(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
+  reviewRollouts(context);
   context.placing.restart();
   context.kills.restart(context);
   // It would take the place of the work that begins here.
@@ -139,7 +140,13 @@ export function handleDisconnected(context: Context): void {
   if (!books.framework.isConnected) return;
   books.framework = { id: books.framework.id, isConnected: false };
   placing.restart();
+  reviewRollouts(context);
   tell(context, 'scheduler_disconnected_event', {});
+}
+
+/** The deadline of a rollout runs only while the scheduler is connected. */
+function reviewRollouts({ books, changed }: Context): void {
+  for (const appId of books.apps.keys()) if (books.rolloutOf(appId) !== undefined) changed.add(appId);
 }
 
 function* reconcileAll(context: Context): Generator<void, void> {
