@@ -6,7 +6,7 @@ import type { Context } from './context.js';
 import { putApp, storeApp } from './history.js';
 import type { App, ChangeNote, DeploymentAction, Rollout } from './model.js';
 import { lastHealthyOf } from './releases.js';
-import { setRollout } from './rollouts.js';
+import { hasEnded, setRollout } from './rollouts.js';
 
 export interface AppOutcome {
   readonly appId: string;
@@ -22,6 +22,8 @@ export interface WantedApp {
   readonly version: string;
   readonly by: ChangeNote;
   readonly deploymentId: string;
+  /** The app's rollout before this request cancelled any deployment. */
+  readonly previous: Rollout | undefined;
 }
 
 /** undefined: it is as it should be. */
@@ -60,8 +62,9 @@ function createApp(context: Context, { appId, version, by, deploymentId }: Wante
 }
 
 function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: AppSpec): AppOutcome {
-  const { appId, version, by, deploymentId } = wanted;
-  const { app: before, rollout: unfinished } = book;
+  const { appId, version, by, deploymentId, previous } = wanted;
+  const { app: before } = book;
+  const unfinished = previous?.state === 'returned' ? undefined : previous;
   const configuration = wanted.restarts ? version : configurationOf(book, spec, version);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
   const healthy = lastHealthyOf([before, ...book.older])?.lastConfigChangeAt;
@@ -77,17 +80,22 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   putApp(context, after);
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   if (!isReconfigured && !isScaled && unfinished === undefined) {
+    book.rollout = undefined;
     storeApp(context, book);
     return { appId, isNew: false };
   }
+  const from = healthy ?? servingConfigurationOf(book, configuration) ?? before.lastConfigChangeAt;
+  // A change that keeps the configuration, such as scaling, neither promotes nor resumes the update that it interrupts.
+  const continued = isReconfigured || spec.instances === 0 ? undefined : unfinished;
   setRollout(context, book, {
     appId,
     deploymentId,
-    from: healthy ?? servingConfigurationOf(book, configuration) ?? before.lastConfigChangeAt,
+    from,
     to: configuration,
-    instancesBefore: unfinished?.instancesBefore ?? (before.isDeleting ? 0 : before.spec.instances),
+    instancesBefore: oldInstancesOf(before, after, unfinished),
     state: 'blocked',
-    isPromoted: canaryOf(book, spec, configuration),
+    isPromoted: needsCanary(book, after, from) ? (continued === undefined ? false : continued.isPromoted) : undefined,
+    pausedFrom: continued?.state === 'paused' ? 'rolling' : undefined,
     progressAt: context.now.unixMs,
   });
   const isRestart = (isReconfigured || unfinished !== undefined) && spec.instances > 0;
@@ -111,9 +119,20 @@ function servingConfigurationOf({ census }: AppBook, target: string): string | u
   return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
 }
 
-/** false: some new ones have to prove themselves first; undefined: there is nothing to compare them with. */
-function canaryOf(book: AppBook, spec: AppSpec, configuration: string): Rollout['isPromoted'] {
-  if ((spec.rollout?.canary ?? 0) === 0) return undefined;
-  const hasOthers = [...book.census.versions()].some((version) => version !== configuration);
-  return hasOthers && configuration !== book.rollout?.from ? false : undefined;
+/** Canaries need other instances to run next to. The way back to the healthy configuration has none. */
+function needsCanary({ census }: AppBook, { spec, lastConfigChangeAt }: App, from: string): boolean {
+  if ((spec.rollout?.canary ?? 0) === 0 || spec.instances === 0 || lastConfigChangeAt === from) return false;
+  return [...census.versions()].some((version) => version !== lastConfigChangeAt);
+}
+
+/** How many old instances run while the rollout is held. A count that comes with a new configuration applies only to that configuration. */
+function oldInstancesOf(before: App, after: App, unfinished: Rollout | undefined): number {
+  if (before.isDeleting) return 0;
+  if (unfinished === undefined) return before.spec.instances;
+  const isCanary = unfinished.isPromoted === false;
+  const isOnlyScaled =
+    after.lastConfigChangeAt === before.lastConfigChangeAt && after.spec.instances !== before.spec.instances;
+  if (isOnlyScaled && (isCanary || unfinished.state === 'paused')) return after.spec.instances;
+  const isHeld = unfinished.state === 'blocked' || (isCanary && !hasEnded(unfinished));
+  return isHeld ? unfinished.instancesBefore : before.spec.instances;
 }

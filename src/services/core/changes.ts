@@ -11,7 +11,7 @@ import type { Context } from './context.js';
 import { Dependencies } from './dependencies.js';
 import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
 import { findIdClash } from './id-clashes.js';
-import type { App, ChangeNote, Deployment, Group } from './model.js';
+import type { App, ChangeNote, Deployment, Group, Rollout } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
 import { reservationClash } from './residents.js';
 import { tell } from './tell.js';
@@ -25,6 +25,8 @@ interface Plan {
   readonly depths: ReadonlyMap<string, number>;
   /** A deployment that is already making one of the requested changes. */
   readonly running: Deployment | undefined;
+  /** By app, as they were before the conflicting deployments were cancelled. */
+  readonly rollouts: ReadonlyMap<string, Rollout | undefined>;
 }
 
 /** `cancels`: a deployment that ends even if the request changes none of its apps. */
@@ -55,11 +57,12 @@ export function changeApps(context: Context, request: AppsChange, by: ChangeNote
   const specs = giveServicePorts(context, change);
   if (typeof specs === 'string') return refuse(422, specs);
 
+  const rollouts = new Map(change.apps.map(({ id }) => [id, books.rolloutOf(id)]));
   for (const id of locks) {
     const deployment = books.deployments.get(id);
     if (deployment !== undefined) cancelDeployment(context, deployment);
   }
-  return carryOut(context, change, by, { specs, groups, depths, running });
+  return carryOut(context, change, by, { specs, groups, depths, running, rollouts });
 }
 
 /** The deployments that hold an app which the request changes. */
@@ -91,7 +94,7 @@ function refuse(status: 409 | 422, message: string): Answer {
 }
 
 function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Plan): Answer {
-  const { specs, groups, depths, running } = plan;
+  const { specs, groups, depths, running, rollouts } = plan;
   const version = context.newVersion();
   const id = context.options.uuid();
   putGroups(context, groups, version);
@@ -100,7 +103,8 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
   for (const { id: appId, restarts = false } of change.apps) {
     const before = context.books.apps.get(appId);
     const spec = specs.get(appId) ?? null;
-    const outcome = changeApp(context, { appId, spec, restarts, version, by, deploymentId: id });
+    const previous = rollouts.get(appId);
+    const outcome = changeApp(context, { appId, spec, restarts, version, by, deploymentId: id, previous });
     if (outcome === undefined) continue;
     original[appId] = before ?? null;
     outcomes.push(outcome);

@@ -207,7 +207,7 @@ export interface Rollout {
   /** The configuration to return to, and to keep running while the rollout is held. Undefined for a new app. */
   readonly from?: string | undefined;
   readonly to: string;
-  /** Wanted before. */
+  /** How many old instances run while the rollout is blocked or in its canary phase. */
   readonly instancesBefore: number;
   readonly state: RolloutState;
   /** Its first new instances were found good: the rest may follow. */

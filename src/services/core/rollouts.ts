@@ -35,7 +35,8 @@ export function setRollout(context: Context, book: AppBook, rollout: Rollout): v
 /** Its step has come. */
 export function beginRollout(context: Context, book: AppBook, rollout: Rollout): void {
   book.delays.reset();
-  setRollout(context, book, { ...rollout, state: 'rolling', progressAt: context.now.unixMs });
+  const state = rollout.pausedFrom === undefined ? 'rolling' : 'paused';
+  setRollout(context, book, { ...rollout, state, progressAt: context.now.unixMs });
 }
 
 /** After each look at the app: what has come true of it. */
