@@ -42,11 +42,11 @@ export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.P
 function decide(app: App, rollout: Rollout | undefined, census: Census, most: number): Decision {
   const tally = tallyOf(app, census);
   const leavers = endLeaving(app.spec, tally);
-  if (rollout !== undefined && isHeld(rollout))
-    return {
-      launch: refill(app.spec, rollout, tally),
-      end: [...leavers, ...endSurplus(app.spec, rollout, tally, most)],
-    };
+  if (rollout !== undefined && isHeld(rollout)) {
+    const surplus = endSurplus(app.spec, rollout, tally, most);
+    const unneeded = endUnneeded(app.spec, rollout, census, tally, most);
+    return { launch: refill(app.spec, rollout, tally), end: [...leavers, ...surplus, ...unneeded] };
+  }
   if (app.spec.instances === 0) return endAll(census, 'surplus', most);
   const { launch, end } = tally.old.length === 0 ? scale(app, tally, most) : replace(app, tally, most);
   return { launch, end: [...leavers, ...end] };
@@ -188,13 +188,36 @@ function endSurplus(
   return chooseVictims(spec, all, Math.min(most, surplus)).map((instance) => ({ instance, why: 'surplus' }));
 }
 
+/** During a canary or a pause: what an interrupted update left behind, and what exceeds a reduced instance count. */
+function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tally, most: number): Decision['end'] {
+  if (!isCanaryPhase(rollout) && rollout.state !== 'paused') return [];
+  const { from = rollout.to, to, instancesBefore } = rollout;
+  const abandoned = [...census.versions()].filter((it) => it !== from && it !== to).map((it) => census.of(it));
+  const idle = abandoned.flatMap(({ waiting, coming, up }) => [
+    ...waiting.values(),
+    ...coming.values(),
+    ...up.values(),
+  ]);
+  if (idle.length > 0 && rollout.isPromoted === false) return idle.map((instance) => ({ instance, why: 'rollout' }));
+  const canSpareAbandoned = count(abandoned, 'ready') > 0 && census.of(from).ready.size >= instancesBefore;
+  const oldSurplus = tally.oldLive - count(tally.old, 'unheard') - instancesBefore;
+  const youngSurplus = tally.youngLive - tally.young.unheard.size - spec.instances;
+  let spare = tally.ready - leastReady(spec);
+  return [
+    ...chooseVictims(spec, [tally.young], Math.min(most, youngSurplus)),
+    ...chooseVictims(spec, canSpareAbandoned ? abandoned : tally.old, Math.min(most, oldSurplus)),
+  ]
+    .filter(({ isReady }) => !isReady || spare-- > 0)
+    .map((instance) => ({ instance, why: 'surplus' }));
+}
+
 /** What was lost is replaced, each in its own configuration. */
 function refill(spec: AppSpec, rollout: Rollout, tally: Tally): Decision['launch'] {
-  const { from = rollout.to, to, instancesBefore } = rollout;
+  const { from = rollout.to, to, instancesBefore, state } = rollout;
   const live = tally.youngLive + tally.oldLive;
-  if (rollout.state === 'blocked') return launches(from, instancesBefore - live);
-  if (!isCanaryPhase(rollout) && rollout.pausedFrom !== 'awaiting')
-    return launches(rollout.state === 'paused' ? from : to, spec.instances - live);
-  const canaries = Math.min(spec.rollout?.canary ?? 0, spec.instances);
+  if (state === 'blocked') return launches(from, instancesBefore - live);
+  if (state === 'failed' || state === 'cancelled') return launches(to, spec.instances - live);
+  if (rollout.isPromoted !== false) return launches(from, spec.instances - live);
+  const canaries = rollout.pausedFrom === 'rolling' ? 0 : Math.min(spec.rollout?.canary ?? 0, spec.instances);
   return [...launches(from, instancesBefore - tally.oldLive), ...launches(to, canaries - tally.youngLive)];
 }
