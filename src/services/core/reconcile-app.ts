@@ -48,7 +48,7 @@ function decide(app: App, rollout: Rollout | undefined, census: Census, most: nu
     return { launch: refill(app.spec, rollout, tally), end: [...leavers, ...surplus, ...unneeded] };
   }
   if (app.spec.instances === 0) return endAll(census, 'surplus', most);
-  const { launch, end } = tally.old.length === 0 ? scale(app, tally, most) : replace(app, tally, most);
+  const { launch, end } = tally.old.length === 0 ? scale(app, tally, most) : replace(app, rollout, tally, most);
   return { launch, end: [...leavers, ...end] };
 }
 
@@ -129,7 +129,12 @@ function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, m
 }
 
 /** New ones start where there is room, old ones go as new ones get ready. */
-function replace({ spec, lastConfigChangeAt }: App, tally: Tally, most: number): Decision {
+function replace(
+  { spec, lastConfigChangeAt }: App,
+  rollout: Rollout | undefined,
+  tally: Tally,
+  most: number,
+): Decision {
   const { young, youngLive, ready, stopping } = tally;
   const least = leastReady(spec);
   const old = (standing: Standing, wanted: number): readonly Instance[] => {
@@ -152,13 +157,24 @@ function replace({ spec, lastConfigChangeAt }: App, tally: Tally, most: number):
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
   const idleSurplus = surplus.filter(({ isReady }) => !isReady);
   const running = youngLive - idleSurplus.length + tally.oldLive - dropped.length + stopping;
+  const room = mostRunning(spec) - running;
+  const restored = restoreOld(spec, rollout, tally, room);
+  const left = room - (restored[0]?.count ?? 0);
   return {
-    launch: launches(lastConfigChangeAt, Math.min(spec.instances - youngLive, mostRunning(spec) - running)),
+    launch: [...restored, ...launches(lastConfigChangeAt, Math.min(spec.instances - youngLive, left))],
     end: [
       ...idleSurplus.map((instance) => ({ instance, why: 'surplus' as const })),
       ...[...dropped, ...useless, ...relieved].map((instance) => ({ instance, why: 'rollout' as const })),
     ],
   };
+}
+
+/** The new configuration may never become ready, so an old instance that was lost or killed is replaced in kind while it is needed. */
+function restoreOld(spec: AppSpec, rollout: Rollout | undefined, tally: Tally, room: number): Decision['launch'] {
+  if (rollout?.state !== 'rolling' || hasPersistentVolumes(spec)) return [];
+  const { from = rollout.to, to, instancesBefore } = rollout;
+  const missing = Math.min(leastReady(spec), instancesBefore) - tally.young.ready.size - tally.oldLive;
+  return from === to ? [] : launches(from, Math.min(missing, room));
 }
 
 /** Who leaves with its agent goes when as many as are wanted are ready without it. */
