@@ -23,7 +23,12 @@ export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: n
   const first = candidates.filter((instance) => violators.has(instance)).slice(0, count);
   const others = candidates.filter((instance) => !violators.has(instance));
   const left = count - first.length;
-  return [...first, ...(fields.length === 0 ? others.slice(0, left) : evenly(others, fields, left))];
+  if (fields.length === 0) return [...first, ...others.slice(0, left)];
+  // An even spread never costs a ready instance while another one is not ready.
+  const idle = others.filter(({ isReady }) => !isReady);
+  if (idle.length >= left) return [...first, ...evenly(idle, fields, left)];
+  const ready = others.filter(({ isReady }) => isReady);
+  return [...first, ...idle, ...evenly(ready, fields, left - idle.length)];
 }
 
 /** An instance that returns after it was replaced can share a value with its replacement. Of those that do, the last candidates may stay. */
