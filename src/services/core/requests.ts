@@ -1,15 +1,17 @@
 /** One request, one answer; it leaves when what it changed is stored. */
 
 import { unreachable } from '../../base/assert.js';
+import type { AppBook } from './app-book.js';
 import { changeApps } from './changes.js';
 import type { Context } from './context.js';
 import { cancelDeployment } from './deployments.js';
 import { stop } from './instances.js';
 import type { ChangeNote, Instance, Reservation } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
+import { lastHealthyOf, withInstances } from './releases.js';
 import { isKept } from './reservation-book.js';
 import { release } from './reservations.js';
-import { setRollout, turnBack } from './rollouts.js';
+import { isHalted, setRollout, turnBack } from './rollouts.js';
 
 export function answerTo(context: Context, change: Change, by: ChangeNote): Answer {
   switch (change.type) {
@@ -22,7 +24,7 @@ export function answerTo(context: Context, change: Change, by: ChangeNote): Answ
     case 'reset-delay':
       return resetDelay(context, change.appId);
     case 'rollout':
-      return steer(context, change.appId, change.action);
+      return steer(context, change.appId, change.action, by);
     default:
       return unreachable(change);
   }
@@ -95,13 +97,14 @@ function resetDelay(context: Context, appId: string): Answer {
 
 type Action = Extract<Change, { readonly type: 'rollout' }>['action'];
 
-function steer(context: Context, appId: string, action: Action): Answer {
+function steer(context: Context, appId: string, action: Action, by: ChangeNote): Answer {
   const book = context.books.book(appId);
   if (book === undefined) return { type: 'unknown', what: appId };
   const { rollout } = book;
   const state = rollout?.state;
   const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
   if (rollout === undefined) return refusal;
+  if (isHalted(rollout) && (action === 'resume' || action === 'abort')) return redeploy(context, book, action, by);
   const progressAt = context.now.unixMs;
   if (action === 'promote' && state === 'awaiting')
     setRollout(context, book, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
@@ -111,6 +114,20 @@ function steer(context: Context, appId: string, action: Action): Answer {
     const { pausedFrom = 'rolling', reason: _, ...rest } = rollout;
     setRollout(context, book, { ...rest, state: pausedFrom, progressAt });
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!turnBack(context, book, rollout, 'aborted')) return refusal;
+  else if (!turnBack(context, book, rollout, 'aborted')) return refuseAbort(appId);
   return { type: 'done' };
+}
+
+/** A halted rollout has no deployment any more, so a new one finishes it or takes it back. */
+function redeploy(context: Context, { app, older }: AppBook, action: 'resume' | 'abort', by: ChangeNote): Answer {
+  const { id, instances } = app.spec;
+  const target = action === 'resume' ? app : lastHealthyOf([app, ...older]);
+  if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
+  const change = { id, spec: withInstances(target.spec, instances), basedOn: app.version };
+  return changeApps(context, { type: 'apps', apps: [change], force: false }, by);
+}
+
+function refuseAbort(appId: string): Answer {
+  const message = `cannot abort the change of ${appId}: it replaces no healthy version. Scale the app, deploy another version or delete it`;
+  return { type: 'refused', status: 409, message };
 }

@@ -21,6 +21,11 @@ export function hasEnded({ state }: Rollout): boolean {
   return LAST.has(state);
 }
 
+/** True if the rollout stopped short of its goal and will not continue by itself. A blocked one has a reason when its deployment failed. */
+export function isHalted({ state, reason }: Rollout): boolean {
+  return state === 'failed' || state === 'cancelled' || (state === 'blocked' && reason !== undefined);
+}
+
 /** Stored with its app; one that is done is forgotten. Of one that came to something else people are told until the next change. */
 export function setRollout(context: Context, book: AppBook, rollout: Rollout): void {
   book.rollout = rollout.state === 'done' ? undefined : rollout;
