@@ -112,6 +112,7 @@ function steer(context: Context, appId: string, action: Action, by: ChangeNote):
     setRollout(context, book, { ...rollout, state: 'paused', pausedFrom: state });
   else if (action === 'resume' && state === 'paused') {
     const { pausedFrom = 'rolling', reason: _, ...rest } = rollout;
+    book.delays.reset();
     setRollout(context, book, { ...rest, state: pausedFrom, progressAt });
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
   else if (!turnBack(context, book, rollout, 'aborted')) return refuseAbort(appId);
