@@ -64,6 +64,14 @@ export function checkDeployment(context: Context, id: string): void {
   const deployment = context.books.deployments.get(id);
   if (deployment === undefined) return;
   const actions = deployment.steps[deployment.step] ?? [];
+  // A rollout that is done has no record, so one that has ended did not reach its goal.
+  const failed = actions
+    .map(({ app }) => context.books.rolloutOf(app))
+    .find((rollout) => rollout?.deploymentId === id && hasEnded(rollout));
+  if (failed !== undefined) {
+    failDeployment(context, deployment, `${failed.appId}: ${failed.reason ?? failed.state}`);
+    return;
+  }
   if (!actions.every(({ app, action }) => isDone(context, deployment, app, action))) return;
   if (actions.length > 0) tellDeployment(context, 'deployment_step_success', deployment, { step: actions });
   if (deployment.step + 1 < deployment.steps.length) {
@@ -81,11 +89,11 @@ function isDone(context: Context, { id }: Deployment, app: string, action: Deplo
   const book = context.books.book(app);
   if (book === undefined) return true;
   if (action === 'StopApplication') return false;
-  return book.rollout?.deploymentId !== id || hasEnded(book.rollout);
+  return book.rollout?.deploymentId !== id;
 }
 
 /** One of its rollouts has not come where it should. What has not begun stays as it is. */
-export function failDeployment(context: Context, deployment: Deployment, reason: string): void {
+function failDeployment(context: Context, deployment: Deployment, reason: string): void {
   endDeployment(context, deployment);
   for (const app of deployment.affectedApps) {
     const book = context.books.book(app);

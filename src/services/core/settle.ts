@@ -5,7 +5,7 @@
 import { hasPersistentVolumes } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
-import { checkDeployment, failDeployment, removeApp } from './deployments.js';
+import { checkDeployment, removeApp } from './deployments.js';
 import { addWaiting, drainMsOf, forget, stop } from './instances.js';
 import { type Decision, reconcileApp } from './reconcile-app.js';
 import { addResidents, tidyResidents } from './residents.js';
@@ -57,12 +57,7 @@ function addAll(context: Context, book: AppBook, launch: Decision['launch']): nu
 }
 
 function checkDeployments(context: Context): void {
-  for (const { deploymentId, state, appId, reason } of context.endedRollouts.splice(0)) {
-    const deployment = context.books.deployments.get(deploymentId);
-    if (deployment === undefined) continue;
-    if (state === 'done') context.checked.add(deploymentId);
-    else failDeployment(context, deployment, `${appId}: ${reason ?? state}`);
-  }
+  for (const { deploymentId } of context.endedRollouts.splice(0)) context.checked.add(deploymentId);
   for (const id of context.checked) {
     context.checked.delete(id);
     checkDeployment(context, id);
