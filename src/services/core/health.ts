@@ -158,7 +158,7 @@ export function judge(context: Context, book: AppBook, instance: Instance): void
   const leftMs = (spec?.rollout?.minHealthySeconds ?? 0) * 1000 - (context.now.unixMs - goodSince(instance));
   const becomeReady = (): void => {
     const current = book.instances.get(instance.id);
-    if (current?.phase === 'running') put(context, book, { ...current, isReady: true });
+    if (current?.phase === 'running') put(context, book, { ...current, isReady: true, hasBeenReady: true });
   };
   if (leftMs <= 0) becomeReady();
   else context.wake(instance.id, leftMs, becomeReady);

@@ -78,6 +78,8 @@ export interface Instance {
   readonly isHealthy?: boolean | undefined;
   /** Readiness checks too, where a rollout asks for them. */
   readonly isReady: boolean;
+  /** True once its current task has been ready. It is stored, so it survives a takeover. */
+  readonly hasBeenReady?: boolean | undefined;
   readonly readiness?: ReadinessResult | undefined;
   /** Its agent goes into maintenance then. */
   readonly leavingAt?: number | undefined;

@@ -113,6 +113,7 @@ function loadInstance(context: Context, stored: Instance): void {
     isRetired: stored.isRetired,
     health: isReady ? (book.appOf(version)?.spec.healthChecks ?? []).map(() => GOOD) : [],
     isHealthy: isReady || undefined,
+    hasBeenReady: isReady || stored.hasBeenReady,
     isReady,
   });
   context.changed.add(appId);
