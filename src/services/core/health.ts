@@ -155,15 +155,11 @@ export function judge(context: Context, book: AppBook, instance: Instance): void
     return;
   }
   if (instance.isReady || context.isWaiting(instance.id)) return;
-  const leftMs = (spec?.rollout?.minHealthySeconds ?? 0) * 1000 - (context.now.unixMs - goodSince(instance));
+  const leftMs = instance.hasBeenReady === true ? 0 : (spec?.rollout?.minHealthySeconds ?? 0) * 1000;
   const becomeReady = (): void => {
     const current = book.instances.get(instance.id);
     if (current?.phase === 'running') put(context, book, { ...current, isReady: true, hasBeenReady: true });
   };
   if (leftMs <= 0) becomeReady();
   else context.wake(instance.id, leftMs, becomeReady);
-}
-
-function goodSince({ health, phaseSince }: Instance): number {
-  return health.reduce((since, { firstSuccessAt }) => Math.max(since, firstSuccessAt ?? 0), phaseSince);
 }
