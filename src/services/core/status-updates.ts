@@ -17,6 +17,7 @@ import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
 import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
 import { beginProbes, endProbes } from './probes.js';
+import { hasEnded } from './rollouts.js';
 import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
 import { tell, tellStatus } from './tell.js';
 
@@ -120,8 +121,11 @@ function handleRunning(
 function becomeRunning(context: Context, book: AppBook, before: Instance, after: Instance): Instance {
   context.letSleep(after.id);
   book.delays.ran(after.version);
-  const [readiness] = book.appOf(after.version)?.spec.readinessChecks ?? [];
-  const isAwaited = readiness !== undefined && book.rollout?.to === after.version && after.readiness === undefined;
+  const app = book.appOf(after.version);
+  const [readiness] = app?.spec.readinessChecks ?? [];
+  const isDeploying = app?.isUnproven === true || (book.rollout?.to === after.version && !hasEnded(book.rollout));
+  const isAwaited =
+    readiness !== undefined && isDeploying && after.readiness === undefined && after.hasBeenReady !== true;
   const running = put(context, book, {
     ...after,
     phase: 'running',
@@ -144,9 +148,9 @@ function handleContainer(
   status: mesos.TaskStatus,
 ): void {
   const instance = withStatus(before, name, status, context.now.unixMs);
-  const hasEnded = meaningOf(status) === 'ended';
+  const isOver = meaningOf(status) === 'ended';
   if (haveAllSpoken(instance)) context.unanswered.delete(instance.id);
-  if (hasEnded) context.kills.ended(context, status.task_id.value);
+  if (isOver) context.kills.ended(context, status.task_id.value);
   if (containerFactsOf(before, name)?.state !== status.state)
     tellStatus(context, { ...instance, task: containerFactsOf(instance, name) }, status);
   const whole = statusOfAll(instance, status);
@@ -160,7 +164,7 @@ function handleContainer(
   else handleLife(context, book, instance, whole, meaningOf(whole));
   judgeContainers(context, book, instance.id, name);
   const after = book.instances.get(instance.id);
-  if (hasEnded && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });
+  if (isOver && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });
 }
 
 /** It starts again when the last of them has ended: until then they have its ports, and may write to what it shares. */
