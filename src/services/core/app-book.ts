@@ -17,6 +17,8 @@ export class AppBook {
   readonly progress = new ProgressClock();
   /** Agents that could not make its volumes a moment ago. */
   readonly shunned = new Set<string>();
+  /** By instance: the monotonic time at which this process saw its task running. The grace period of its checks begins then. */
+  readonly runningSinceMs = new Map<string, number>();
   app: App;
   /** Newest first, without today's. */
   older: readonly App[] = [];
@@ -51,6 +53,7 @@ export class AppBook {
   remove(instance: Instance): void {
     this.census.replace(this.instances.get(instance.id), undefined);
     this.instances.delete(instance.id);
+    this.runningSinceMs.delete(instance.id);
     this.revision++;
   }
 }

@@ -52,8 +52,8 @@ export function handleHealth(
   if (how === undefined) return;
   const at = context.now.unixMs;
   const before = instance.health[finding.check] ?? NO_RESULT;
-  // Where the clock was put back it has begun later than now: that does not make the grace period longer than twice its length.
-  const ageMs = Math.abs(at - instance.phaseSince);
+  const { monotonicMs } = context.now;
+  const ageMs = monotonicMs - (book.runningSinceMs.get(instance.id) ?? monotonicMs);
   const isEarly = before.firstSuccessAt === undefined && ageMs < how.gracePeriodSeconds * 1000;
   // One that a predecessor found good is seen to be bad all the same.
   if (!finding.isGood && isEarly && !before.isAlive) return;

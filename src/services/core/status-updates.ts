@@ -121,6 +121,7 @@ function handleRunning(
 function becomeRunning(context: Context, book: AppBook, before: Instance, after: Instance): Instance {
   context.letSleep(after.id);
   book.delays.ran(after.version);
+  book.runningSinceMs.set(after.id, context.now.monotonicMs);
   const app = book.appOf(after.version);
   const [readiness] = app?.spec.readinessChecks ?? [];
   const isDeploying = app?.isUnproven === true || (book.rollout?.to === after.version && !hasEnded(book.rollout));
