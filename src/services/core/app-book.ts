@@ -2,6 +2,7 @@
  * All about one app. Its maps are changed in place, the records in them are replaced; every change shows in `revision`.
  */
 import type { TimerHandle } from '../../base/timers.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import { Census } from './census.js';
 import { Delays } from './delays.js';
 import type { EndedTask } from './ended-tasks.js';
@@ -20,6 +21,8 @@ export class AppBook {
   /** By instance: the monotonic time at which this process saw its task running. The grace period of its checks begins then. */
   readonly runningSinceMs = new Map<string, number>();
   app: App;
+  /** The definition from which the running timers of its instances were set. */
+  timerSettings: AppSpec;
   /** Newest first, without today's. */
   older: readonly App[] = [];
   rollout: Rollout | undefined;
@@ -36,6 +39,7 @@ export class AppBook {
 
   constructor(app: App) {
     this.app = app;
+    this.timerSettings = app.spec;
   }
 
   /** As it was when `version`, a `lastConfigChangeAt`, was what tasks were started with; the last of them. */

@@ -10,6 +10,7 @@ import { addWaiting, drainMsOf, forget, stop } from './instances.js';
 import { type Decision, reconcileApp } from './reconcile-app.js';
 import { addResidents, tidyResidents } from './residents.js';
 import { advanceRollout } from './rollouts.js';
+import { applyTimerSettings } from './timer-settings.js';
 
 /** Of one app: launches, and ends. What concerns fewer is decided at once. */
 const MOST_AT_ONCE = 500;
@@ -35,6 +36,7 @@ function lookAt(context: Context, appId: string): number {
     context.placing.appChanged(context, appId);
     return 0;
   }
+  applyTimerSettings(context, book);
   const isResident = hasPersistentVolumes(book.app.spec);
   if (isResident) tidyResidents(context, book);
   const { launch, end } = reconcileApp(book, MOST_AT_ONCE);

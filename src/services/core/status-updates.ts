@@ -205,15 +205,20 @@ function becomeUnreachable(context: Context, book: AppBook, instance: Instance, 
     return;
   }
   endProbes(context, instance);
-  context.letSleep(instance.id);
   const now = context.now.unixMs;
   const since = status.unreachable_time === undefined ? now : Number(status.unreachable_time.nanoseconds) / 1e6;
   const phaseSince = Math.min(now, since);
   const silent = put(context, book, { ...instance, phase: 'unreachable', phaseSince, isReady: false });
+  watchUnreachable(context, book, silent);
+}
+
+/** Sets the timers of `unreachableStrategy` for an instance that is unreachable or already replaced. */
+export function watchUnreachable(context: Context, book: AppBook, silent: Instance): void {
+  context.letSleep(silent.id);
   const strategy = book.app.spec.unreachableStrategy;
   if (strategy === 'disabled') return;
   const { inactiveAfterSeconds, expungeAfterSeconds } = strategy;
-  const passed = now - phaseSince;
+  const passed = Math.max(0, context.now.unixMs - silent.phaseSince);
   const expunge = (): void => {
     const current = book.instances.get(silent.id);
     if (current !== undefined) giveUp(context, book, current, current.phase === 'unreachable');
@@ -226,7 +231,8 @@ function becomeUnreachable(context: Context, book: AppBook, instance: Instance, 
     context.wake(silent.id, expungeAfterSeconds * 1000 - passed - waitMs, expunge);
   };
   const waitMs = Math.max(0, inactiveAfterSeconds * 1000 - passed);
-  if (expungeAfterSeconds <= inactiveAfterSeconds) afterwards(context, silent.id, waitMs, expunge);
+  if (silent.phase === 'replaced') afterwards(context, silent.id, expungeAfterSeconds * 1000 - passed, expunge);
+  else if (expungeAfterSeconds <= inactiveAfterSeconds) afterwards(context, silent.id, waitMs, expunge);
   else afterwards(context, silent.id, waitMs, replace);
 }
 
