@@ -70,6 +70,7 @@ export function findingsOf(instance: Instance, { pod }: AppSpec, speaker: string
     const facts = containerFactsOf(instance, name);
     const isGood = instance.ends?.some((end) => end.name === name) === true || facts?.isHealthy;
     const isNew = name === speaker || isGood !== (instance.health[check]?.isAlive ?? false);
-    return isGood === undefined || !isNew ? [] : [{ check, isGood, cause: `container ${name} is not healthy` }];
+    const cause = `container ${name} is not healthy${facts?.message ? `: ${facts.message}` : ''}`;
+    return isGood === undefined || !isNew ? [] : [{ check, isGood, cause }];
   });
 }

@@ -17,10 +17,12 @@ interface Delay {
 /** How the tasks of one configuration did. */
 export interface Attempts {
   readonly failures: number;
+  /** Tasks that were killed because a health check failed. */
+  readonly unhealthy: number;
   readonly hasRun: boolean;
 }
 
-const NO_ATTEMPTS: Attempts = { failures: 0, hasRun: false };
+const NO_ATTEMPTS: Attempts = { failures: 0, unhealthy: 0, hasRun: false };
 
 export class Delays {
   readonly #delays = new Map<string, Delay>();
@@ -38,6 +40,11 @@ export class Delays {
     const ms = Math.min(longest, isForgotten ? spec.backoffSeconds * 1000 : last.ms * spec.backoffFactor);
     this.#delays.set(version, { ms, until: at + ms, failedAt: at });
     return ms;
+  }
+
+  killedAsUnhealthy(version: string): void {
+    const attempts = this.attemptsOf(version);
+    this.#attempts.set(version, { ...attempts, unhealthy: attempts.unhealthy + 1 });
   }
 
   ran(version: string): void {

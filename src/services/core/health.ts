@@ -9,12 +9,13 @@ import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import { put, stop } from './instances.js';
 import { type HealthResult, type Instance, taskIdOf } from './model.js';
-import { beginProbes, isOurs } from './probes.js';
+import { beginProbes } from './probes.js';
 import type { ProbeResult } from './protocol.js';
 import { tell } from './tell.js';
 
 const NO_RESULT: HealthResult = { isAlive: false, consecutiveFailures: 0 };
 const WARNING_EVERY_MS = 60_000;
+const MAX_COMMAND_LENGTH = 100;
 
 export function handleProbe(context: Context, result: ProbeResult): void {
   const instance = context.books.instance(result.instanceId);
@@ -23,7 +24,13 @@ export function handleProbe(context: Context, result: ProbeResult): void {
   const spec = book?.appOf(instance.version)?.spec;
   if (book === undefined || spec === undefined) return;
   if (result.check === 'readiness') handleReadiness(context, book, instance, result);
-  else handleHealth(context, book, instance, spec, { check: result.check, isGood: result.isGood, cause: result.cause });
+  else
+    handleHealth(context, book, instance, spec, {
+      check: result.check,
+      isGood: result.isGood,
+      cause: result.cause,
+      probe: result,
+    });
 }
 
 function handleReadiness(context: Context, book: AppBook, instance: Instance, result: ProbeResult): void {
@@ -39,6 +46,8 @@ export interface Finding {
   readonly check: number;
   readonly isGood: boolean;
   readonly cause?: string | undefined;
+  /** Set if the scheduler ran the check. An agent applies the grace period and kills the task by itself. */
+  readonly probe?: ProbeResult | undefined;
 }
 
 export function handleHealth(
@@ -56,14 +65,15 @@ export function handleHealth(
   const ageMs = monotonicMs - (book.runningSinceMs.get(instance.id) ?? monotonicMs);
   const isEarly = before.firstSuccessAt === undefined && ageMs < how.gracePeriodSeconds * 1000;
   // One that a predecessor found good is seen to be bad all the same.
-  if (!finding.isGood && isEarly && !before.isAlive) return;
+  if (finding.probe !== undefined && !finding.isGood && isEarly && !before.isAlive) return;
   const after = resultAfter(before, finding, at);
   const health = spec.healthChecks.map((_, i) => (i === finding.check ? after : (instance.health[i] ?? NO_RESULT)));
   const isHealthy = health.every(({ isAlive }) => isAlive);
   const next = put(context, book, { ...instance, health, isHealthy });
   context.books.probed.judged(next.id, isHealthy);
   if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);
-  if (isOurs(how) && !finding.isGood && isBeyond(how, before)) stopUnhealthy(context, book, next, finding.cause);
+  if (finding.probe !== undefined && !finding.isGood && isBeyond(how, before))
+    stopUnhealthy(context, book, next, finding.cause);
   else judge(context, book, next);
 }
 
@@ -108,17 +118,7 @@ function stopUnhealthy(context: Context, book: AppBook, instance: Instance, caus
   }
   const { id, appId, version, place } = instance;
   const reason = cause ?? 'health checks failed';
-  book.lastFailure = {
-    appId,
-    taskId: taskIdOf(instance),
-    agentId: place?.agentId,
-    host: place?.host ?? '',
-    state: 'TASK_KILLED',
-    // Marathon's words: clients look for them.
-    message: `Task was killed since health check failed. Reason: ${reason}`,
-    version,
-    at: context.now.unixMs,
-  };
+  recordUnhealthyKill(context, book, instance, taskIdOf(instance));
   tell(context, 'unhealthy_instance_kill_event', {
     appId,
     taskId: taskIdOf(instance),
@@ -133,6 +133,33 @@ function stopUnhealthy(context: Context, book: AppBook, instance: Instance, caus
     cause: reason,
   });
   stop(context, book, instance, 0);
+}
+
+/** Makes a kill by the scheduler or by an agent the last failure of the app, with the check that failed most often and its result. */
+export function recordUnhealthyKill(context: Context, book: AppBook, instance: Instance, taskId: string): void {
+  const { appId, health, place, version } = instance;
+  const failures = health.map(({ consecutiveFailures }) => consecutiveFailures);
+  const index = Math.max(0, failures.indexOf(Math.max(...failures)));
+  const check = book.appOf(version)?.spec.healthChecks[index];
+  const reason = health[index]?.lastFailureCause ?? 'health checks failed';
+  book.delays.killedAsUnhealthy(version);
+  book.lastFailure = {
+    appId,
+    taskId,
+    agentId: place?.agentId,
+    host: place?.host ?? '',
+    state: 'TASK_KILLED',
+    // Clients look for these words of Marathon.
+    message: `Task was killed since health check failed. Reason: ${reason}${check === undefined ? '' : ` (${describeCheck(check)})`}`,
+    version,
+    at: context.now.unixMs,
+  };
+}
+
+/** `HTTP check of /health`, `COMMAND check "test -f ok"`. */
+function describeCheck({ protocol, path, command }: HealthCheck): string {
+  if (command !== undefined) return `${protocol} check "${command.value.slice(0, MAX_COMMAND_LENGTH)}"`;
+  return path === undefined ? `${protocol} check` : `${protocol} check of ${path}`;
 }
 
 function warnOfProber(context: Context): void {

@@ -11,7 +11,7 @@ import { agentCheckIndexOf } from './check-targets.js';
 import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
 import type { Context } from './context.js';
 import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
-import { handleHealth, judge } from './health.js';
+import { handleHealth, judge, recordUnhealthyKill } from './health.js';
 import { storeApp } from './history.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
 import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
@@ -251,7 +251,7 @@ function giveUp(context: Context, book: AppBook, instance: Instance, isLoss: boo
 
 function handleEnd(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   const ended = { ...instance, task: factsOf(status, instance, context.now.unixMs) };
-  if (isFailure(status.state) && instance.phase !== 'stopping') rememberFailure(context, book, ended, status);
+  if (instance.phase !== 'stopping') rememberFailure(context, book, ended, status);
   book.endedTasks = withEndedTasks(book.endedTasks, endedTasksOf(instance, status, context.now.unixMs));
   storeApp(context, book);
   const spec = book.appOf(instance.version)?.spec;
@@ -264,6 +264,10 @@ function handleEnd(context: Context, book: AppBook, instance: Instance, status: 
 }
 
 function rememberFailure(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+  const isUnhealthy = status.healthy === false || instance.containers?.some(({ isHealthy }) => isHealthy === false);
+  if (status.state === 'TASK_KILLED' && isUnhealthy === true)
+    recordUnhealthyKill(context, book, instance, status.task_id.value);
+  if (!isFailure(status.state)) return;
   book.lastFailure = {
     appId: instance.appId,
     taskId: status.task_id.value,
