@@ -97,12 +97,17 @@ function watchDeadline(context: Context, book: AppBook): void {
   const { rollout, app } = book;
   const { deadlineSeconds, onFailure = 'none' } = app.spec.rollout ?? {};
   if (rollout === undefined || onFailure === 'none') return;
-  const { failures, hasRun } = book.delays.attemptsOf(rollout.to);
+  const { failures, unhealthy, hasRun } = book.delays.attemptsOf(rollout.to);
   if (!hasRun && failures >= HOPELESS_LAUNCHES) {
     fail(context, book, rollout, `${failures} tasks were started and none ever ran`);
     return;
   }
-  if (deadlineSeconds === undefined) return;
+  if (deadlineSeconds === undefined) {
+    const count = failures + unhealthy;
+    if (count >= HOPELESS_LAUNCHES && book.census.of(rollout.to).ready.size === 0)
+      fail(context, book, rollout, `${count} tasks failed and none is ready`);
+    return;
+  }
   const isRunning = context.books.framework.isConnected && isWaitingForNewInstances(book, rollout);
   const leftMs = Math.floor(deadlineSeconds * 1000 - book.progress.update(context.now.monotonicMs, isRunning));
   if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${deadlineSeconds}s`);
