@@ -2,13 +2,14 @@
  * Verdicts on running tasks: good, ready, or to be stopped. Failures do not count before the first success within the grace period, which begins
  * with the first probe, so a takeover kills nobody for what a predecessor knew.
  *
- * The half rule: when most of all that were good fail at once, the prober is cut off and not they. Nobody is stopped for it.
+ * Every kill for a failed probe first passes the guard against mass kills (`probed-tasks.ts`).
  */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import { put, stop } from './instances.js';
 import { type HealthResult, type Instance, taskIdOf } from './model.js';
+import type { ProbeOutcome } from './probed-tasks.js';
 import { beginProbes } from './probes.js';
 import type { ProbeResult } from './protocol.js';
 import { tell } from './tell.js';
@@ -70,11 +71,23 @@ export function handleHealth(
   const health = spec.healthChecks.map((_, i) => (i === finding.check ? after : (instance.health[i] ?? NO_RESULT)));
   const isHealthy = health.every(({ isAlive }) => isAlive);
   const next = put(context, book, { ...instance, health, isHealthy });
-  context.books.probed.judged(next.id, isHealthy);
   if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);
-  if (finding.probe !== undefined && !finding.isGood && isBeyond(how, before))
+  const outcome = finding.probe && outcomeOf(finding.probe);
+  // The success of one check does not clear the failure of another.
+  const isMixed = finding.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
+  if (outcome !== undefined && !isMixed) context.books.probed.record(next, outcome);
+  if (outcome === undefined || finding.isGood || !isBeyond(how, before)) judge(context, book, next);
+  else if (context.books.probed.allowKill(next.id, outcome, monotonicMs))
     stopUnhealthy(context, book, next, finding.cause);
-  else judge(context, book, next);
+  else {
+    warnOfProber(context);
+    judge(context, book, next);
+  }
+}
+
+function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {
+  if (isGood) return 'passed';
+  return status === undefined ? 'unanswered' : 'failed';
 }
 
 function resultAfter(before: HealthResult, { isGood, cause }: Finding, at: number): HealthResult {
@@ -111,11 +124,6 @@ function tellHealth(context: Context, { id, appId, version }: Instance, isHealth
 }
 
 function stopUnhealthy(context: Context, book: AppBook, instance: Instance, cause: string | undefined): void {
-  if (context.books.isProberCutOff) {
-    warnOfProber(context);
-    judge(context, book, instance);
-    return;
-  }
   const { id, appId, version, place } = instance;
   const reason = cause ?? 'health checks failed';
   recordUnhealthyKill(context, book, instance, taskIdOf(instance));

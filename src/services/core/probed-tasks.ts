@@ -1,18 +1,34 @@
 /**
- * Who is probed now, and of those that were good once: who is bad. Tells whether it is the prober that is cut off.
+ * Tracks the instances that the scheduler probes, and guards against mass kills: when most instances that were healthy fail at once, the likely
+ * cause is the scheduler's own network.
+ *
+ * In a large cluster every failure counts. In a small one only probes without an HTTP response count, because a response proves that the task
+ * is reachable. The tasks may really be hung, so the guard lets one of them restart as a trial, and the next one when a new task has passed.
  */
 import { appIdOf } from './instance-id.js';
+import type { Instance } from './model.js';
 
-/** Fewer say nothing about the prober. */
-const LEAST_INSTANCES = 20;
-const LEAST_APPS = 3;
+const LARGE_INSTANCES = 20;
+const LARGE_APPS = 3;
+const FIRST_TRIAL_AFTER_MS = 5 * 60_000;
+/** The app of the trial may be broken or deleted, so that no new task ever passes. */
+const NEXT_TRIAL_AFTER_MS = 30 * 60_000;
+
+export type ProbeOutcome = 'passed' | 'failed' | 'unanswered';
 
 export class ProbedTasks {
   readonly #probed = new Set<string>();
+  /** Probed instances that are or were healthy. The next three sets are subsets of it. */
   readonly #wasGood = new Set<string>();
   readonly #failing = new Set<string>();
-  /** Of `#wasGood`, by app. */
+  readonly #unanswered = new Set<string>();
+  /** Instances that were ready before a takeover and have never answered this process. */
+  readonly #neverReached = new Set<string>();
+  /** The size of `#wasGood`, by app. */
   readonly #apps = new Map<string, number>();
+  #nextTrialAtMs: number | undefined;
+  /** The app whose restarted instance has not passed yet. */
+  #trialAppId: string | undefined;
 
   begin(instanceId: string): void {
     this.#probed.add(instanceId);
@@ -20,25 +36,57 @@ export class ProbedTasks {
 
   /** Returns whether it was probed. */
   end(instanceId: string): boolean {
-    this.#failing.delete(instanceId);
+    for (const set of [this.#failing, this.#unanswered, this.#neverReached]) set.delete(instanceId);
     if (this.#wasGood.delete(instanceId)) this.#count(appIdOf(instanceId), -1);
+    this.#resetIfRecovered();
     return this.#probed.delete(instanceId);
   }
 
-  judged(instanceId: string, isGood: boolean): void {
-    if (!this.#wasGood.has(instanceId)) {
-      if (!isGood) return;
-      this.#wasGood.add(instanceId);
-      this.#count(appIdOf(instanceId), 1);
+  record({ id, hasBeenReady }: Instance, outcome: ProbeOutcome): void {
+    if (!this.#wasGood.has(id)) {
+      if (outcome !== 'passed' && hasBeenReady !== true) return;
+      this.#wasGood.add(id);
+      this.#neverReached.add(id);
+      this.#count(appIdOf(id), 1);
+      if (outcome === 'passed' && hasBeenReady !== true && this.#trialAppId !== undefined) {
+        this.#trialAppId = undefined;
+        this.#nextTrialAtMs = 0;
+      }
     }
-    if (isGood) this.#failing.delete(instanceId);
-    else this.#failing.add(instanceId);
+    this.#failing[outcome === 'passed' ? 'delete' : 'add'](id);
+    this.#unanswered[outcome === 'unanswered' ? 'add' : 'delete'](id);
+    if (outcome !== 'unanswered') this.#neverReached.delete(id);
+    this.#resetIfRecovered();
   }
 
-  /** More than half of all that were good are bad at once. */
   get isCutOff(): boolean {
-    if (this.#wasGood.size < LEAST_INSTANCES || this.#apps.size < LEAST_APPS) return false;
-    return this.#failing.size * 2 > this.#wasGood.size;
+    const passing = this.#wasGood.size - this.#failing.size;
+    if (this.#isLarge) return this.#failing.size > passing;
+    if (this.#unanswered.size <= passing) return false;
+    // A single task that stops answering is an ordinary failure.
+    return this.#unanswered.size > 1 || this.#neverReached.size > 0 || this.#trialAppId !== undefined;
+  }
+
+  /** Decides whether an instance that has failed too often may be killed. A true result may begin a trial. `nowMs` is monotonic. */
+  allowKill(instanceId: string, outcome: ProbeOutcome, nowMs: number): boolean {
+    if (!this.isCutOff || (outcome === 'failed' && !this.#isLarge)) return true;
+    const appId = appIdOf(instanceId);
+    if (!this.#wasGood.has(instanceId)) return appId === this.#trialAppId;
+    this.#nextTrialAtMs ??= nowMs + FIRST_TRIAL_AFTER_MS;
+    if (nowMs < this.#nextTrialAtMs) return false;
+    this.#trialAppId = appId;
+    this.#nextTrialAtMs = nowMs + NEXT_TRIAL_AFTER_MS;
+    return true;
+  }
+
+  get #isLarge(): boolean {
+    return this.#wasGood.size >= LARGE_INSTANCES && this.#apps.size >= LARGE_APPS;
+  }
+
+  #resetIfRecovered(): void {
+    if (this.isCutOff) return;
+    this.#nextTrialAtMs = undefined;
+    this.#trialAppId = undefined;
   }
 
   #count(appId: string, change: number): void {
