@@ -9,12 +9,12 @@ export function lastHealthyOf(versions: readonly App[]): App | undefined {
 }
 
 /**
- * The newest healthy version that differs from the current one in more than its instance count. A version without instances never had the chance
- * to be healthy, so it is the second choice.
+ * The newest healthy version that differs from the current one in more than its instance count. An app that stays without instances has no
+ * healthy versions, so any earlier release will do for it.
  */
 export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
   const releases = older.filter(({ spec }) => !isSame({ ...spec, instances: 0 }, { ...current?.spec, instances: 0 }));
-  return lastHealthyOf(releases) ?? releases.find(({ spec }) => spec.instances === 0);
+  return lastHealthyOf(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
 }
 
 /** An older definition with the current instance count. It keeps its own count if it does not allow that many, as a single-instance app does not. */
