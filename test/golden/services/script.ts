@@ -15,6 +15,13 @@
  *   silent a1   back a1   gone a1   drain a1   leaves a1 10m
  *   crash                                   of this process; another one takes over. "crash without a1": a1 is not back yet
  *   show /w                                 its instances
+ *   definition /w   failure /w              its release and instance count; its last task failure
+ *   rollback /w [force]                     what `app rollback` sends
+ *   error i1 [times]                        its HTTP check gets status 500; "bad" gets no response
+ *   ready i1                                its readiness check passes
+ *   agent-kills i1                          its agent finds it unhealthy and kills it
+ *   slow-stops                              from now on a killed task runs until "status i1 KILLED"
+ *   disconnect   connect   clock 400s       the master goes away and returns; the wall clock steps forward
  *
  * The trace has what leaves the core. Instances and configurations are numbered as they were made.
  */
@@ -24,7 +31,15 @@ import { parseDuration } from '../../../src/base/text/duration.js';
 import { conditionOf } from '../../../src/services/core/condition.js';
 import { parseTaskId } from '../../../src/services/core/instance-id.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
-import type { Answer, AppChange, Change, ServicesEffect, Told } from '../../../src/services/core/protocol.js';
+import type {
+  Answer,
+  AppChange,
+  Change,
+  ProbeResult,
+  ServicesEffect,
+  Told,
+} from '../../../src/services/core/protocol.js';
+import { previousReleaseOf, withInstances } from '../../../src/services/core/releases.js';
 import type { AppSpec, Constraint, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import { World } from '../../sim/services/world.js';
@@ -37,6 +52,15 @@ const NO_ROLLOUT: RolloutSpec = {
   onFailure: 'none',
   drainSeconds: 0,
 };
+
+const PROBES = {
+  good: { check: 0, isGood: true },
+  bad: { check: 0, isGood: false },
+  error: { check: 0, isGood: false, status: 500, cause: 'status 500' },
+  ready: { check: 'readiness', isGood: true },
+} as const;
+
+const COMMAND_CHECK = httpCheck({ protocol: 'COMMAND', path: undefined, command: { value: 'cat ok' } });
 
 /** Long enough for what is asked of the master once more. */
 const A_MOMENT_MS = 10;
@@ -63,17 +87,20 @@ export class ServicesScript implements GoldenScript {
     const [verb = '', ...words] = command.split(' ');
     const [first = ''] = words;
     const world = this.#world;
+    const force = words.includes('force');
     switch (verb) {
       case 'agents':
         for (const word of words) this.#addAgent(word);
         return undefined;
       case 'app':
       case 'apps':
-        return this.#ask({ type: 'apps', apps: this.#changes(words), force: words.includes('force') });
+        return this.#ask({ type: 'apps', apps: this.#changes(words), force });
       case 'scale':
-        return this.#ask({ type: 'apps', apps: this.#changes([first, `instances=${words[1]}`]), force: false });
+        return this.#ask({ type: 'apps', apps: this.#changes([first, `instances=${words[1]}`]), force });
+      case 'rollback':
+        return this.#rollBack(first, force);
       case 'delete':
-        return this.#ask({ type: 'apps', apps: [this.#change(first, null)], force: words.includes('force') });
+        return this.#ask({ type: 'apps', apps: [this.#change(first, null)], force });
       case 'cancel': {
         const [deploymentId = ''] = world.core.view.deployments.keys();
         return this.#ask({ type: 'cancel', deploymentId, force: first === 'force' });
@@ -101,7 +128,9 @@ export class ServicesScript implements GoldenScript {
         return undefined;
       case 'good':
       case 'bad':
-        this.#probe(verb === 'good', words);
+      case 'error':
+      case 'ready':
+        this.#probe(PROBES[verb], words);
         return undefined;
       case 'wait':
         this.#wait(first);
@@ -115,9 +144,42 @@ export class ServicesScript implements GoldenScript {
         for (const instance of world.core.view.instancesOf(first).values()) this.#trace.push(this.#describe(instance));
         return undefined;
       default:
-        this.#changeAgent(verb, first, words[1]);
+        this.#doOther(verb, first, words[1]);
         return undefined;
     }
+  }
+
+  #doOther(verb: string, first: string, second: string | undefined): void {
+    const world = this.#world;
+    const { cluster } = world;
+    if (verb === 'slow-stops') cluster.dying = new Set();
+    else if (verb === 'connect') world.connect();
+    else if (verb === 'clock') world.aheadMs += Number.parseInt(first, 10) * 1000;
+    else if (verb === 'failure') this.#trace.push(world.core.view.lastFailureOf(first)?.message ?? 'no failure');
+    else if (verb === 'disconnect') {
+      cluster.disconnect();
+      world.post({ kind: 'disconnected' });
+    } else if (verb === 'definition') {
+      world.settle();
+      const { env, instances } = present(world.core.view.apps.get(first), first).spec;
+      this.#trace.push(`${first} version=${env.VERSION} instances=${instances}`);
+    } else if (verb === 'agent-kills') {
+      const [taskId = ''] = this.#tasks([first]);
+      const message = 'Health check failed (3 of 3): its command exited with status 1: no such file';
+      cluster.update(taskId, 'TASK_RUNNING', { healthy: false, message });
+      cluster.update(taskId, 'TASK_KILLED', { healthy: false });
+    } else this.#changeAgent(verb, first, second);
+  }
+
+  #rollBack(id: string, force: boolean): number | undefined {
+    const versions = this.#world.core.view.versionsOf(id);
+    const target = previousReleaseOf(versions);
+    if (target === undefined) {
+      this.#trace.push('no earlier healthy release');
+      return undefined;
+    }
+    const spec = withInstances(target.spec, versions[0]?.spec.instances ?? 0);
+    return this.#ask({ type: 'apps', apps: [this.#change(id, spec)], force });
   }
 
   #ask(change: Change): number {
@@ -194,15 +256,14 @@ export class ServicesScript implements GoldenScript {
     return { id, spec, basedOn: this.#world.core.view.apps.get(id)?.version ?? null };
   }
 
-  #probe(isGood: boolean, words: readonly string[]): void {
+  #probe(result: Pick<ProbeResult, 'check' | 'isGood' | 'status' | 'cause'>, words: readonly string[]): void {
     const times = Number(words.find((word) => /^\d+$/.test(word)) ?? 1);
     const names = words.filter((word) => !/^\d+$/.test(word));
     for (let i = 0; i < times; i++) {
       const results = this.#named(names).map(({ id, incarnation }) => ({
         instanceId: id,
         incarnation,
-        check: 0,
-        isGood,
+        ...result,
       }));
       this.#world.post({ kind: 'probed', results });
     }
@@ -318,6 +379,10 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (key === 'needs') spec.dependencies = value.split(',');
     else if (key === 'spread') spec.constraints = [[value, 'GROUP_BY']] satisfies Constraint[];
     else if (key === 'http') spec.healthChecks = [httpCheck(value === '' ? {} : { gracePeriodSeconds: Number(value) })];
+    else if (key === 'checks') spec.healthChecks = checksOf(value);
+    else if (key === 'readiness')
+      spec.readinessChecks = [{ name: 'ready', portName: 'http', path: value.replace(/^/, '/') }];
+    else if (key === 'min-healthy') spec.rollout = { ...rollout, minHealthySeconds: Number(value) };
     else if (key === 'pod') Object.assign(spec, podOf(value.split(',')));
     else if (key === 'canary') spec.rollout = { ...rollout, canary: Number(value) };
     else if (key === 'deadline') spec.rollout = { ...rollout, deadlineSeconds: Number(value) };
@@ -328,6 +393,14 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (value !== '') spec[key] = /^[\d.]+$/.test(value) ? Number(value) : value;
   }
   return spec as unknown as AppSpec;
+}
+
+/** "none", or a list of "command" and of paths without their slash. These checks have no grace period. */
+function checksOf(text: string): AppSpec['healthChecks'] {
+  if (text === 'none') return [];
+  return text
+    .split(',')
+    .map((word) => (word === 'command' ? COMMAND_CHECK : httpCheck({ path: `/${word}`, gracePeriodSeconds: 0 })));
 }
 
 function podOf(words: readonly string[]): Partial<AppSpec> {

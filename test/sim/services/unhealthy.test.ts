@@ -23,6 +23,6 @@ it('a task that is ended for its health checks is the last failure of its app', 
   expect(world.core.view.lastFailureOf('/w')).toMatchObject({
     taskId: taskIdOf(instance),
     state: 'TASK_KILLED',
-    message: 'Task was killed since health check failed. Reason: status 404',
+    message: 'Task was killed since health check failed. Reason: status 404 (TCP check)',
   });
 });
