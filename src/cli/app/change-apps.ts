@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { Deployed, RolloutStep } from '../../services/client/services-client.js';
 import { refuseLocked } from '../../services/client/services-error.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -69,7 +70,7 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string |
       'NOT_FOUND',
       wanted === undefined ? `${name} has no older version` : `${name} has no version ${wanted}`,
       {
-        suggestions: [`mesoctl app history ${name}`],
+        suggestions: [sh`mesoctl app history ${name}`],
       },
     );
   if (others.length > 0)
@@ -94,7 +95,8 @@ export async function changeOne(
       const sent = await withinTimeout(timeoutMs, 'the answer', (signal) => send(report, session, signal)).catch(
         (error) => refuseLocked(error, shown),
       );
-      if (sent !== undefined && wait === undefined) console.say(`${shown} is accepted. See: mesoctl app show ${shown}`);
+      if (sent !== undefined && wait === undefined)
+        console.say(`${shown} is accepted. See: ${sh`mesoctl app show ${shown}`}`);
       const after = sent && (await wait?.ready(report.id, sent.deploymentId, { isReturning }));
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       if (after !== undefined)
