@@ -2,7 +2,7 @@
  * A copy of some sources with one text changed: a bug that a test has to find. The sources themselves know nothing of it. A text that is not
  * there (any more) is an error, so no bug can silently vanish.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,6 +48,7 @@ function compile(source: string): string {
 function copyChanged(folders: readonly string[], change: SourceChange, target: string): void {
   const root = fileURLToPath(new URL('../../src', import.meta.url));
   writeFileSync(join(target, 'package.json'), '{"type":"commonjs"}');
+  symlinkSync(join(root, '..', 'node_modules'), join(target, 'node_modules'));
   let isChanged = false;
   for (const folder of folders) {
     mkdirSync(join(target, folder), { recursive: true });

@@ -1,5 +1,6 @@
 /** What waits for offers now, for the pass that places it. */
 
+import { hasCounted } from '../placement/counted-constraints.js';
 import type { Demand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasPersistentVolumes } from '../spec/app-traits.js';
@@ -11,16 +12,18 @@ import { isKept } from './reservation-book.js';
 import { homesOf } from './residents.js';
 import type { Wish } from './role-demand.js';
 
-const PLACED: readonly Standing[] = ['coming', 'up', 'ready', 'unheard', 'silent', 'leaving'];
+const PLACED: readonly Standing[] = ['coming', 'up', 'ready', 'unheard', 'silent'];
+const DEPARTING: readonly Standing[] = ['leaving', 'stopping'];
 
 export interface DemandOptions {
   readonly books: Books;
   readonly monotonicMs: number;
   /** Of those who wait, for each configuration. */
   readonly most: number;
+  readonly spreadOver: Demand['spreadOver'];
 }
 
-export function demandsOf(book: AppBook, { books, monotonicMs, most }: DemandOptions): readonly Demand[] {
+export function demandsOf(book: AppBook, { books, monotonicMs, most, spreadOver }: DemandOptions): readonly Demand[] {
   const demands = wantedOf(book, monotonicMs).map(({ spec, version }): Demand => {
     const standings = book.census.of(version);
     return {
@@ -28,7 +31,9 @@ export function demandsOf(book: AppBook, { books, monotonicMs, most }: DemandOpt
       spec,
       version,
       waiting: waitingOf(standings.waiting, most),
-      placed: placesOf(standings),
+      placed: placesOf(standings, PLACED),
+      departing: placesOf(standings, DEPARTING),
+      spreadOver,
       underWay: standings.coming.size,
       enforcesRole: books.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
       ...(hasPersistentVolumes(spec) ? ofResidents(books, book, standings.waiting) : {}),
@@ -54,6 +59,7 @@ function ofResidents(books: Books, book: AppBook, instances: ReadonlyMap<string,
       return reservation !== undefined && isKept(reservation) ? [{ ...task, home: reservation.place }] : [];
     }),
     placed: homesOf(books, book),
+    departing: [],
     shunned: book.shunned,
   };
 }
@@ -61,7 +67,15 @@ function ofResidents(books: Books, book: AppBook, instances: ReadonlyMap<string,
 export function wishOf(book: AppBook, monotonicMs: number): Wish {
   const wanted = wantedOf(book, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
-  return { roles, key: [book.waits, ...wanted.map(({ version }) => version)].join(' ') };
+  return { roles, key: [book.waits, ...wanted.map((one) => keyOf(book, one))].join(' ') };
+}
+
+/** When a task stops or ends, a counted constraint may allow an agent whose offer was declined. The key changes then, which requests new offers. */
+function keyOf({ census }: AppBook, { spec, version }: Wanted): string {
+  if (!hasCounted(spec.constraints)) return version;
+  const standings = census.of(version);
+  const count = (group: readonly Standing[]) => group.reduce((sum, standing) => sum + standings[standing].size, 0);
+  return [version, spec.instances, count(PLACED), count(DEPARTING)].join('/');
 }
 
 interface Wanted {
@@ -94,9 +108,9 @@ function waitingOf(instances: ReadonlyMap<string, Instance>, most: number): read
   return waiting;
 }
 
-function placesOf(standings: Standings): readonly Place[] {
+function placesOf(standings: Standings, group: readonly Standing[]): readonly Place[] {
   const places: Place[] = [];
-  for (const standing of PLACED)
+  for (const standing of group)
     for (const { place } of standings[standing].values()) if (place !== undefined) places.push(place);
   return places;
 }

@@ -25,11 +25,19 @@ export function changeAgents(
   const known = event.isWhole ? new Map(agents) : agents;
   if (event.isWhole) agents.clear();
   for (const agent of event.changed) {
-    const before = known.get(agent.id)?.unavailableAt;
+    const before = known.get(agent.id);
     agents.set(agent.id, agent);
-    if (before !== agent.unavailableAt) foresee(context, agent);
+    if (before?.unavailableAt !== agent.unavailableAt) foresee(context, agent);
+    if (mayHaveBecomeUsable(before, agent)) context.placing.reconsiderOffers();
   }
   for (const id of event.gone) agents.delete(id);
+}
+
+/** An offer can arrive before this update, and is then declined for a reason that no longer holds. */
+function mayHaveBecomeUsable(before: AgentFacts | undefined, after: AgentFacts): boolean {
+  if (after.hasEngine === true && before?.hasEngine !== true) return true;
+  if (before?.isDraining === true && !after.isDraining) return true;
+  return before?.unavailableAt !== undefined && before.unavailableAt !== after.unavailableAt;
 }
 
 /** Its next window has become another. */
@@ -75,6 +83,6 @@ export function markOne(context: Context, book: AppBook, instance: Instance): vo
   context.after(leavingAt - graceSeconds * 1000 - SPARE_MS - now.unixMs, () => {
     const current = book.instances.get(instance.id);
     if (current?.incarnation === instance.incarnation && current.leavingAt === leavingAt)
-      stop(context, book, current, 0);
+      stop(context, book, { ...current, isRetired: true }, 0);
   });
 }

@@ -14,6 +14,7 @@ import { placeIn } from './instances.js';
 import { taskIdOf } from './model.js';
 import { reserveFor } from './reservations.js';
 import { RoleDemand, type Wish } from './role-demand.js';
+import { SpreadWaits } from './spread-waits.js';
 
 /** Of a pass, in one step. */
 const UNITS_OF_A_STEP = 50;
@@ -58,6 +59,8 @@ export class Placing {
   /** Of `#held`: not compared yet with everybody who waits. */
   #fresh = new Set<string>();
   readonly #demand = new RoleDemand();
+  readonly #appSpreads = new SpreadWaits();
+  readonly #runSpreads = new SpreadWaits();
   #pass: Pass | undefined;
   /** How much was under way when offers were kept because of that; 0: none were. */
   #keptAt = 0;
@@ -87,11 +90,21 @@ export class Placing {
   /** Its instances, or what it is: whoever waits now is compared with all offers. */
   appChanged(context: Context, appId: string): void {
     const book = context.books.book(appId);
-    this.#changed(appId, book === undefined ? NOTHING : wishOf(book, context.now.monotonicMs));
+    const wish = book === undefined ? NOTHING : wishOf(book, context.now.monotonicMs);
+    if (wish.roles.length === 0) this.#appSpreads.reset(context, appId);
+    this.#changed(appId, wish);
   }
 
-  jobsChanged({ options, now }: Context): void {
-    const roles = new Set(options.jobs?.demands(now).map(({ spec }) => spec.role));
+  /** Compares the held offers again and requests those that were declined, because the reason for declining them may be gone. */
+  reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
+    this.#hasNewcomers = true;
+    this.#demand.starve(roles);
+  }
+
+  jobsChanged(context: Context): void {
+    const demands = context.options.jobs?.demands(context.now) ?? [];
+    const roles = new Set(demands.map(({ spec }) => spec.role));
+    this.#runSpreads.retain(context, demands);
     this.#changed(JOBS, { roles: [...roles], key: String(++this.#wishes) });
   }
 
@@ -124,8 +137,7 @@ export class Placing {
     if (underWay >= MOST_UNDER_WAY) this.#keptAt = underWay;
     if (this.#keptAt === 0 || underWay > this.#keptAt * ENOUGH_ROOM) return;
     this.#keptAt = 0;
-    this.#hasNewcomers = true;
-    this.#demand.starve(this.#demand.roles);
+    this.reconsiderOffers();
   }
 
   get #isFull(): boolean {
@@ -172,6 +184,12 @@ export class Placing {
       this.#demand.starve(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
+    for (const { id, spec } of pass.demands) {
+      const agents = result.skippedForSpread?.get(id);
+      if (agents === undefined) continue;
+      const waits = context.books.book(id) === undefined ? this.#runSpreads : this.#appSpreads;
+      waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
+    }
   }
 
   /** Meanwhile an offer may have been taken back, and somebody may not be wanted any more. */
@@ -197,9 +215,14 @@ export class Placing {
     const wanted = { books, monotonicMs: now.monotonicMs, most };
     for (const who of this.#demand.waiting) {
       const book = books.book(who);
-      if (book !== undefined) demands.push(...demandsOf(book, wanted));
+      const spreadOver = this.#appSpreads.candidatesOf(who);
+      if (book !== undefined) demands.push(...demandsOf(book, { ...wanted, spreadOver }));
     }
-    return options.jobs === undefined ? demands : [...demands, ...options.jobs.demands(now)];
+    for (const demand of options.jobs?.demands(now) ?? []) {
+      const spreadOver = this.#runSpreads.candidatesOf(demand.id);
+      demands.push(spreadOver === undefined ? demand : { ...demand, spreadOver });
+    }
+    return demands;
   }
 
   #accept(context: Context, offerId: string, tasks: readonly PlacedTask[]): void {

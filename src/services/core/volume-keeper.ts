@@ -12,9 +12,9 @@ import { isVolume, operationIdOf, type Reserved, reservedIn, unreserve } from '.
 import type { Context } from './context.js';
 import { waitAgain } from './instances.js';
 import type { Reservation } from './model.js';
-import type { AgentFacts, ServicesEvent } from './protocol.js';
+import type { ServicesEvent } from './protocol.js';
 import { isKept, isUnwanted } from './reservation-book.js';
-import { dropReservation, lookForOffers, putReservation } from './reservations.js';
+import { dropReservation, putReservation } from './reservations.js';
 
 const ORPHANS_AFTER_MS = 600_000;
 /** Roles that wait for nothing get no offers: for so long they do, to find reservations without a record, and lost ones. */
@@ -122,12 +122,6 @@ export class VolumeKeeper {
     if (gone.length > 0) this.askSoon(context, 0);
     const hasNew = changed.some(({ id }) => !books.agents.has(id));
     if (hasNew && [...books.reservations.all()].some(({ state }) => state === 'lost')) this.#beginSearch(context);
-    // Its offers were declined for the sake of a window that is over.
-    const isBack = ({ id, unavailableAt }: AgentFacts) =>
-      (books.agents.get(id)?.unavailableAt ?? unavailableAt) !== unavailableAt;
-    const back = new Set(changed.filter(isBack).map(({ id }) => id));
-    if (back.size === 0) return;
-    for (const { appId, place } of books.reservations.all()) if (back.has(place.agentId)) lookForOffers(context, appId);
   }
 
   /** Agents have gone, or a CREATE has left. */

@@ -1,5 +1,5 @@
 /** An app whose instances wait, during a pass. */
-import { CountedConstraints, hasCounted, type Values } from './counted-constraints.js';
+import { type CountedConstraints, fieldsOf, type Values } from './counted-constraints.js';
 import type { Demand, WaitingTask } from './placement.js';
 
 export class Contender {
@@ -13,19 +13,17 @@ export class Contender {
   #since = 0;
   #isReplacement = false;
 
-  constructor(demand: Demand, valuesOf: (field: string) => Iterable<string>) {
+  /** `counted` is undefined if no constraint depends on other instances. */
+  constructor(demand: Demand, counted: CountedConstraints | undefined) {
     const { placed, spec, waiting } = demand;
     this.demand = demand;
-    this.fields = [...new Set(spec.constraints.map(([field]) => field))];
+    this.fields = fieldsOf(spec.constraints);
     this.#waiting = waiting.some(({ isReplacement }) => isReplacement)
       ? [...waiting.filter((one) => one.isReplacement), ...waiting.filter((one) => !one.isReplacement)]
       : waiting;
     this.#placed = placed.length;
+    this.#counted = counted;
     this.#rank();
-    if (hasCounted(spec.constraints)) {
-      const total = Math.max(spec.instances, placed.length + waiting.length);
-      this.#counted = new CountedConstraints(spec.constraints, { placed, total, valuesOf });
-    }
   }
 
   /** undefined: all are placed. */
@@ -47,6 +45,11 @@ export class Contender {
 
   accepts(values: Values): boolean {
     return this.#counted?.accept(values) ?? true;
+  }
+
+  /** Like `accepts`, but ignores whether spreading prefers another agent. */
+  allows(values: Values): boolean {
+    return this.#counted?.allow(values) ?? true;
   }
 
   place(values: Values): void {

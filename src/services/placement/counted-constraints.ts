@@ -1,39 +1,57 @@
 /**
- * Constraints that look at where others of the app are: UNIQUE, MAX_PER, GROUP_BY, and CLUSTER without a value. Each counts by value; the
+ * Constraints that depend on where the app's other instances are: UNIQUE, MAX_PER, GROUP_BY, and CLUSTER without a value. Each counts by value; the
  * counters of a pass begin with the instances that are placed, and equal a recount at any time.
  */
 import type { Constraint } from '../spec/app-spec.js';
 import { isFixed } from './fixed-constraints.js';
+import { isSpread, Spread } from './spread.js';
 
 /** Values by field, as in `Place`. */
 export type Values = Readonly<Record<string, string>>;
 
 export interface Crowd {
-  /** Of those that count. */
+  /** The instances that stay where they are. */
   readonly placed: readonly { readonly values: Values }[];
-  /** Once all that wait are placed. */
+  /** The instances that still run but are about to stop. GROUP_BY ignores them, because their replacements belong in the same group. */
+  readonly departing?: readonly { readonly values: Values }[] | undefined;
+  /** The number of instances once all that wait are placed. */
   readonly total: number;
-  /** All values of a field that an instance could get. */
-  valuesOf(field: string): Iterable<string>;
+  /** Returns the values of the agents over which GROUP_BY without a number spreads. */
+  candidates(): readonly Values[];
 }
 
 export class CountedConstraints {
   readonly #counters: readonly Counter[];
+  readonly #spread: Spread | undefined;
 
   constructor(constraints: readonly Constraint[], crowd: Crowd) {
     this.#counters = constraints
       .filter((constraint) => !isFixed(constraint))
       .map((constraint) => new Counter(constraint, crowd));
+    const fields = constraints.filter(isSpread).map(([field]) => field);
+    if (fields.length === 0) return;
+    const isAllowed = (values: Values) => this.allow(values);
+    this.#spread = new Spread(fields, { placed: crowd.placed, candidates: crowd.candidates(), isAllowed });
   }
 
-  /** undefined as a value: the agent does not have that field, so nothing that counts can be there. */
+  /** Whether the next instance may go to an agent with these values now. */
   accept(values: Values): boolean {
+    return this.allow(values) && (this.#spread?.accepts(values) ?? true);
+  }
+
+  /** Like `accept`, but ignores whether spreading prefers another agent. An agent that lacks a counted field is never allowed. */
+  allow(values: Values): boolean {
     return this.#counters.every((counter) => counter.accepts(values[counter.field]));
   }
 
   add(values: Values): void {
     for (const counter of this.#counters) counter.add(values[counter.field]);
+    this.#spread?.add(values);
   }
+}
+
+export function fieldsOf(constraints: readonly Constraint[]): readonly string[] {
+  return [...new Set(constraints.map(([field]) => field))];
 }
 
 export function hasCounted(constraints: readonly Constraint[]): boolean {
@@ -47,16 +65,14 @@ class Counter {
   /** GROUP_BY: how many values have more than their even part. */
   #aboveShare = 0;
   readonly #share: number;
-  /** The smallest count, and how many values have it; undefined: to be counted again. */
-  #least: { readonly count: number; values: number } | undefined;
 
-  constructor([field, operator, value = '']: Constraint, { placed, total, valuesOf }: Crowd) {
+  constructor([field, operator, value = '']: Constraint, { departing = [], placed, total }: Crowd) {
     this.field = field;
     const groups = operator === 'GROUP_BY' ? wholeNumber(value) : 0;
     this.#share = groups > 0 ? Math.floor(total / groups) : Number.POSITIVE_INFINITY;
     this.#accepts = this.#ruleOf(operator, wholeNumber(value), total);
-    if (operator === 'GROUP_BY' && groups === 0) for (const known of valuesOf(field)) this.#counts.set(known, 0);
     for (const { values } of placed) this.add(values[field]);
+    if (operator !== 'GROUP_BY') for (const { values } of departing) this.add(values[field]);
   }
 
   #ruleOf(operator: Constraint[1], limit: number, total: number): (count: number) => boolean {
@@ -68,7 +84,7 @@ class Counter {
       case 'CLUSTER':
         return (count) => count > 0 || this.#counts.size === 0;
       case 'GROUP_BY': {
-        if (limit === 0) return (count) => count === 0 || count <= this.#findLeast().count;
+        if (limit === 0) return () => true;
         const rest = total % limit;
         return (count) => {
           if (count === 0 && this.#counts.size >= limit) return false;
@@ -86,24 +102,9 @@ class Counter {
 
   add(value: string | undefined): void {
     if (value === undefined) return;
-    const before = this.#counts.get(value);
-    const count = (before ?? 0) + 1;
+    const count = (this.#counts.get(value) ?? 0) + 1;
     this.#counts.set(value, count);
     if (count === this.#share + 1) this.#aboveShare++;
-    if (this.#least === undefined) return;
-    if (before === this.#least.count) this.#least.values--;
-    if (before === undefined || this.#least.values === 0) this.#least = undefined;
-  }
-
-  #findLeast(): { readonly count: number } {
-    if (this.#least !== undefined) return this.#least;
-    const least = { count: Number.POSITIVE_INFINITY, values: 0 };
-    for (const count of this.#counts.values()) {
-      if (count < least.count) Object.assign(least, { count, values: 0 });
-      if (count === least.count) least.values++;
-    }
-    this.#least = least;
-    return least;
   }
 }
 

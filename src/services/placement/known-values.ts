@@ -1,30 +1,42 @@
-/** The values that a field has in the cluster: what GROUP_BY without a number spreads over. */
-import type { AgentFacts } from '../core/protocol.js';
-import { fieldValue, type Spot } from './field-value.js';
-import { isMet } from './fixed-constraints.js';
-import type { Shape } from './shape.js';
+/** The values that the usable agents have for an app's constraints: what GROUP_BY without a number spreads over. */
+import type { Values } from './counted-constraints.js';
+import { type Spot, valuesAt } from './field-value.js';
+import { isAgentLeaving, type OpenOffer } from './open-offer.js';
+import type { PassInput } from './placement.js';
+import { mayRunOn, type Shape } from './shape.js';
 
 export class KnownValues {
-  readonly #spots: readonly Spot[];
-  readonly #found = new Map<string, ReadonlySet<string>>();
+  readonly #input: PassInput;
+  readonly #offers: readonly OpenOffer[];
+  readonly #found = new Map<string, readonly Values[]>();
 
-  /** `offered`: agents may send offers before anybody has told of them. */
-  constructor(agents: Iterable<AgentFacts>, offered: readonly Spot[]) {
-    this.#spots = [...[...agents].filter(({ isDraining }) => !isDraining), ...offered];
+  constructor(input: PassInput, offers: readonly OpenOffer[]) {
+    this.#input = input;
+    this.#offers = offers;
   }
 
-  /** Only of agents on which instances of that shape may run at all: nobody has to wait for one on the others. */
-  of({ fixed, key }: Shape, field: string): ReadonlySet<string> {
-    const name = `${field}\n${key}`;
-    const known = this.#found.get(name);
+  /** Returns the distinct values of the agents on which this shape may start now, whether or not they have enough free resources. */
+  of(shape: Shape, fields: readonly string[]): readonly Values[] {
+    const key = [...fields, shape.key].join('\n');
+    const known = this.#found.get(key);
     if (known !== undefined) return known;
-    const values = new Set<string>();
-    for (const spot of this.#spots) {
-      const value = fieldValue(spot, field);
-      if (value !== undefined && !values.has(value) && fixed.every((constraint) => isMet(constraint, spot)))
-        values.add(value);
+    const distinct = new Map<string, Values>();
+    for (const { spot, hasEngine } of this.#usableAgents()) {
+      if (!mayRunOn(shape, spot, hasEngine, this.#input.region)) continue;
+      const values = valuesAt(spot, fields);
+      distinct.set(fields.map((field) => values[field]).join('\0'), values);
     }
-    this.#found.set(name, values);
-    return values;
+    const found = [...distinct.values()];
+    this.#found.set(key, found);
+    return found;
+  }
+
+  /** An agent's offer can arrive before the master has reported the agent, so both sources count. */
+  *#usableAgents(): Iterable<{ readonly spot: Spot; readonly hasEngine: boolean }> {
+    const { agents, at } = this.#input;
+    for (const agent of agents.values())
+      if (agent.isAway !== true && !isAgentLeaving(agent, at))
+        yield { spot: agent, hasEngine: agent.hasEngine === true };
+    for (const offer of this.#offers) if (!offer.isLeaving) yield offer;
   }
 }

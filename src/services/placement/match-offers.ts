@@ -5,6 +5,7 @@
 
 import type { UnusedOffer } from '../core/view.js';
 import { Contender } from './contender.js';
+import { CountedConstraints, fieldsOf, hasCounted, type Values } from './counted-constraints.js';
 import { valuesAt } from './field-value.js';
 import { Homecoming } from './homecoming.js';
 import { KnownValues } from './known-values.js';
@@ -34,6 +35,7 @@ class Pass {
   readonly #contenders: Contender[] = [];
   readonly #lines = new TurnQueue<ShapeLine>();
   readonly #placed: PlacedTask[] = [];
+  readonly #counters = new Map<string, CountedConstraints>();
   #homecoming: Homecoming | undefined;
   /** Into which something may still go. */
   #open: readonly OpenOffer[] = [];
@@ -52,7 +54,7 @@ class Pass {
   }
 
   *open(): Generator<undefined, void, undefined> {
-    const { agents, demands, offers } = this.#input;
+    const { demands, offers } = this.#input;
     for (const offer of offers) {
       this.#offers.push(openOffer(offer, this.#input));
       yield;
@@ -62,10 +64,7 @@ class Pass {
       ...this.#offers.filter(({ isLastChoice }) => !isLastChoice),
       ...this.#offers.filter(({ isLastChoice }) => isLastChoice),
     ];
-    const known = new KnownValues(
-      agents.values(),
-      this.#offers.map(({ spot }) => spot),
-    );
+    const known = new KnownValues(this.#input, this.#offers);
     const lines = new Map<string, ShapeLine>();
     for (const demand of demands) {
       if (demand.waiting.length === 0) continue;
@@ -90,13 +89,27 @@ class Pass {
 
   #enter(demand: Demand, lines: Map<string, ShapeLine>, known: KnownValues): void {
     const shape = shapeOf(demand.spec);
-    const contender = new Contender(demand, (field) => known.of(shape, field));
+    const contender = new Contender(demand, this.#countersOf(demand, known));
     const line = lines.get(shape.key) ?? new ShapeLine(shape);
     lines.set(shape.key, line);
     line.apps.add(contender);
     this.#contenders.push(contender);
     this.#left += contender.left;
     this.#waitingApps++;
+  }
+
+  /** Each run of a job is a demand of its own. The runs share their counters, so that they see each other within a pass. */
+  #countersOf(demand: Demand, known: KnownValues): CountedConstraints | undefined {
+    const { departing, placed, spec, spreadOver, version, waiting } = demand;
+    const { constraints } = spec;
+    if (!hasCounted(constraints)) return undefined;
+    const key = JSON.stringify([spec.id, version, constraints]);
+    const total = Math.max(spec.instances, placed.length + waiting.length);
+    const candidates = () => spreadOver ?? known.of(shapeOf(spec), fieldsOf(constraints));
+    const counters =
+      this.#counters.get(key) ?? new CountedConstraints(constraints, { placed, departing, total, candidates });
+    this.#counters.set(key, counters);
+    return counters;
   }
 
   get #isOver(): boolean {
@@ -188,13 +201,15 @@ class Pass {
     const survey = new RejectSurvey(this.#offers, this.#input);
     const examples = new Map<string, readonly UnusedOffer[]>();
     const rejects = new Map(this.#homecoming?.rejects);
+    const skippedForSpread = new Map<string, ReadonlyMap<string, Values>>();
     for (const contender of this.#contenders) {
       if (contender.left === 0) continue;
       const found = survey.of(contender);
       rejects.set(contender.demand.id, found.summary);
       examples.set(contender.demand.id, found.examples);
+      if (found.skippedForSpread !== undefined) skippedForSpread.set(contender.demand.id, found.skippedForSpread);
       for (let seen = 0; seen < this.#offers.length; seen += OFFERS_OF_A_SLICE) yield;
     }
-    return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects, examples };
+    return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects, examples, skippedForSpread };
   }
 }

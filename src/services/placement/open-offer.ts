@@ -61,6 +61,11 @@ export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: Pas
   };
 }
 
+/** Whether the agent is draining, or its maintenance is too near to start a task there. */
+export function isAgentLeaving({ isDraining, unavailableAt }: AgentFacts, at: number): boolean {
+  return isDraining || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
+}
+
 /** Before something is taken of it. */
 export function use(open: OpenOffer): void {
   contents.delete(open.offer);

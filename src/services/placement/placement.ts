@@ -6,6 +6,7 @@ import type { Place } from '../core/model.js';
 import type { AgentFacts } from '../core/protocol.js';
 import type { Reject, UnusedOffer } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import type { Values } from './counted-constraints.js';
 import type { Reserver } from './reserved-resources.js';
 
 /** Instances of one app, or runs of a job, that wait for the same. */
@@ -23,8 +24,12 @@ export interface Demand {
   readonly returning?: readonly ReturningTask[] | undefined;
   /** Agents that get none of `waiting`. */
   readonly shunned?: ReadonlySet<string> | undefined;
-  /** Of those that are placed and count for constraints: all of this configuration that are not ending. */
+  /** Where the instances of this configuration are, without those in `departing`. Constraints count them. */
   readonly placed: readonly Place[];
+  /** Where instances of this configuration are stopping, or run on an agent that goes into maintenance. */
+  readonly departing?: readonly Place[] | undefined;
+  /** The values of the agents over which GROUP_BY without a number spreads. Undefined means all usable agents. */
+  readonly spreadOver?: readonly Values[] | undefined;
   /** Between ACCEPT and RUNNING. */
   readonly underWay: number;
 }
@@ -87,4 +92,6 @@ export interface PassResult {
   readonly rejects: ReadonlyMap<string, readonly Reject[]>;
   /** The same: some of the offers that `rejects` counts. */
   readonly examples?: ReadonlyMap<string, readonly UnusedOffer[]> | undefined;
+  /** By demand and agent id: the values of agents that could take an instance, but were skipped because other agents have fewer. */
+  readonly skippedForSpread?: ReadonlyMap<string, ReadonlyMap<string, Values>> | undefined;
 }

@@ -1,6 +1,7 @@
 /** Why instances still wait after a pass: for each offer the first reason, counted in Marathon's order. */
 import type { Reject, RejectReason, UnusedOffer } from '../core/view.js';
 import type { Contender } from './contender.js';
+import type { Values } from './counted-constraints.js';
 import { valuesAt } from './field-value.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PassInput } from './placement.js';
@@ -30,6 +31,8 @@ type Reasons = readonly (RejectReason | undefined)[];
 interface Finding {
   readonly summary: readonly Reject[];
   readonly examples: readonly UnusedOffer[];
+  /** See `PassResult`. Undefined if there are no such agents. */
+  readonly skippedForSpread?: ReadonlyMap<string, Values> | undefined;
 }
 
 export class RejectSurvey {
@@ -45,13 +48,18 @@ export class RejectSurvey {
   of(contender: Contender): Finding {
     const { finding, reasons } = this.#ofShape(shapeOf(contender.demand.spec));
     if (!contender.isCounting) return finding;
-    return this.#findingOf(
-      this.#offers.map(({ spot }, i) => {
-        const reason = reasons[i];
-        if (reason === 'UnfulfilledRole' || reason === 'UnfulfilledConstraint') return reason;
-        return contender.accepts(valuesAt(spot, contender.fields)) ? reason : 'UnfulfilledConstraint';
-      }),
-    );
+    const skipped = new Map<string, Values>();
+    const ownReasons = this.#offers.map(({ agentId, spot }, i) => {
+      const reason = reasons[i];
+      if (reason === 'UnfulfilledRole' || reason === 'UnfulfilledConstraint') return reason;
+      const values = valuesAt(spot, contender.fields);
+      if (!contender.allows(values)) return 'UnfulfilledConstraint';
+      // Spreading only delays a launch, so any other reason matters more to the operator.
+      if (reason !== undefined || contender.accepts(values)) return reason;
+      skipped.set(agentId, values);
+      return 'UnfulfilledConstraint';
+    });
+    return { ...this.#findingOf(ownReasons), skippedForSpread: skipped.size > 0 ? skipped : undefined };
   }
 
   #ofShape(shape: Shape) {

@@ -8,6 +8,7 @@ import type { RejectReason } from '../core/view.js';
 import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { onlyOfEngine } from './engine-needs.js';
+import type { Spot } from './field-value.js';
 import { isFixed, isMet } from './fixed-constraints.js';
 import { portNeedsOf } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
@@ -95,16 +96,20 @@ export function fits(shape: Shape, offer: OpenOffer, region: string | undefined)
   );
 }
 
+/** Whether the agent's region, attributes and Docker Engine suit the shape. `region` is the master's. */
+export function mayRunOn(shape: Shape, spot: Spot, hasEngine: boolean, region: string | undefined): boolean {
+  if (!shape.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region) return false;
+  if (shape.needsEngine && !hasEngine) return false;
+  return shape.fixed.length === 0 || shape.fixed.every((constraint) => isMet(constraint, spot));
+}
+
 /** The first in Marathon's order; undefined: it fits. */
 export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | undefined): RejectReason | undefined {
-  const { accepted, amounts, fixed, namedPorts, volumes } = shape;
+  const { accepted, amounts, namedPorts, volumes } = shape;
   const { kinds, room, spot } = offer;
   const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
   if (offer.role !== shape.role || !isAccepted) return 'UnfulfilledRole';
-  if (!shape.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region)
-    return 'UnfulfilledConstraint';
-  if (fixed.length > 0 && !fixed.every((constraint) => isMet(constraint, spot))) return 'UnfulfilledConstraint';
-  if (shape.needsEngine && !offer.hasEngine) return 'UnfulfilledConstraint';
+  if (!mayRunOn(shape, spot, offer.hasEngine, region)) return 'UnfulfilledConstraint';
   if (offer.isLeaving) return 'AgentMaintenance';
   const free = room.free(accepted);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';

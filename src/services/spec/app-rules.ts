@@ -3,8 +3,7 @@
 import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
 import { faultOfAppId, faultOfGroupId } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
-import { hasPersistentVolumes } from './app-traits.js';
-import { SINGLE_INSTANCE } from './complete-app.js';
+import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE } from './app-traits.js';
 import { faultOfConstraint } from './constraint-rules.js';
 import { containerFaults } from './container-rules.js';
 import { healthFaults, informativeCheckFaults, networkFaults, portFaults, readinessFaults } from './network-rules.js';
@@ -86,10 +85,15 @@ function* environmentFaults({ env, secrets }: AppSpec): Iterable<Fault> {
 function* strategyFaults(app: AppSpec): Iterable<Fault> {
   const { minimumHealthCapacity, maximumOverCapacity } = app.upgradeStrategy;
   const isResident = hasPersistentVolumes(app);
-  if (app.labels[SINGLE_INSTANCE] === 'true') {
+  if (isSingleInstance(app)) {
     if (app.instances > 1) yield { at: ['instances'], why: `with the label ${SINGLE_INSTANCE} there is one` };
     if (minimumHealthCapacity + maximumOverCapacity > 0)
       yield { at: ['upgradeStrategy'], why: `with the label ${SINGLE_INSTANCE} both are 0` };
+    if ((app.rollout?.canary ?? 0) > 0)
+      yield {
+        at: ['rollout', 'canary'],
+        why: `a canary would be a second instance: remove it, or the label ${SINGLE_INSTANCE}`,
+      };
   }
   if (isResident && maximumOverCapacity > 0)
     yield { at: ['upgradeStrategy', 'maximumOverCapacity'], why: 'with persistent volumes it is 0' };

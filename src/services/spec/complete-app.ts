@@ -14,13 +14,10 @@ import type {
   PortMapping,
   UpgradeStrategy,
 } from './app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork } from './app-traits.js';
+import { hasPersistentVolumes, isOnHostNetwork, isSingleInstance } from './app-traits.js';
 
 type ContainerJson = NonNullable<AppJson['container']>;
 type VolumeJson = ContainerJson['volumes'][number];
-
-/** Label of an app that must never run twice, not even while it is replaced. */
-export const SINGLE_INSTANCE = 'MARATHON_SINGLE_INSTANCE_APP';
 
 const HOST: readonly AppNetwork[] = [{ mode: 'host' }];
 const ONE_PORT: readonly PortDefinition[] = [{ port: 0, protocol: 'tcp', name: 'default' }];
@@ -43,6 +40,7 @@ export function completeApp(app: AppJson, { id, base, role }: Surroundings): App
   const portDefinitions = isHost ? (app.portDefinitions ?? ONE_PORT) : [];
   const hasPorts = isHost ? portDefinitions.length > 0 : (container?.portMappings ?? []).length > 0;
   const isResident = hasPersistentVolumes({ container });
+  const isSingle = isSingleInstance({ labels: app.labels ?? {} });
   const isPinned = isResident || (container?.volumes.some((volume) => 'external' in volume) ?? false);
   return {
     id,
@@ -75,10 +73,11 @@ export function completeApp(app: AppJson, { id, base, role }: Surroundings): App
     backoffFactor: app.backoffFactor ?? 1.15,
     maxLaunchDelaySeconds: app.maxLaunchDelaySeconds ?? 300,
     taskKillGracePeriodSeconds: app.taskKillGracePeriodSeconds,
-    upgradeStrategy: app.upgradeStrategy ?? usualStrategy(isPinned, app.labels?.[SINGLE_INSTANCE] === 'true'),
+    upgradeStrategy: app.upgradeStrategy ?? usualStrategy(isPinned, isSingle),
     killSelection: app.killSelection ?? 'YOUNGEST_FIRST',
     unreachableStrategy:
-      app.unreachableStrategy ?? (isResident ? 'disabled' : { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 }),
+      app.unreachableStrategy ??
+      (isResident || isSingle ? 'disabled' : { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 }),
     tty: app.tty,
   };
 }

@@ -51,6 +51,18 @@ describe('constraints that count', () => {
     expect(spread(matchOffers(passInput([demandOf(spec, 2, { placed })], threeOffers())))).toBe('a2:1 a3:1');
   });
 
+  it('count across the runs of a job, which are separate demands', () => {
+    const spec = appSpec({ constraints: [['hostname', 'UNIQUE']] });
+    const runs = ['run-1', 'run-2'].map((id) => demandOf(spec, 1, { id }));
+    expect(spread(matchOffers(passInput(runs, [offerOf('a1')])))).toBe('a1:1');
+  });
+
+  it('GROUP_BY does not wait for agents in another region', () => {
+    const offers = [offerOf('a1', { region: 'home' }), offerOf('a2', { region: 'remote' })];
+    const demand = demandOf(appSpec({ constraints: [['hostname', 'GROUP_BY']] }), 3);
+    expect(spread(matchOffers(passInput([demand], offers, { agents: new Map(), region: 'home' })))).toBe('a1:3');
+  });
+
   it('GROUP_BY does not wait for agents on which the app may not run', () => {
     const constraints: Constraint[] = [
       ['rack', 'GROUP_BY'],

@@ -122,7 +122,8 @@ describe('placement', () => {
     const values = fc.record({ hostname: fc.constantFrom('a', 'b', 'c'), rack: fc.constantFrom('r1', 'r2') });
     fc.assert(
       fc.property(fc.array(constraint, { maxLength: 3 }), fc.array(values, { maxLength: 12 }), (constraints, added) => {
-        const crowd = { total: 12, valuesOf: () => ['r1', 'r2'] };
+        const agents = ['a', 'b', 'c'].flatMap((hostname) => ['r1', 'r2'].map((rack) => ({ hostname, rack })));
+        const crowd = { total: 12, candidates: () => agents };
         const counted = new CountedConstraints(constraints, { ...crowd, placed: [] });
         for (const [i, one] of added.entries()) {
           counted.add(one);

@@ -1,0 +1,81 @@
+/**
+ * GROUP_BY without a number (`spread` in files). The next instance goes to the value with the fewest instances, among the agents that can take it.
+ * With several fields the first one decides and the others break ties, so two fields never block each other.
+ */
+import type { Constraint } from '../spec/app-spec.js';
+import type { Values } from './counted-constraints.js';
+
+export function isSpread([, operator, value = '']: Constraint): boolean {
+  return operator === 'GROUP_BY' && !(Number(value) > 0);
+}
+
+export interface SpreadInput {
+  readonly placed: readonly { readonly values: Values }[];
+  /** The values of the agents that may take an instance. */
+  readonly candidates: readonly Values[];
+  /** Whether the app's other constraints allow an agent. Once it is false for an agent, it must stay false. */
+  isAllowed(values: Values): boolean;
+}
+
+/** The number of instances that share each value of an agent, in the order of the fields. */
+type Load = readonly number[];
+
+export class Spread {
+  readonly #counts: ReadonlyMap<string, Map<string, number>>;
+  readonly #input: SpreadInput;
+  /** The lowest load, and the candidates that had it when it was computed. Loads only grow, so it is valid while one of them still has it. */
+  #lowest: { readonly load: Load; readonly candidates: Values[] } | undefined;
+
+  constructor(fields: readonly string[], input: SpreadInput) {
+    this.#counts = new Map(fields.map((field) => [field, new Map<string, number>()]));
+    this.#input = input;
+    for (const { values } of input.placed) this.add(values);
+  }
+
+  /** Whether an instance on an agent with these values keeps the app as even as it can be. */
+  accepts(values: Values): boolean {
+    return compare(this.#loadOf(values), this.#lowestLoad()) <= 0;
+  }
+
+  add(values: Values): void {
+    for (const [field, counts] of this.#counts) {
+      const value = values[field];
+      if (value !== undefined) counts.set(value, (counts.get(value) ?? 0) + 1);
+    }
+  }
+
+  #loadOf(values: Values): Load {
+    return Array.from(this.#counts, ([field, counts]) => counts.get(values[field] ?? '') ?? 0);
+  }
+
+  #lowestLoad(): Load {
+    if (this.#lowest === undefined || !this.#isStillLowest(this.#lowest)) this.#lowest = this.#findLowest();
+    return this.#lowest.load;
+  }
+
+  #isStillLowest({ candidates, load }: { readonly load: Load; readonly candidates: Values[] }): boolean {
+    if (load[0] === Number.POSITIVE_INFINITY) return true;
+    for (let last = candidates.at(-1); last !== undefined; last = candidates.at(-1)) {
+      if (this.#input.isAllowed(last) && compare(this.#loadOf(last), load) === 0) return true;
+      candidates.pop();
+    }
+    return false;
+  }
+
+  #findLowest(): { readonly load: Load; readonly candidates: Values[] } {
+    let lowest = { load: [Number.POSITIVE_INFINITY] as Load, candidates: [] as Values[] };
+    for (const values of this.#input.candidates) {
+      if (!this.#input.isAllowed(values)) continue;
+      const load = this.#loadOf(values);
+      const order = compare(load, lowest.load);
+      if (order < 0) lowest = { load, candidates: [] };
+      if (order <= 0) lowest.candidates.push(values);
+    }
+    return lowest;
+  }
+}
+
+function compare(a: Load, b: Load): number {
+  for (const [i, count] of a.entries()) if (count !== b[i]) return count - (b[i] ?? 0);
+  return 0;
+}
