@@ -6,6 +6,7 @@
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
+import { fitIntoAccept } from '../placement/accept-size.js';
 import type { Demand, PassResult, PlacedTask } from '../placement/placement.js';
 import type { Context } from './context.js';
 import { demandsOf, wishOf } from './demand.js';
@@ -199,7 +200,7 @@ export class Placing {
     for (const [offerId, placed] of accepting) {
       if (tasks >= TASKS_OF_A_STEP) break;
       const wanted = this.#held.has(offerId) ? placed.filter((task) => isStillWanted(context, task)) : [];
-      if (wanted.length > 0) this.#accept(context, offerId, wanted);
+      if (wanted.length > 0) this.#accept(context, offerId, fitIntoAccept(wanted));
       tasks += placed.length;
       offers++;
     }
