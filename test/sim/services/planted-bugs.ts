@@ -57,7 +57,12 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     'const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));\n  return {',
     'const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - spec.instances));\n  return {',
   ),
-  bug('a kill that is lost is not sent again', 'kills.ts', 'this.#waiting.set(kill.taskId, kill);\n  }\n}', '}\n}'),
+  bug(
+    'a kill that is lost is not sent again',
+    'kills.ts',
+    'this.#connected.waiting.set(kill.taskId, kill);\n  }\n}',
+    '}\n}',
+  ),
   bug(
     'a deployment that has ended keeps its apps',
     'books.ts',
