@@ -6,6 +6,7 @@
  *   fail TASK                  its command ends with status 1
  *   PORTS(100)                 in a body: so many port definitions
  *
+ * Instances that drain have ended before the next line, without any time passing on the wall clock.
  * Agents a1 and a2 have 4 cpus each. Uuids are counted, and written as U1, U2, ...
  */
 import { expect } from 'vitest';
@@ -35,6 +36,7 @@ const OF_THE_TRANSPORT = [
   'vary',
 ];
 const FIRST_PORT = 31_000;
+const DRAIN_MS = 5_000;
 
 export class MarathonScript implements GoldenScript {
   #uuids = 0;
@@ -64,6 +66,7 @@ export class MarathonScript implements GoldenScript {
 
   async run(line: string): Promise<readonly string[]> {
     this.#world.advance(1_000);
+    this.#finishDrains();
     const whole = line.replaceAll(/\bU(\d+)\b/g, (_, number: string) => `${UUID}${number.padStart(12, '0')}`);
     const [, verb = '', target = '', rest = ''] = /^(\S+) ?(\S*) ?(.*)$/.exec(whole) ?? [];
     if (verb === 'run') this.#runAll();
@@ -97,6 +100,15 @@ export class MarathonScript implements GoldenScript {
         .replaceAll(/127\.0\.0\.1:\d+/g, 'HOST:PORT')
         .replaceAll(/("(?:averageSeconds|medianSeconds|http_port)":)[\d.-]+/g, '$1N'),
     );
+  }
+
+  #finishDrains(): void {
+    const { view } = this.#world.core;
+    const isDraining = (id: string) => [...view.instancesOf(id).values()].some(({ phase }) => phase === 'stopping');
+    while ([...view.apps.keys()].some(isDraining)) {
+      this.#world.aheadMs -= DRAIN_MS;
+      this.#world.advance(DRAIN_MS);
+    }
   }
 
   #runAll(): void {
