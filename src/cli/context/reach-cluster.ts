@@ -6,6 +6,7 @@
  * authority.
  */
 import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Access } from '../../client/access.js';
 import type { Address } from '../../net/address.js';
 import { findAdminSocket } from './admin-socket.js';
@@ -56,13 +57,18 @@ export async function refreshContext(
 ): Promise<void> {
   const { access, context, source } = cluster;
   // With the source `default`, the admin socket has replaced the context's cluster by that of this machine.
-  if (context !== undefined && source !== 'default') {
+  if (context !== undefined && source !== 'default' && !hasJustLoggedOut(context, env)) {
     const { learnMastersIfDue } = await import('./learn-masters.js');
     await learnMastersIfDue(context, { access, master }, env);
   }
   if (context?.ca === undefined || access?.authorities === undefined) return;
   const { renewAuthorities } = await import('./renew-authorities.js');
   await renewAuthorities(cluster, master, env);
+}
+
+/** After `logout`, a request with the deleted token would be logged as a failed login. */
+function hasJustLoggedOut({ tokenFile }: Context, env: NodeJS.ProcessEnv): boolean {
+  return tokenFile !== undefined && !existsSync(resolve(dirname(configPath(env)), tokenFile));
 }
 
 async function withLearnedMasters(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise<ChosenCluster> {
