@@ -129,7 +129,7 @@ describe('a cluster at addresses that others reach', () => {
   it('is secured without a word, and an agent that joins with a token runs a task', async () => {
     const { url } = await start('m1', ['master', 'start', '--ip', '10.99.0.1', '--name', 'm1']);
     expect(url).toBe('https://10.99.0.1:5050');
-    expect(daemons.get('m1')?.log()).toContain('sudo mesoctl token create --join agent');
+    expect(daemons.get('m1')?.log()).toMatch(/MESOCTL_ADMIN_SOCKET=\S+\/admin\.sock mesoctl token create --join agent/);
     const stranger = await mesoctl(['agent', 'list', '--master', '10.99.0.1:5050'], null);
     expect(stranger.status).not.toBe(0);
     expect(stranger.stdout).toBe('');

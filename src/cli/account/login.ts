@@ -4,10 +4,12 @@
  *
  * Invariants: no secret is said before the master is known by its authority; nothing is written before the master has taken the token.
  */
+
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { readText, readTextFile } from '../../base/system/read-text.js';
+import { sh } from '../../base/text/shell-word.js';
 import { type Access, bearer } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
@@ -65,7 +67,9 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
     await learnMasters({ name, masters: target.masters }, source, env);
     await console.print(`Logged in to ${name} as ${callerText(whoami)}${isNew ? ', now in use' : ''}\n`);
     if (!isNew)
-      console.hint(`Try: mesoctl -c ${name} task list    or, for all that follows: mesoctl context use ${name}`);
+      console.hint(
+        `Try: ${sh`mesoctl -c ${name} task list`}    or, for all that follows: ${sh`mesoctl context use ${name}`}`,
+      );
   } finally {
     client.close();
   }
@@ -136,7 +140,7 @@ async function askWhetherRight(master: Address, console: Console): Promise<reado
   if (!console.canAsk)
     throw unknown(
       `this machine does not know the authority of ${name} (SHA-256 ${inUse}), and nobody is here to say whether it is the right one`,
-      [`mesoctl login ${name} --ca ${inUse.replaceAll(':', '')}`],
+      [sh`mesoctl login ${name} --ca ${inUse.replaceAll(':', '')}`],
     );
   console.writeTalk(
     [

@@ -2,6 +2,7 @@
  * How a master begins in a secured cluster: with the keys of its directory, with an authority that it makes or is given, or by joining others. What
  * cannot work is refused before anything is opened.
  */
+
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -11,6 +12,7 @@ import { isWildcard } from '../../../net/ip.js';
 import { addressTowards } from '../../../net/route.js';
 import { RAFT_PORT_OFFSET } from '../../config/load-config.js';
 import type { MasterConfig } from '../../config/master-config.js';
+import { adminCommand } from '../../config/work-dir.js';
 import { joinCluster, namesToAsk } from '../../security/join-cluster.js';
 import { type HeldToken, heldToken } from '../../security/join-token.js';
 import { hasKeys, type NodeKeys } from '../../security/key-files.js';
@@ -66,16 +68,17 @@ export async function openMasterSecurity(
   const token = config.securityFile === undefined && config.join !== undefined ? heldToken(config) : undefined;
   const join = token && (() => joinMasters(config, token, signal));
   const keys = await MasterKeys.open({ config, clock, join });
+  const mesoctl = adminCommand(config.workDir, process.geteuid?.() === 0);
   if (keys.isNew && join !== undefined)
     logger.info({}, 'this master has joined the cluster; it needs no token any more');
   else if (keys.isNew && mode === 'optional') {
     logger.info({}, 'this cluster takes clients with certificates and credentials, and all others as before. Next:');
-    logger.info({}, '  the other masters in the same way, then agents: sudo mesoctl token create --join agent');
-    logger.info({}, '  sudo mesoctl security show   has everybody who still comes without');
+    logger.info({}, `  the other masters in the same way, then agents: ${mesoctl} token create --join agent`);
+    logger.info({}, `  ${mesoctl} security show   has everybody who still comes without`);
   } else if (keys.isNew) {
     logger.info({}, 'this cluster is secured: whoever comes has to say who they are. Next, on this machine:');
-    logger.info({}, '  sudo mesoctl token create --join agent          for machines that run tasks');
-    logger.info({}, '  sudo mesoctl user create NAME --level operate   for people and frameworks');
+    logger.info({}, `  ${mesoctl} token create --join agent          for machines that run tasks`);
+    logger.info({}, `  ${mesoctl} user create NAME --level operate   for people and frameworks`);
   }
   return { mode, keys };
 }
