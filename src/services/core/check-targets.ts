@@ -49,13 +49,12 @@ export function checkTargetOf(
   return hostPorts.includes(port) && (isBridgeMode || index === -1) ? { on: 'agent', port } : viaHostPort(index, port);
 }
 
-/** Returns the health check that a new task delegates to its agent, if any. `hostPorts` defaults to the host ports of the definition. */
-export function delegatedCheckOf(spec: AppSpec, hostPorts?: HostPorts): HealthCheck | undefined {
+/** Returns the health check that a new task delegates to its agent, if any. */
+export function delegatedCheckOf(spec: AppSpec, hostPorts: HostPorts): HealthCheck | undefined {
   if (isOnHostNetwork(spec) || !spec.healthChecks.every(hasSchedulerProtocol)) return undefined;
-  const ports = hostPorts ?? (spec.container?.portMappings ?? []).map(({ hostPort }) => hostPort ?? null);
   const isAgentLocal = isOnAgentLocalNetwork(spec);
   return spec.healthChecks.find((check) => {
-    const { on, port } = checkTargetOf(spec, ports, check, isAgentLocal);
+    const { on, port } = checkTargetOf(spec, hostPorts, check, isAgentLocal);
     return on === 'task' && (isAgentLocal || port === 0);
   });
 }

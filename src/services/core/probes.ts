@@ -9,8 +9,6 @@ import { preferredAddressOf, routableAddressesOf, type TaskEndpoint } from './ta
 
 type Check = ProbeTarget['checks'][number];
 
-export { hasSchedulerProtocol as isOurs };
-
 export function beginProbes(context: Context, book: AppBook, instance: Instance): void {
   const checks = checksOf(book, instance);
   if (checks.length === 0) {

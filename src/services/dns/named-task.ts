@@ -1,19 +1,20 @@
 /** Which tasks DNS hands out, and what it has to know of them. Pure. */
 import { type Instance, type Place, taskIdOf } from '../core/model.js';
+import { routableAddressesOf } from '../core/task-addresses.js';
 import type { ServicesView } from '../core/view.js';
 import type { Run } from '../jobs/protocol.js';
 import { declaredPortsOf } from '../placement/host-ports.js';
 import { protocolsOf } from '../placement/task-ports.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { isOnHostNetwork } from '../spec/app-traits.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
 
 export interface NamedTask {
   readonly id: string;
   /** "web.shop". */
   readonly name: string;
   readonly agentId: string;
-  /** In networks of its own. None: it has its agent's. undefined: nobody has told them yet. */
+  /** Its own addresses that other machines can reach. Empty if it is reached through its agent; undefined if they are not known yet. */
   readonly addresses?: readonly string[] | undefined;
   readonly ports: readonly NamedPort[];
 }
@@ -36,31 +37,30 @@ export interface TaskChange {
   readonly isGuess?: true | undefined;
 }
 
-/** One that drains is "stopping". */
+/** Only ready instances are published. One that drains is in the phase "stopping". */
 export function changeOfInstance(view: ServicesView, instance: Instance): TaskChange {
-  const { appId, id: key, isReady, phase, place, task: facts, version } = instance;
-  if (phase !== 'running' || isSick(view, instance) || place === undefined) return { key };
+  const { appId, id: key, phase, place, task: facts, version } = instance;
+  if (phase !== 'running' || place === undefined) return { key };
+  const isGuess = facts === undefined || undefined;
+  if (!isServing(view, instance)) return { key, isGuess };
   const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === version)?.spec;
   if (spec === undefined || (facts !== undefined && facts.state !== 'TASK_RUNNING')) return { key };
-  const task = {
-    id: taskIdOf(instance),
-    name: taskNameOf(appId),
-    agentId: place.agentId,
-    addresses: isOnHostNetwork(spec) ? [] : facts?.addresses.map(({ ipAddress }) => ipAddress),
-    ports: portsOf(spec, place),
-  };
-  return facts === undefined ? { key, task: isReady ? task : undefined, isGuess: true } : { key, task };
+  const addresses = routableAddressesOf(spec, facts);
+  const ports = portsOf(spec, place).filter(({ isOfAgent }) => isOfAgent || addresses?.length !== 0);
+  const task = { id: taskIdOf(instance), name: taskNameOf(appId), agentId: place.agentId, addresses, ports };
+  return { key, task, isGuess };
 }
 
-/** A scheduler that reaches nobody must not take the names from all that were well. */
-function isSick({ isProberCutOff }: ServicesView, { health, isHealthy }: Instance): boolean {
-  if (isHealthy !== false) return false;
-  return !isProberCutOff || health.some(({ firstSuccessAt }) => firstSuccessAt === undefined);
+/** While the scheduler's probes reach almost no task, failed checks say nothing, so instances that were ready keep their records. */
+function isServing({ isProberCutOff }: ServicesView, { hasBeenReady, isReady }: Instance): boolean {
+  return isReady || (isProberCutOff && hasBeenReady === true);
 }
 
-/** Runs have no ports, and are known by the address of their agent. */
-export function changeOfRun({ ending, id: key, jobId, place, state, taskId }: Run): TaskChange {
+/** A run has no ports and is published with its agent's address. It gets no record if an app has its name; `appLabels` are the names of all apps. */
+export function changeOfRun(run: Run, appLabels: ReadonlySet<string>): TaskChange {
+  const { ending, id: key, jobId, place, spec, state, taskId } = run;
   if (state !== 'running' || ending !== undefined || place === undefined) return { key };
+  if (appLabels.has(dnsLabelOf(spec))) return { key };
   const name = taskNameOf(jobId.replaceAll('.', '/'));
   return { key, task: { id: taskId, name, agentId: place.agentId, addresses: [], ports: [] } };
 }

@@ -7,8 +7,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../client/back-off.js';
 import { appIdOf, parseTaskId } from '../core/instance-id.js';
 import type { Told } from '../core/protocol.js';
+import type { Run } from '../jobs/protocol.js';
 import { jobIdOf } from '../jobs/run-id.js';
 import type { Services } from '../shell/services.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
 import { changeOfInstance, changeOfRun, type TaskChange } from './named-task.js';
 
 export interface TaskNews {
@@ -23,12 +25,24 @@ const REST_MS = 100;
 /** Without news it says so each second. */
 const RESTS_OF_A_HEARTBEAT = 10;
 
-type Look = (services: Services, key: string) => TaskChange;
+type Look = (services: Services, key: string, appLabels: () => ReadonlySet<string>) => TaskChange;
+
+const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
+  'instance_changed_event',
+  'instance_health_changed_event',
+  'instance_ready_changed_event',
+]);
+/** After these events an app may have taken or released the name of a job. */
+const APP_EVENTS: ReadonlySet<string> = new Set(['group_change_success', 'app_terminated_event']);
 
 /** Ends when `isWanted` says no, which is at the latest when this process schedules no more. */
 export async function* feedTasks(services: Services, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
   const touched = new Map<string, Look>();
-  const stop = services.onTold((event) => note(touched, event));
+  let haveAppsChanged = false;
+  const stop = services.onTold((event) => {
+    haveAppsChanged ||= APP_EVENTS.has(event.type);
+    note(touched, event);
+  });
   let { isProberCutOff } = services.view;
   try {
     yield* inParts(allTasks(services), isWanted);
@@ -38,6 +52,8 @@ export async function* feedTasks(services: Services, isWanted: () => boolean): A
         isProberCutOff = !isProberCutOff;
         yield* inParts(allTasks(services), isWanted);
       }
+      if (haveAppsChanged) for (const { id } of runningRuns(services)) touched.set(id, lookAtRun);
+      haveAppsChanged = false;
       if (touched.size > 0) yield* inParts(takeTouched(services, touched), isWanted);
       else if (rests % RESTS_OF_A_HEARTBEAT === 0) yield { changes: [] };
       await pause(REST_MS);
@@ -49,8 +65,7 @@ export async function* feedTasks(services: Services, isWanted: () => boolean): A
 
 function note(touched: Map<string, Look>, { body: { instanceId, runId, taskId }, type }: Told): void {
   if (type === 'run_changed_event') touched.set(String(runId), lookAtRun);
-  else if (type === 'instance_changed_event' || type === 'instance_health_changed_event')
-    touched.set(String(instanceId), lookAtInstance);
+  else if (INSTANCE_EVENTS.has(type)) touched.set(String(instanceId), lookAtInstance);
   else if (type === 'status_update_event') {
     const name = parseTaskId(String(taskId));
     if (name !== undefined) touched.set(name.instanceId, lookAtInstance);
@@ -62,22 +77,37 @@ function lookAtInstance({ view }: Services, key: string): TaskChange {
   return instance === undefined ? { key } : changeOfInstance(view, instance);
 }
 
-function lookAtRun({ jobs }: Services, key: string): TaskChange {
+function lookAtRun({ jobs }: Services, key: string, appLabels: () => ReadonlySet<string>): TaskChange {
   const run = jobs.runsOf(jobIdOf(key)).find(({ id }) => id === key);
-  return run === undefined ? { key } : changeOfRun(run);
+  return run?.state === 'running' ? changeOfRun(run, appLabels()) : { key };
 }
 
-function* allTasks({ jobs, view }: Services): Generator<TaskChange, void> {
+/** Returns a function that collects the DNS labels of all apps when it is first called. */
+function lazyAppLabels({ view }: Services): () => ReadonlySet<string> {
+  let labels: ReadonlySet<string> | undefined;
+  return () => {
+    labels ??= new Set(Array.from(view.apps.values(), ({ spec }) => dnsLabelOf(spec)));
+    return labels;
+  };
+}
+
+function* runningRuns({ jobs }: Services): Generator<Run, void> {
+  for (const jobId of jobs.jobs.keys()) for (const run of jobs.runsOf(jobId)) if (run.state === 'running') yield run;
+}
+
+function* allTasks(services: Services): Generator<TaskChange, void> {
+  const { view } = services;
   for (const appId of view.apps.keys())
     for (const instance of view.instancesOf(appId).values()) yield changeOfInstance(view, instance);
-  for (const jobId of jobs.jobs.keys())
-    for (const run of jobs.runsOf(jobId)) if (run.state === 'running') yield changeOfRun(run);
+  const appLabels = lazyAppLabels(services);
+  for (const run of runningRuns(services)) yield changeOfRun(run, appLabels());
 }
 
 function* takeTouched(services: Services, touched: Map<string, Look>): Generator<TaskChange, void> {
+  const appLabels = lazyAppLabels(services);
   for (const [key, look] of touched) {
     touched.delete(key);
-    yield look(services, key);
+    yield look(services, key, appLabels);
   }
 }
 

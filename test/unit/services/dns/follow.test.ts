@@ -65,24 +65,28 @@ function change(services: FakeServices, instance: Instance, more: Partial<Instan
 }
 
 describe.each(['schedules', 'does not schedule'])('a process that %s', (role) => {
-  test('hands out what runs, unless it drains or is known to be unhealthy', async () => {
+  test('publishes only ready instances', async () => {
     const { address, services } = await startPort();
     services.run(APP);
     const [drains, sick, killed] = [services.start('/a/b'), services.start('/a/b'), services.start('/a/b')];
     const coming = services.start('/a/b', { phase: 'starting', isReady: false });
+    const unchecked = services.start('/a/b', { isReady: false });
     const zone = follow(role === 'schedules' ? { services: () => services } : { holder: () => address });
     await ports(zone, [31_000, 31_001, 31_002]);
 
     change(services, drains, { phase: 'stopping' }, 'instance_changed_event');
-    change(services, sick, { isHealthy: false }, 'instance_health_changed_event');
+    change(services, sick, { isHealthy: false, isReady: false }, 'instance_health_changed_event');
     change(services, killed, { task: { state: 'TASK_KILLING', addresses: [] } }, 'status_update_event');
-    change(services, coming, { phase: 'running' }, 'instance_changed_event');
+    change(services, coming, { phase: 'running', isReady: true }, 'instance_changed_event');
     await ports(zone, [31_003]);
 
     change(services, sick, { isHealthy: true }, 'instance_health_changed_event');
     services.instances.get('/a/b')?.delete(coming.id);
     services.tell('instance_changed_event', { instanceId: coming.id });
     await ports(zone, [31_001]);
+
+    change(services, unchecked, { isReady: true }, 'instance_ready_changed_event');
+    await ports(zone, [31_001, 31_004]);
   });
 });
 
@@ -91,8 +95,8 @@ test('those that were well keep their names while it is the prober that is cut o
   services.run(APP);
   const failing = { isAlive: false, consecutiveFailures: 1 };
   services.start('/a/b');
-  services.start('/a/b', { isHealthy: false, health: [{ ...failing, firstSuccessAt: 1 }] });
-  services.start('/a/b', { isHealthy: false, health: [failing] });
+  services.start('/a/b', { isHealthy: false, isReady: false, hasBeenReady: true, health: [failing] });
+  services.start('/a/b', { isHealthy: false, isReady: false, health: [failing] });
   const zone = follow({ services: () => services });
   await ports(zone, [31_000]);
   services.isProberCutOff = true;
@@ -114,10 +118,27 @@ test('a run has the name of its job while it runs', async () => {
   await says(zone, 'report-team.marathon', 'NXDOMAIN');
 });
 
+test('a run has no record while an app has the name of its job', async () => {
+  const services = new FakeServices();
+  const job = { spec: { id: 'b-a' } as JobSpec, version: '' };
+  services.jobs.jobs.set('b-a', job);
+  const place = { agentId: 'c-S9', host: 'a9', values: {}, ports: [], launchedAt: 0 };
+  services.startRun(job, { state: 'running', place });
+  const zone = follow({ services: () => services });
+  await says(zone, 'b-a.marathon', ['10.0.1.9']);
+  services.run(APP);
+  services.tell('group_change_success');
+  services.tell('instance_changed_event', { instanceId: services.start('/a/b').id });
+  await says(zone, 'b-a.marathon', ['10.0.1.1']);
+  services.apps.delete('/a/b');
+  services.tell('app_terminated_event');
+  await says(zone, 'b-a.marathon', ['10.0.1.1', '10.0.1.9']);
+});
+
 test('what was known outlives its scheduler, and stays until the next one knows better', async () => {
   const [first, second] = [await startPort(), await startPort()];
   for (const { services } of [first, second]) for (const app of [APP, IN_NETWORK]) services.run(app);
-  first.services.start('/a/b', { isReady: false });
+  first.services.start('/a/b');
   first.services.start('/a/b');
   const place = { agentId: 'S1', host: 'a1', values: {}, ports: [null], launchedAt: 0 };
   first.services.start('/c', { place });
