@@ -4,6 +4,7 @@
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { withoutFileComments } from '../../base/text/split-list.js';
 import { unquoted } from '../../base/text/unquoted.js';
 import {
   defaultTextOf,
@@ -126,7 +127,7 @@ function parseFlag({ spec }: Flag<unknown>, found: Found, written: string): unkn
 
 function readValue(name: string, found: Found, sources: FlagSources): string {
   try {
-    return unquoted(sources.readText(found.text.replace(/^file:\/\//, '')).trim());
+    return unquoted(withoutFileComments(sources.readText(found.text.replace(/^file:\/\//, ''))).trim());
   } catch (error) {
     throw badFlag(name, found, `cannot read the file: ${messageOf(error)}`, 'a readable file');
   }

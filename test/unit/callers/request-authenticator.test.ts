@@ -172,3 +172,10 @@ describe('a file of credentials', () => {
     expect(isRejection(found) && found.message).not.toContain('secretword');
   });
 });
+
+test('comments in a credentials file are not logins', () => {
+  const text = '# operators\r\n  #ann secret\r\nci se#cret # for builds\r\n';
+  expect(parseCredentials(text)).toEqual([{ principal: 'ci', secret: 'se#cret' }]);
+  const json = '# operators\n{"credentials": [{"principal": "ci", "secret": "a # b"}]}';
+  expect(parseCredentials(json)).toEqual([{ principal: 'ci', secret: 'a # b' }]);
+});

@@ -171,6 +171,12 @@ describe('file:// values', () => {
     expect(error.message).toMatch(/attributes.*0xFC in line 1.*Windows-1252/);
   });
 
+  it('skip comments in lists', () => {
+    const path = join(dir, 'list');
+    writeFileSync(path, '# teams\nweb # the shop\n#old\ndb\n');
+    expect(master({ flags: { roles: `file://${path}` } }).config.roles).toEqual(['web', 'db']);
+  });
+
   it('of a path are the path', () => {
     expect(master({ flags: { whitelist: 'file:///etc/hosts' } }).config.whitelist).toBe('/etc/hosts');
   });

@@ -7,6 +7,7 @@
 import { statSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { withoutFileComments } from '../../../base/text/split-list.js';
 import { type CramAnswer, cramKeysOf } from '../../../security/tokens/cram-md5.js';
 import { digestOf, isSecretOf } from '../../../security/tokens/tokens.js';
 import * as mesos from '../../../wire/gen/mesos.js';
@@ -65,7 +66,8 @@ export function readCredentials(path: string, flag: string): ReadCredentials {
 
 /** At least one. */
 export function parseCredentials(text: string): readonly Credential[] | Rejection {
-  const found = /^\s*[{[]/.test(text) ? parseJson(text) : parseLines(text);
+  const content = withoutFileComments(text);
+  const found = /^\s*[{[]/.test(content) ? parseJson(content) : parseLines(content);
   if (isRejection(found)) return found;
   if (found.length === 0) return reject('invalid', 'it must have at least one credential');
   if (found.some(({ principal }) => principal === '')) return reject('invalid', 'a principal must not be empty');
