@@ -8,6 +8,7 @@ import type { SecurePort } from '../net/secure-port.js';
 import type { OwnCertificate } from '../net/tls-context.js';
 import type { NodeIdentity } from '../security/identity.js';
 import type { Shown } from './renewed-access.js';
+import type { AccessRequest, AccessSettings, AccessUpdate } from './services-access-channel.js';
 
 export interface ServicesSettings {
   /** The master itself; others are found by it. */
@@ -35,6 +36,7 @@ export interface ServicesSettings {
   readonly tls?: ServicesTls | undefined;
   /** Whoever asks has to say who they are. */
   readonly isSecured: boolean;
+  readonly accessControl: AccessSettings;
 }
 
 /** As the port of the master has it. */
@@ -43,6 +45,7 @@ export interface ServicesTls extends Pick<SecurePort, 'plain' | 'rules' | 'shown
 }
 
 export type ToServices =
+  | AccessUpdate
   | { readonly kind: 'start'; readonly settings: ServicesSettings }
   /** Keys of the node, or the authorities, are others. */
   | { readonly kind: 'identity'; readonly identity: NodeIdentity }
@@ -57,6 +60,7 @@ export type ToServices =
   | { readonly kind: 'stop' };
 
 export type FromServices =
+  | AccessRequest
   /** It listens to us. */
   | { readonly kind: 'ready' }
   | { readonly kind: 'serving'; readonly url: string }

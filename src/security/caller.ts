@@ -48,5 +48,16 @@ export interface Caller {
 
 export const NOBODY: Caller = { proof: 'none' };
 
+/** The principal that owns the framework of apps and jobs, and its reservations and volumes. */
+export const SERVICES_PRINCIPAL = 'mesoctl-services';
+
 /** The process of apps and jobs beside a master, which gives it tickets in this name. The namespace `services` of the store is its own. */
-export const SERVICES: Caller = { proof: 'ticket', principal: 'mesoctl-services', level: 'operate' };
+export const SERVICES: Caller = { proof: 'ticket', principal: SERVICES_PRINCIPAL, level: 'operate' };
+
+/** Returns whether the caller is the services process. Only its master signs such a ticket; no account or credential can have its name. */
+export function isServices({ principal, proof }: Caller): boolean {
+  return proof === 'ticket' && principal === SERVICES_PRINCIPAL;
+}
+
+/** The principal of the admin socket. */
+export const ROOT_PRINCIPAL = 'root';

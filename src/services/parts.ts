@@ -8,6 +8,7 @@ import type { SecurePort } from '../net/secure-port.js';
 import { SERVICES_NAMESPACE } from '../wire/validation/store-call.js';
 import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
+import type { AccessControl } from './http/access-control.js';
 import { startHttp } from './http/server.js';
 import { Jobs } from './jobs/jobs.js';
 import { nextDue } from './jobs/schedule/next-due.js';
@@ -32,6 +33,8 @@ export interface PartsOptions {
   readonly launchTimeoutMs?: number | undefined;
   /** undefined: none. */
   readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
+  /** Undefined if no master started this process. */
+  readonly accessControl?: AccessControl | undefined;
   readonly logger: Logger;
 }
 
@@ -63,6 +66,7 @@ export function createParts(options: PartsOptions): ServicesParts {
         secure,
         trust: keys && { keys, role: 'master' },
         defaultUser: user,
+        accessControl: options.accessControl,
         logger,
       }),
     openDns: dns && ((who) => startDns({ ...who, ...dns, ip, masters, access, logger })),

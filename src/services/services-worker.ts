@@ -11,6 +11,7 @@ import type { FromServices, ServicesSettings, ToServices } from '../client/servi
 import { KeyRing } from '../net/key-ring.js';
 import type { SecurePort } from '../net/secure-port.js';
 import type { OwnCertificate } from '../net/tls-context.js';
+import { ChannelAccessControl } from './channel-access-control.js';
 import { type ServicesHandle, startServices } from './main.js';
 import { createParts } from './parts.js';
 
@@ -21,6 +22,7 @@ const tickets = new Map<number, (ticket: Shown | { readonly error: string }) => 
 const shownListeners = new Set<(next: OwnCertificate) => void>();
 let lastTicket = 0;
 let ring: KeyRing | undefined;
+let accessControl: ChannelAccessControl | undefined;
 let starting: Promise<ServicesHandle> | undefined;
 
 assert(process.send !== undefined, 'a master starts this process');
@@ -43,6 +45,10 @@ function take(message: ToServices): void {
       tickets.get(message.number)?.(message.ticket);
       tickets.delete(message.number);
       return;
+    case 'authenticated':
+    case 'accounts-changed':
+      accessControl?.receive(message);
+      return;
     case 'identity':
       ring?.replace(message.identity);
       return;
@@ -62,7 +68,8 @@ async function start(settings: ServicesSettings): Promise<ServicesHandle> {
   const secure: SecurePort | undefined = tls && { ...tls, keys: ring, onShown };
   const dns = dnsPort === undefined ? undefined : { port: dnsPort, waitsForPort: true };
   const surroundings = { ...settings, masters: [master], access, dns, secure, isSecure: secure !== undefined, logger };
-  const services = await startServices({ ...surroundings, ...createParts(surroundings) });
+  accessControl = new ChannelAccessControl(settings.accessControl, tell);
+  const services = await startServices({ ...surroundings, ...createParts({ ...surroundings, accessControl }) });
   tell({ kind: 'serving', url: services.url });
   return services;
 }

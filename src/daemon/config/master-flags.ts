@@ -106,7 +106,7 @@ export const MASTER_FLAGS = {
   rootSubmissions: flag<boolean>(
     {
       name: 'root-submissions',
-      summary: 'accept frameworks that run tasks as root',
+      summary: 'accept frameworks, tasks and containers whose user is root',
       kind: kinds.boolean,
       group: 'cluster',
     },

@@ -10,8 +10,9 @@ import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { KeyRing } from '../../net/key-ring.js';
 import { createHttpServer, listenIn } from '../../net/listen.js';
-import type { Caller } from '../../security/caller.js';
+import { type Caller, ROOT_PRINCIPAL } from '../../security/caller.js';
 import { issueTicket, MASTERS } from '../../security/tickets/tickets.js';
+import { registerLocalMaster } from '../security/local-masters.js';
 
 export interface AdminSocketOptions {
   readonly path: string;
@@ -25,7 +26,7 @@ export interface AdminSocketOptions {
 }
 
 /** Of no account: --acls do not bind it, or a mistake in them could keep everybody out. */
-const ADMIN: Caller = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true };
+const ADMIN: Caller = { proof: 'ticket', principal: ROOT_PRINCIPAL, level: 'admin', isRoot: true };
 
 /** Returns what closes it. A master without one works all the same, so what keeps it from listening is only told. */
 export async function openAdminSocket(options: AdminSocketOptions): Promise<() => Promise<void>> {
@@ -36,6 +37,14 @@ export async function openAdminSocket(options: AdminSocketOptions): Promise<() =
       response.destroy();
     });
   });
+  try {
+    registerLocalMaster(dirname(dirname(path)));
+  } catch (error) {
+    logger.warn(
+      { error: messageOf(error) },
+      'cannot register the work directory; an agent on this machine may not hide it from tasks',
+    );
+  }
   try {
     await listenIn(server, dirname(path), basename(path));
   } catch (error) {

@@ -52,6 +52,8 @@ import { securityOfMaster } from './authority/master-security.js';
 import { SecuredMaster } from './authority/secured-master.js';
 import { Doorman } from './callers/doorman.js';
 import { reviewNowAndThen } from './callers/review.js';
+import { rulesOf } from './callers/rules-of.js';
+import { createServicesAccess } from './callers/services-access.js';
 import { createTabAccess } from './callers/tab-access.js';
 import { createTokenReaders } from './callers/token-readers.js';
 import { createTerm, type TermParts } from './create-term.js';
@@ -157,7 +159,7 @@ class MasterStart {
 
   constructor(context: StartContext, whitelist: Whitelist) {
     this.#context = context;
-    this.#approver = createApprover({ acls: context.config.acls, hasAccounts: context.security !== 'off' });
+    this.#approver = createApprover(rulesOf(context.config, context.security));
     this.#sights = new Sights(this.#approver, this.#documents);
     this.#whitelist = whitelist;
     // Who does not wait for the end need not handle it.
@@ -206,7 +208,8 @@ class MasterStart {
     const url = `${isSecured || this.#context.tls.shown !== undefined ? 'https' : 'http'}://${hostAndPort(address.ip, address.port)}`;
     const memberId = deferred<string>();
     const hostname = shell.masterInfo.address?.hostname ?? address.ip;
-    const services = this.#startServices({ bound: address, hostname, memberId: memberId.promise }, secured);
+    const access = createServicesAccess(this.#context, auditor, registry.records);
+    const services = this.#startServices({ access, bound: address, hostname, memberId: memberId.promise }, secured);
     const opened = await this.#openRegistry(registry, shell, secured);
     memberId.resolve(opened.memberId);
     this.#watchWhitelist(shell);
@@ -392,6 +395,7 @@ class MasterStart {
       onLeadership: (leadership) => {
         this.#announcer?.onLeadership(leadership, shell.masterInfo);
         this.#relay?.onLeadership(leadership.kind);
+        this.#context.doorman.freshness.onLeadership(leadership.kind !== 'none');
         metrics.onLeadership(leadership.kind);
         store.onLeadership(leadership.kind === 'leading');
         this.#onLeadership(leadership);
@@ -406,7 +410,7 @@ class MasterStart {
 
   /** Apps and jobs. Closed before anything else, so that another process can schedule at once. */
   #startServices(
-    at: Pick<ServicesSurroundings, 'bound' | 'hostname' | 'memberId'>,
+    at: Pick<ServicesSurroundings, 'access' | 'bound' | 'hostname' | 'memberId'>,
     secured: SecuredMaster | undefined,
   ): ServicesBeside | undefined {
     const { config, hasServices, lifecycle, logger, tls } = this.#context;

@@ -14,6 +14,7 @@ import { SERVICES } from '../../security/caller.js';
 import { issueTicket, MASTERS } from '../../security/tickets/tickets.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { ownNames } from '../lifecycle/own-address.js';
+import type { ServicesAccess } from './callers/services-access.js';
 import { ServicesChild } from './services-child.js';
 
 export interface ServicesSurroundings {
@@ -29,6 +30,7 @@ export interface ServicesSurroundings {
   readonly secure: SecurePort | undefined;
   /** undefined: the cluster is open. */
   readonly keys: KeyRing | undefined;
+  readonly access: ServicesAccess;
   isLeading(): boolean;
 }
 
@@ -45,16 +47,18 @@ export interface ServicesBeside {
 }
 
 export function startServicesBeside(surroundings: ServicesSurroundings): ServicesBeside {
-  const { config, keys, logger, secure } = surroundings;
+  const { access, config, keys, logger, secure } = surroundings;
   const url = deferred<string>();
   const child = new ServicesChild({
     logger,
     memoryBytes: config.servicesMemoryBytes,
     settings: () => settingsOf(surroundings),
     ticket: keys && (() => ticketOf(keys)),
+    access,
     onServing: url.resolve,
   });
   const endings = [
+    access.onAccountsChanged(() => child.tell({ kind: 'accounts-changed' })),
     keys?.onChange((identity) => child.tell({ kind: 'identity', identity })),
     secure?.onShown?.((certificate) => child.tell({ kind: 'shown', certificate })),
   ];
@@ -92,6 +96,7 @@ async function settingsOf(surroundings: ServicesSurroundings): Promise<ServicesS
       shown: secure.shown,
     },
     isSecured: keys !== undefined,
+    accessControl: surroundings.access.settings,
   };
 }
 

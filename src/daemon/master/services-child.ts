@@ -6,8 +6,10 @@ import { messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { Shown } from '../../client/renewed-access.js';
+import type { AccessRequest } from '../../client/services-access-channel.js';
 import type { FromServices, ServicesSettings, ToServices } from '../../client/services-channel.js';
 import { type ChildProcess, startTiedWorker } from '../../runtime/process/start-process.js';
+import type { ServicesAccess } from './callers/services-access.js';
 
 export interface ServicesChildOptions {
   readonly logger: Logger;
@@ -17,6 +19,8 @@ export interface ServicesChildOptions {
   settings(): Promise<ServicesSettings>;
   /** What shows masters who it is; undefined: the cluster is open. */
   readonly ticket?: (() => Promise<Shown>) | undefined;
+  /** Handles authentication requests and audit lines of the process. */
+  readonly access?: Pick<ServicesAccess, 'handle'> | undefined;
   /** Its API answers there; after each start. */
   readonly onServing?: ((url: string) => void) | undefined;
   /** Between two questions whether it still answers; for tests. */
@@ -123,6 +127,10 @@ export class ServicesChild {
       case 'ticket':
         void this.#answerTicket(message.number);
         return;
+      case 'authenticate':
+      case 'audit':
+        void this.#answerAccess(message);
+        return;
       case 'log':
         logger[message.level](message.fields, message.message);
     }
@@ -133,6 +141,13 @@ export class ServicesChild {
     const settings = await this.#options.settings();
     // It may have ended meanwhile, and the next one asks itself.
     if (child === this.#child) this.tell({ kind: 'start', settings });
+  }
+
+  async #answerAccess(request: AccessRequest): Promise<void> {
+    const child = this.#child;
+    const reply = await this.#options.access?.handle(request);
+    // A restarted process numbers its requests from 1 again, and must not get this reply.
+    if (reply !== undefined && child === this.#child) this.tell(reply);
   }
 
   async #answerTicket(number: number): Promise<void> {

@@ -17,6 +17,8 @@ export interface AuditLine {
   /** Type of a call, or method and path. */
   readonly action: string;
   readonly object?: string | undefined;
+  /** The X-Forwarded-For header of a request to the services port. A client can forge it. */
+  readonly forwarded_for?: string | undefined;
 }
 
 export interface AuditedRequest {
@@ -38,6 +40,11 @@ export class Auditor {
 
   constructor(options: AuditorOptions) {
     this.#options = options;
+  }
+
+  /** Writes a line that the auditor of the services process has formatted. */
+  append(line: string): void {
+    this.#options.write(line);
   }
 
   /** `line` undefined: nothing but a refusal is worth telling. */

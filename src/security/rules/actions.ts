@@ -87,8 +87,9 @@ export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TAB
  * Ours; --acls do not know them.
  * `view_masters`: who the masters are, and why something is not offered.
  * `administer`: masters, snapshots, accounts, tokens, certificates.
+ * `view_apps`, `change_apps`: use of the services API. Each app or job is then judged by the Mesos actions that it needs.
  */
-export type OwnActionName = 'view_masters' | 'administer';
+export type OwnActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps';
 
 export type Action = MesosActionName | OwnActionName;
 

@@ -9,7 +9,7 @@ export interface ActionObject {
   readonly value?: string | undefined;
   /** Principal of the framework that it belongs to. */
   readonly owner?: string | undefined;
-  /** Roles of that framework. */
+  /** The object's own roles: one for a task, an executor or an app, and all of them for a framework. A bound account needs every one. */
   readonly roles?: readonly string[] | undefined;
   /** Of a container: the id of the outermost one around it. */
   readonly rootContainer?: string | undefined;
@@ -30,3 +30,14 @@ export const ALLOWS_EVERYTHING: Approver = {
   approves: () => true,
   approvesAll: () => true,
 };
+
+/** Returns whether the caller may see a framework. One of its roles is enough, because its tasks and executors are then judged one by one. */
+export function seesFramework(
+  approves: (action: Action, object: ActionObject) => boolean,
+  framework: ActionObject,
+): boolean {
+  return (
+    approves('view_frameworks', framework) ||
+    (framework.roles ?? []).some((role) => approves('view_frameworks', { ...framework, roles: [role] }))
+  );
+}

@@ -1,16 +1,19 @@
 /** The rules of a daemon: levels of accounts, what --acls say, and the rights of executors. Level and --acls must both say yes. */
-import type { Caller, ExecutorClaims } from '../caller.js';
+import { type Caller, type ExecutorClaims, isServices } from '../caller.js';
 import type { Acls } from './acls.js';
-import { type Action, isMesosAction } from './actions.js';
+import { type Action, isMesosAction, type MesosActionName } from './actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from './approver.js';
 import { type Account, levelAllows, levelAllowsAll } from './levels.js';
-import { decide, decideForAll } from './matching.js';
+import { decide, decideForAll, type Rule } from './matching.js';
+import { isRootUser } from './root-user.js';
 
 export interface ApproverOptions {
   /** undefined: they allow everything. */
   readonly acls?: Acls | undefined;
   /** Whether this cluster has accounts: only they can administer it then. */
   readonly hasAccounts: boolean;
+  /** True with --no-root-submissions: no caller may run a task as root. */
+  readonly forbidsRoot?: boolean | undefined;
 }
 
 /** What an executor may do to containers within its own, whatever --acls say; all else it may not, as in Mesos. */
@@ -25,30 +28,48 @@ const OF_EXECUTORS: ReadonlySet<Action> = new Set<Action>([
   'attach_containers_output',
 ]);
 
-export function createApprover({ acls, hasAccounts }: ApproverOptions): Approver {
-  if (acls === undefined && !hasAccounts) return ALLOWS_EVERYTHING;
-  const rulesFor = (caller: Caller) => (caller.isRoot === true ? undefined : acls);
+export function createApprover({ acls, forbidsRoot = false, hasAccounts }: ApproverOptions): Approver {
+  if (acls === undefined && !hasAccounts && !forbidsRoot) return ALLOWS_EVERYTHING;
   // What --acls have no word for: without accounts nobody could be given it, so it is as open as the rest.
-  const allowsOwn = (action: Action) => action !== 'administer' || (!hasAccounts && acls?.permissive === true);
+  const allowsOwn = (action: Action) => action !== 'administer' || (!hasAccounts && acls?.permissive !== false);
 
   return {
     approves: (caller, action, object = {}) => {
       if (isExecutor(caller)) return executorMay(caller.claims, action, object);
+      if (forbidsRoot && action === 'run_tasks' && isRootUser(object.value)) return false;
       if (isAccount(caller) && !levelAllows(caller, action, object)) return false;
       if (!isMesosAction(action)) return isAccount(caller) || allowsOwn(action);
-      const rules = rulesFor(caller);
-      return (
-        rules === undefined ||
-        decide(rules.rules.get(action) ?? [], { principal: caller.principal, object: object.value }, rules.permissive)
-      );
+      const { permissive, rules } = rulesFor(acls, caller, action);
+      return rules.length === 0
+        ? permissive
+        : decide(rules, { principal: caller.principal, object: object.value }, permissive);
     },
     approvesAll: (caller, action) => {
       if (isExecutor(caller) || (isAccount(caller) && !levelAllowsAll(caller, action))) return false;
+      if (forbidsRoot && action === 'run_tasks') return false;
       if (!isMesosAction(action)) return isAccount(caller) || allowsOwn(action);
-      const rules = rulesFor(caller);
-      return rules === undefined || decideForAll(rules.rules.get(action) ?? [], caller.principal, rules.permissive);
+      const { permissive, rules } = rulesFor(acls, caller, action);
+      return decideForAll(rules, caller.principal, permissive);
     },
   };
+}
+
+interface ActionRules {
+  readonly rules: readonly Rule[];
+  readonly permissive: boolean;
+}
+
+const UNRESTRICTED: ActionRules = { rules: [], permissive: true };
+
+/**
+ * Returns the part of --acls that binds the caller. The services process acts for users who were each checked against these rules, so it needs
+ * no grants of its own. A `run_tasks` rule that matches it still applies, which also covers apps that are older than the rule.
+ */
+function rulesFor(acls: Acls | undefined, caller: Caller, action: MesosActionName): ActionRules {
+  if (acls === undefined || caller.isRoot === true) return UNRESTRICTED;
+  const rules = acls.rules.get(action) ?? [];
+  if (!isServices(caller)) return { rules, permissive: acls.permissive };
+  return action === 'run_tasks' ? { rules, permissive: true } : UNRESTRICTED;
 }
 
 function isAccount(caller: Caller): caller is Account {

@@ -59,6 +59,9 @@ const RUNS_AS: ReadonlySet<Action> = new Set<Action>([
   'launch_standalone_containers',
 ]);
 
+/** These actions decide how roles share the cluster, so an account that is bound to roles may not perform them, even on its own roles. */
+const DIVIDES_CLUSTER: ReadonlySet<Action> = new Set<Action>(['update_quotas', 'update_weights']);
+
 /** A GET that changes something. */
 const TOGGLES_LOGGING = '/logging/toggle';
 
@@ -101,11 +104,12 @@ function isRead(action: Action): boolean {
 function isWithinRoles({ roles, principal }: Account, action: Action, object: ActionObject): boolean {
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return isRead(action);
+  if (DIVIDES_CLUSTER.has(action)) return false;
   // Whoever registered it had its roles then.
   if (ON_THEIR_OWN.has(action) && object.owner !== undefined && object.owner === principal) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
-  const asked = object.roles ?? ofRule;
-  return asked?.every((role) => roles.some((bound) => isRoleOf(bound, role))) === true;
+  const asked = object.roles ?? ofRule ?? [];
+  return asked.length > 0 && asked.every((role) => roles.some((bound) => isRoleOf(bound, role)));
 }
 
 function belongsToRoles(action: Action): boolean {

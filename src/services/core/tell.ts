@@ -4,12 +4,18 @@ import { conditionOf } from './condition.js';
 import type { Context } from './context.js';
 import type { Deployment, Instance, Rollout } from './model.js';
 import { isPodIn, writeStep } from './pod-actions.js';
+import type { Told } from './protocol.js';
 
 type Body = Readonly<Record<string, unknown>>;
 
+/** An event whose body names an app in `appId` or `runSpecId` goes to the readers who may see that app. */
 export function tell(context: Context, type: string, body: Body, isOurs = false): void {
-  const event = { isOurs, type, at: context.now.unixMs, body };
-  context.outbox.push({ type: 'afterPersist', kind: 'tell', event });
+  const spec = context.books.apps.get(String(body.appId ?? body.runSpecId))?.spec;
+  publish(context, { isOurs, type, body, subjects: spec && [spec] });
+}
+
+function publish(context: Context, event: Omit<Told, 'at'>): void {
+  context.outbox.push({ type: 'afterPersist', kind: 'tell', event: { ...event, at: context.now.unixMs } });
 }
 
 /** `condition`: of its end, where it has none any more. */
@@ -54,7 +60,10 @@ export function tellDeployment(
   const { id, version, steps } = deployment;
   const isPod = isPodIn(context.books, deployment);
   const plan = { id, steps: steps.map((one) => writeStep(one, isPod)), version, original: {}, target: {} };
-  tell(context, type, { id, plan, ...(step === undefined ? {} : { currentStep: writeStep(step, isPod) }), ...more });
+  const body = { id, plan, ...(step === undefined ? {} : { currentStep: writeStep(step, isPod) }), ...more };
+  const specs = deployment.affectedApps.map((app) => (context.books.apps.get(app) ?? deployment.original[app])?.spec);
+  const subjects = specs.filter((spec) => spec !== undefined);
+  publish(context, { isOurs: false, type, body, subjects: subjects.length === specs.length ? subjects : undefined });
 }
 
 export function tellRollout(context: Context, rollout: Rollout): void {

@@ -3,10 +3,14 @@ import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { ChangeNote } from '../core/model.js';
+import type { Change, Told } from '../core/protocol.js';
+import type { JobChange } from '../jobs/protocol.js';
 import type { OnAccepted, Services } from '../shell/services.js';
+import { auditLineOf } from './audit-line.js';
+import { appIdsOf, jobIdOf, whyNotChangeApps, whyNotChangeJob } from './authorize-change.js';
 import { MESSAGE_HEADER, readMessage } from './change-message.js';
+import type { Permissions, Workload } from './permissions.js';
 import { isRefusal, notAnObject, Refusal } from './reply.js';
-import type { Guarded, Rights } from './rights.js';
 
 /** A JSON object, as somebody sent it. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -14,15 +18,19 @@ export type Fields = Readonly<Record<string, unknown>>;
 export class ApiRequest {
   /** Set by `durableReply`. Routes pass it on with their change. */
   onAccepted: OnAccepted | undefined;
+  /** The definitions that the last authorized change of apps creates or removes. */
+  #subjects: Told['subjects'];
   #body: ReturnType<Exchange['readBody']> | undefined;
 
   constructor(
     readonly exchange: Exchange,
     readonly services: Services,
-    readonly rights: Rights,
-    /** Tells readers of events what only HTTP knows. */
-    readonly tell: (type: string, body: Readonly<Record<string, unknown>>) => void,
+    readonly rights: Permissions,
+    private readonly publish: (event: Pick<Told, 'body' | 'subjects' | 'type'>) => void,
   ) {}
+
+  /** Publishes an event about this request's change, with what only HTTP knows. */
+  readonly tell = (type: string, body: Told['body']): void => this.publish({ type, body, subjects: this.#subjects });
 
   /** HEAD is a GET whose answer has no body. */
   get method(): string {
@@ -50,10 +58,28 @@ export class ApiRequest {
     return { principal: this.rights.caller.principal, message };
   }
 
-  /** Why the caller may not have this run; undefined: they may. */
-  refusalFor(wanted: Guarded): Refusal | undefined {
-    const why = this.rights.refusalOf(wanted);
+  /** Returns a refusal if the caller may not make the change. Either way, the audit log names the change's objects. */
+  authorize(change: Change): Refusal | undefined {
+    const { view } = this.services;
+    const definitions = change.type === 'apps' ? change.apps : [];
+    this.#subjects = definitions.flatMap(({ id, spec }) => spec ?? view.apps.get(id)?.spec ?? []);
+    const ids = appIdsOf(view, change);
+    const groups = change.type === 'apps' ? (change.groups ?? []) : [];
+    return this.#decide([...ids, ...groups.map(({ id }) => id)], whyNotChangeApps(this.rights, view, change));
+  }
+
+  refusalFor(wanted: Workload): Refusal | undefined {
+    const why = this.rights.whyNotRun(wanted);
     return why === undefined ? undefined : new Refusal(403, why);
+  }
+
+  authorizeJob(change: JobChange): Refusal | undefined {
+    return this.#decide([jobIdOf(change)], whyNotChangeJob(this.rights, this.services.jobs, change));
+  }
+
+  #decide(ids: readonly string[], whyNot: string | undefined): Refusal | undefined {
+    this.exchange.tellAuditor(() => auditLineOf(this.exchange, ids));
+    return whyNot === undefined ? undefined : new Refusal(403, whyNot);
   }
 
   /** May be called more than once. */

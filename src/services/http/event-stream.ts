@@ -1,14 +1,16 @@
 /**
  * Streams of events as `text/event-stream`. There is no replay: who connects hears what happens from then on.
  *
- * Invariant: a reader that stops reading is cut off after `MAX_WAITING` events or `MAX_WAITING_BYTES`; nobody else waits for it.
+ * Invariants: a reader gets only the events of apps and jobs that it may see. A reader that stops reading is cut off after `MAX_WAITING` events or `MAX_WAITING_BYTES`; nobody else waits for it.
  */
 import { systemClock } from '../../base/system/clock.js';
-import type { Exchange } from '../../http/exchange.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
 import type { Told } from '../core/protocol.js';
 import type { Services } from '../shell/services.js';
+import type { ApiRequest } from './api-request.js';
 import { timestamp } from './marathon/times.js';
+import type { Permissions } from './permissions.js';
+import type { StreamRevocation } from './stream-revocation.js';
 
 /** As Marathon's `event_stream_max_outstanding_messages`. */
 const MAX_WAITING = 1_024;
@@ -24,6 +26,7 @@ const BY_NAME_ONLY = /^scheduler_/;
 const KEEP_ALIVE = Buffer.from('\n');
 
 interface Reader {
+  readonly rights: Permissions;
   readonly remoteIp: string;
   readonly types: ReadonlySet<string>;
   readonly isLight: boolean;
@@ -42,16 +45,17 @@ export class EventStreams {
   #services: Services | undefined;
   #quietSinceMs = 0;
   readonly #current: () => Services | undefined;
+  readonly #revocation: StreamRevocation;
 
   /** `current`: undefined while this process does not schedule. */
-  constructor(current: () => Services | undefined) {
+  constructor(current: () => Services | undefined, revocation: StreamRevocation) {
     this.#current = current;
+    this.#revocation = revocation;
   }
 
   /** `hasOurs`: events of `/mesoctl/v1` too, which strict clients of Marathon do not know. */
   open(
-    exchange: Exchange,
-    services: Services,
+    { exchange, rights, services }: ApiRequest,
     { hasOurs, headers }: { readonly hasOurs: boolean; readonly headers: Readonly<Record<string, string>> },
   ): void {
     this.#follow(services);
@@ -70,7 +74,9 @@ export class EventStreams {
     });
     if (writer === undefined) return;
     const types = new Set(query.getAll('event_type').flatMap((value) => value.split(',')));
+    this.#revocation.watch(exchange, writer);
     reader = {
+      rights,
       remoteIp,
       types,
       isLight: query.get('plan-format') === 'light',
@@ -81,12 +87,12 @@ export class EventStreams {
     };
     this.#readers.add(reader);
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
-    this.tell('event_stream_attached', { remoteAddress: remoteIp });
+    this.#onTold(eventOf('event_stream_attached', { remoteAddress: remoteIp }), reader);
   }
 
   /** What happens here and not in the core. */
-  tell(type: string, body: Readonly<Record<string, unknown>>): void {
-    this.#onTold({ isOurs: false, type, at: systemClock.now().unixMs, body });
+  tell(type: string, body: Told['body'], subjects?: Told['subjects']): void {
+    this.#onTold({ ...eventOf(type, body), subjects });
   }
 
   /** This process schedules no more, or ends: readers connect again, and find who does. */
@@ -104,10 +110,11 @@ export class EventStreams {
     this.#stop = services.onTold((event) => this.#onTold(event));
   }
 
-  #onTold(event: Told): void {
+  /** `origin` is the reader that the event is about, which may always see it. */
+  #onTold(event: Told, origin?: Reader): void {
     const forms = new Map<boolean, Buffer>();
     for (const reader of this.#readers) {
-      if (!isWanted(event, reader)) continue;
+      if (!isWanted(event, reader) || (reader !== origin && !isVisible(event, reader.rights))) continue;
       let bytes = forms.get(reader.isLight);
       if (bytes === undefined) {
         bytes = writeEvent(event, reader.isLight);
@@ -149,6 +156,16 @@ export class EventStreams {
     }
     this.tell('event_stream_detached', { remoteAddress: reader.remoteIp });
   }
+}
+
+function eventOf(type: string, body: Told['body']): Told {
+  return { isOurs: false, type, at: systemClock.now().unixMs, body };
+}
+
+/** The scheduler's connection to the masters concerns every reader. Other events without subjects are hidden from restricted readers. */
+function isVisible({ subjects = [], type }: Told, rights: Permissions): boolean {
+  if (rights.seesAll || BY_NAME_ONLY.test(type)) return true;
+  return subjects.length > 0 && subjects.every((subject) => rights.maySee(subject));
 }
 
 function isWanted({ isOurs, type }: Told, { hasOurs, types }: Reader): boolean {

@@ -4,6 +4,7 @@ import { feedTasks } from '../dns/task-feed.js';
 import type { Services } from '../shell/services.js';
 import type { ApiRequest } from './api-request.js';
 import { json, type Reply } from './reply.js';
+import type { StreamRevocation } from './stream-revocation.js';
 
 /** There is one for each master. */
 const MAX_READERS = 32;
@@ -18,10 +19,12 @@ const LIMITS: StreamLimits = {
 export class NameStreams {
   readonly #writers = new Set<StreamWriter>();
   readonly #current: () => Services | undefined;
+  readonly #revocation: StreamRevocation;
 
   /** `current`: undefined while this process does not schedule. */
-  constructor(current: () => Services | undefined) {
+  constructor(current: () => Services | undefined, revocation: StreamRevocation) {
     this.#current = current;
+    this.#revocation = revocation;
   }
 
   /** Resolves with a refusal, or when the stream has ended. */
@@ -43,6 +46,7 @@ export class NameStreams {
     const writer = exchange.openStream({ contentType: 'application/x-ndjson', limits: LIMITS, observer });
     if (writer === undefined) return undefined;
     this.#writers.add(writer);
+    this.#revocation.watch(exchange, writer);
     try {
       for await (const news of feedTasks(services, () => !writer.isClosed && this.#current() === services)) {
         writer.write(Buffer.from(`${JSON.stringify(news)}\n`));

@@ -39,6 +39,6 @@ async function steerRollout(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, (view) => {
     const app = view.apps.get(id);
     if (app === undefined || !request.rights.maySee(app.spec)) return unknownApp(id);
-    return request.refusalFor(app.spec) ?? { type: 'rollout', appId: id, action };
+    return { type: 'rollout', appId: id, action };
   });
 }

@@ -1,21 +1,28 @@
 /** `/mesoctl/v1/jobs`: a job with its runs in one answer, and the changes that Metronome has no route for. */
-import type { Job, JobAnswer } from '../jobs/protocol.js';
+import type { Job, JobAnswer, Run } from '../jobs/protocol.js';
 import { type ApiRequest, isFields } from './api-request.js';
 import { listInSlices } from './in-slices.js';
 import { askFor, specOf } from './metronome/metronome-api.js';
 import { isRefusal, json, Refusal, type Reply } from './reply.js';
 import type { JobReport } from './reports.js';
 
-export async function listJobs({ rights, services }: ApiRequest): Promise<Reply> {
+export async function listJobs(request: ApiRequest): Promise<Reply> {
+  const { rights, services } = request;
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
-  const write = (job: Job): JobReport[] => [{ ...job, runs: services.jobs.runsOf(job.spec.id).slice(0, 1) }];
+  const write = (job: Job): JobReport[] => [{ ...job, runs: visibleRuns(request, job.spec.id).slice(0, 1) }];
   return { status: 200, body: await listInSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
 }
 
-export function showJob({ rights, services }: ApiRequest, id: string): Reply {
+export function showJob(request: ApiRequest, id: string): Reply {
+  const { rights, services } = request;
   const job = services.jobs.jobs.get(id);
   if (job === undefined || !rights.maySee(job.spec.run)) return unknownJob(id);
-  return json({ ...job, runs: services.jobs.runsOf(id) } satisfies JobReport);
+  return json({ ...job, runs: visibleRuns(request, id) } satisfies JobReport);
+}
+
+/** A run keeps the definition that it started with, which may have another role than the job has now. */
+function visibleRuns({ rights, services }: ApiRequest, id: string): readonly Run[] {
+  return services.jobs.runsOf(id).filter(({ spec }) => rights.maySee(spec.run));
 }
 
 function unknownJob(id: string): Refusal {
@@ -28,7 +35,7 @@ export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
   const before = request.services.jobs.jobs.get(id);
   if (before !== undefined && !request.rights.maySee(before.spec.run))
     return new Refusal(403, `${id} belongs to a role that you may not use`);
-  const spec = specOf(request, fields, { id, before: before?.spec });
+  const spec = specOf(fields, { id, before: before?.spec });
   if (isRefusal(spec)) return spec;
   return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
 }
@@ -37,7 +44,7 @@ export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
 export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;
-  const refusal = refusalOfChange(request, id);
+  const refusal = refusalIfUnknown(request, id);
   if (refusal !== undefined) return refusal;
   const { args, env } = fields;
   if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
@@ -47,17 +54,17 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
 }
 
 export function retryRun(request: ApiRequest, id: string, runId: string): Reply | Promise<Reply> {
-  return refusalOfChange(request, id) ?? askFor(request, { type: 'retry-run', jobId: id, runId }, 201, writeNewRun);
+  return refusalIfUnknown(request, id) ?? askFor(request, { type: 'retry-run', jobId: id, runId }, 201, writeNewRun);
 }
 
 export function switchJob(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {
   const change = { type: 'switch-job', jobId: id, isEnabled } as const;
-  return refusalOfChange(request, id) ?? askFor(request, change, 200, () => showJob(request, id));
+  return refusalIfUnknown(request, id) ?? askFor(request, change, 200, () => showJob(request, id));
 }
 
-function refusalOfChange(request: ApiRequest, id: string): Refusal | undefined {
+function refusalIfUnknown(request: ApiRequest, id: string): Refusal | undefined {
   const job = request.services.jobs.jobs.get(id);
-  return job === undefined || !request.rights.maySee(job.spec.run) ? unknownJob(id) : request.refusalFor(job.spec.run);
+  return job === undefined || !request.rights.maySee(job.spec.run) ? unknownJob(id) : undefined;
 }
 
 function writeNewRun(answer: JobAnswer): Reply {

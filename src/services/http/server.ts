@@ -4,7 +4,7 @@
  */
 import type { Logger } from '../../base/system/logger.js';
 import type { Access } from '../../http/access.js';
-import { Unproven } from '../../http/authenticator.js';
+import { type Asking, type Proven, Unproven } from '../../http/authenticator.js';
 import type { AnswerForm, Exchange } from '../../http/exchange.js';
 import { createHostGuard } from '../../http/host-guard.js';
 import { type Route, Router } from '../../http/router.js';
@@ -12,9 +12,11 @@ import { HttpServer } from '../../http/server.js';
 import { type Address, formatAddress, hostAndPort } from '../../net/address.js';
 import type { SecurePort } from '../../net/secure-port.js';
 import type { Trust } from '../../net/trust.js';
+import type { Caller } from '../../security/caller.js';
 import type { Services } from '../shell/services.js';
+import type { AccessControl } from './access-control.js';
 import { ApiRequest } from './api-request.js';
-import { NOT_ASKED, WhoAsks } from './authenticate.js';
+import { auditLineOf } from './audit-line.js';
 import { durableReply } from './durable-reply.js';
 import { EventStreams } from './event-stream.js';
 import { AppTexts } from './marathon/app-texts.js';
@@ -25,9 +27,11 @@ import { metricsAsJson, metricsAsText } from './metrics.js';
 import { answerMetronome } from './metronome/metronome-api.js';
 import { NameStreams } from './name-streams.js';
 import { answerOwn } from './own-api.js';
-import { json, type Reply } from './reply.js';
-import { Rights } from './rights.js';
+import { Permissions, type Workload } from './permissions.js';
+import { createRemoteAccessControl } from './remote-access-control.js';
+import { Refusal, type Reply } from './reply.js';
 import { passOn, readiness, type StandbyOptions } from './standby.js';
+import { StreamRevocation } from './stream-revocation.js';
 
 export interface ServicesHttpOptions {
   /** undefined: this process does not schedule. */
@@ -50,6 +54,8 @@ export interface ServicesHttpOptions {
   readonly trust?: Trust | undefined;
   /** Whom tasks run as that name nobody. */
   readonly defaultUser: string;
+  /** Undefined if no master started this process. The masters are then asked over HTTP. */
+  readonly accessControl?: AccessControl | undefined;
   readonly logger: Logger;
 }
 
@@ -71,8 +77,10 @@ const FORM: AnswerForm = {
   message: (message) => ({ contentType: 'application/json', body: JSON.stringify({ message }) }),
 };
 const OPEN: Access = { realm: 'open', need: 'nothing' };
-/** What else it takes depends on the app (rights.ts). */
+/** Only the process that schedules knows the caller, so `#admit` checks the level and authorize-change.ts the object. */
 const KNOWN: Access = { realm: 'extension', need: 'nothing' };
+/** The caller of a request that is forwarded. This process does nothing else for it. */
+const NOT_ASKED: Caller = { proof: 'none' };
 /** The dcos tools put one of these in front. */
 const PREFIXES = ['service/marathon', 'service/metronome'];
 
@@ -83,11 +91,11 @@ export async function startHttp(options: ServicesHttpOptions): Promise<ServicesH
 
 class ServicesPort {
   readonly #options: ServicesHttpOptions;
-  readonly #events = new EventStreams(() => this.#scheduling);
-  readonly #names = new NameStreams(() => this.#scheduling);
+  readonly #events: EventStreams;
+  readonly #names: NameStreams;
   readonly #server: HttpServer;
   readonly #standby: StandbyOptions;
-  readonly #whoAsks: WhoAsks;
+  readonly #access: AccessControl;
   #port = 0;
   #texts: { readonly services: Services; readonly apps: AppTexts } | undefined;
 
@@ -95,12 +103,16 @@ class ServicesPort {
     this.#options = options;
     const isScheduling = () => this.#scheduling !== undefined;
     this.#standby = { self: () => this.#address, holder: options.holder, isScheduling, trust: options.trust };
-    const { authorities, hostname, logger, masters, names = [], secure } = options;
-    this.#whoAsks = new WhoAsks({ masters, authorities, isScheduling });
+    const { hostname, logger, names = [], secure } = options;
+    this.#access = options.accessControl ?? createRemoteAccessControl(options);
+    const revocation = new StreamRevocation(this.#access);
+    this.#events = new EventStreams(() => this.#scheduling, revocation);
+    this.#names = new NameStreams(() => this.#scheduling, revocation);
     this.#server = new HttpServer({
       router: this.#routes(),
       hostGuard: createHostGuard([hostname, ...names]),
-      authenticator: this.#whoAsks,
+      authenticator: { authenticate: (asking) => this.#authenticate(asking) },
+      auditor: this.#access.auditor,
       form: FORM,
       logger,
       secure,
@@ -156,7 +168,13 @@ class ServicesPort {
         methods: ['GET'],
         access: KNOWN,
         // Each process has its own: whoever watches asks all of them.
-        handle: (exchange) => send(exchange, write(exchange.caller === NOT_ASKED ? undefined : this.#scheduling?.view)),
+        handle: (exchange) => {
+          const services = exchange.caller === NOT_ASKED ? undefined : this.#scheduling;
+          const rights = this.#permissionsOf(exchange);
+          const whyNot = services && rights.whyNotReadMetrics();
+          const visible = services && { jobs: services.jobs, maySee: (spec: Workload) => rights.maySee(spec) };
+          send(exchange, whyNot === undefined ? write(services?.view, visible) : new Refusal(403, whyNot));
+        },
       });
     router.add(
       '/v2',
@@ -189,9 +207,10 @@ class ServicesPort {
       handle: async (exchange) => {
         const services = await this.#servicesFor(exchange);
         if (services === undefined) return;
-        const rights = new Rights(exchange.caller, this.#options.defaultUser);
-        const request = new ApiRequest(exchange, services, rights, (type, body) => {
-          void services.whenDurable().then((isDurable) => isDurable && this.#events.tell(type, body));
+        const rights = this.#admit(exchange);
+        if (rights === undefined) return;
+        const request = new ApiRequest(exchange, services, rights, ({ body, subjects, type }) => {
+          void services.whenDurable().then((isDurable) => isDurable && this.#events.tell(type, body, subjects));
         });
         const reply = await durableReply(request, () => handler(request, pathBelow(at, exchange.path)));
         if (reply !== undefined) send(exchange, reply, this.#leaderHeader);
@@ -199,12 +218,32 @@ class ServicesPort {
     };
   }
 
+  #authenticate({ remoteIp, request }: Asking): Proven | Promise<Proven> {
+    if (this.#scheduling === undefined) return NOT_ASKED;
+    return this.#access.authenticate({ authorization: request.headers.authorization, remoteIp });
+  }
+
+  #permissionsOf({ caller }: Exchange): Permissions {
+    return new Permissions(caller, this.#access.approver, this.#options.defaultUser);
+  }
+
+  /** Returns undefined after refusing a caller whose level is not enough for the request's method. */
+  #admit(exchange: Exchange): Permissions | undefined {
+    const permissions = this.#permissionsOf(exchange);
+    const isChange = exchange.method !== 'GET' && exchange.method !== 'HEAD';
+    if (isChange) exchange.tellAuditor(() => auditLineOf(exchange));
+    const whyNot = permissions.whyNotEnter(isChange);
+    if (whyNot === undefined) return permissions;
+    send(exchange, new Refusal(403, whyNot));
+    return undefined;
+  }
+
   /** Of this process, when it is known who asks; undefined: the request is answered. */
   async #servicesFor(exchange: Exchange): Promise<Services | undefined> {
     if (this.#scheduling === undefined || exchange.caller === NOT_ASKED) {
       if ((await passOn(exchange, this.#standby)) === 'answered') return undefined;
       // It came while nobody scheduled, so nobody was asked yet.
-      const proven = await this.#whoAsks.authenticate(exchange);
+      const proven = await this.#authenticate(exchange);
       if (proven instanceof Unproven) {
         exchange.reject(proven.rejection, proven.headers);
         return undefined;
@@ -239,16 +278,16 @@ class ServicesPort {
     return this.#texts.apps;
   }
 
-  #openEvents({ exchange, rights, services }: ApiRequest, hasOurs: boolean): Reply | undefined {
-    if (!rights.seesAll)
-      return json({ message: 'Events are of all apps, and you may see those of some roles only' }, { status: 403 });
-    if (exchange.method === 'HEAD') return { status: 200 };
-    this.#events.open(exchange, services, { hasOurs, headers: this.#leaderHeader });
+  #openEvents(request: ApiRequest, hasOurs: boolean): Reply | undefined {
+    if (request.exchange.method === 'HEAD') return { status: 200 };
+    this.#events.open(request, { hasOurs, headers: this.#leaderHeader });
     return undefined;
   }
 }
 
 function send(exchange: Exchange, { body, contentType = 'application/json', headers, status }: Reply, more = {}): void {
+  // A change has its line already. A read gets one only if it is refused.
+  if (status === 403 && exchange.method === 'GET') exchange.tellAuditor(() => auditLineOf(exchange));
   exchange.send({
     status,
     body,

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { refuseLaunch } from '../../../src/daemon/agent/access/container-rules.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
+import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
 
@@ -57,5 +58,20 @@ it('an executor gets them when it is root itself', () => {
   for (const container of POWERS) {
     expect(launch('www', executor, container)).toEqual(REFUSED);
     expect(launch('root', executor, container)).toEqual(TAKEN);
+  }
+});
+
+it('refuses standalone and nested containers as root if the master has --no-root-submissions', () => {
+  const agent = new CoreHarness();
+  const parent = { value: agent.start('t', { command: { value: 'sleep 9', user: 'www' } }) };
+  const { agentInfo, masterInfo } = agent.core.view;
+  const registered = { agent_id: agentInfo.id, master_info: masterInfo, reregistered: true, forbids_root: true };
+  agent.frame({ registered: registered as link.Registered });
+  const asked = { caller: operator()(), approves: () => true };
+  for (const container_id of [{ value: 'alone' }, { value: 'inner', parent }]) {
+    const launchAs = (user: string) =>
+      refuseLaunch(asked, agent.core.view, 'container', { container_id, command: { value: 'id', user } })?.message;
+    expect(launchAs('root')).toContain('--no-root-submissions');
+    expect(launchAs('www')).toBeUndefined();
   }
 });

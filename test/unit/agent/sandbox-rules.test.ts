@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fileJudge } from '../../../src/daemon/agent/access/file-rules.js';
+import { recordSandboxOwner } from '../../../src/daemon/agent/access/sandbox-owner.js';
 import { visibleView } from '../../../src/daemon/agent/access/visible-view.js';
 import { createFramework } from '../../../src/daemon/agent/core/model/framework.js';
 import type { AgentView, ExecutorView, TaskView } from '../../../src/daemon/agent/core/model/view.js';
 import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
 import type { Action } from '../../../src/security/rules/actions.js';
 import type { ActionObject } from '../../../src/security/rules/approver.js';
+import { createApprover } from '../../../src/security/rules/create-approver.js';
 
 /** One task `t` of executor `e` each. */
 function frameworkOf(principal: string) {
@@ -68,6 +70,32 @@ describe('files', () => {
     expect(await read('/frameworks/of-fw/executors/e/runs/c/theirs/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-forgotten/executors/e/runs/c/stdout')).toBe('forbidden');
     expect(await files.list('/frameworks', fileJudge(fw, { view, workDir }))).toMatchObject({ code: 'forbidden' });
+  });
+
+  it("are judged by the role of their own task, whatever the framework's roles are now", () => {
+    const approver = createApprover({ hasAccounts: true });
+    const shared = frameworkOf('fw');
+    const resources = [{ name: 'cpus', type: 'SCALAR', allocation_info: { role: 'b' } }];
+    const task = { info: { resources }, container: { id: 'c' }, executorId: 'e' } as unknown as TaskView;
+    const info = { ...shared.info, roles: ['a'], capabilities: [{ type: 'MULTI_ROLE' }] };
+    const readers = (completedTasks: readonly TaskView[]) => {
+      const framework = { ...shared, info, executors: new Map(), completedTasks };
+      const current = { ...view, frameworks: new Map([['of-fw', framework]]) } as unknown as AgentView;
+      const path = join(workDir, 'slaves/a/frameworks/of-fw/executors/e/runs/c/stdout');
+      return ['a', 'b'].filter((role) => {
+        const caller = { proof: 'ticket', principal: role, level: 'operate', roles: [role] } as const;
+        const approves = (action: Action, object?: ActionObject) => approver.approves(caller, action, object);
+        return fileJudge({ approves, approvesAll: () => false }, { view: current, workDir })?.(path);
+      });
+    };
+    expect(readers([task])).toEqual(['b']);
+    // The agent has forgotten the task.
+    expect(readers([])).toEqual([]);
+    const directory = join(workDir, 'slaves/a/frameworks/of-fw/executors/e');
+    recordSandboxOwner(directory, { owner: 'fw', roles: ['b'], value: 'www' });
+    expect(readers([])).toEqual(['b']);
+    recordSandboxOwner(directory, { owner: 'fw', roles: ['a'], value: 'www' });
+    expect(readers([])).toEqual([]);
   });
 
   it('are not judged one by one for who may see all', () => {

@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { cleanUpNowAndThen, deleteOutdated } from '../../../src/daemon/master/accounts/clean-up.js';
+import { callerOf } from '../../../src/daemon/master/accounts/kept-accounts.js';
 import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type CramAnswer, createChallenge, readCramAnswer } from '../../../src/security/tokens/cram-md5.js';
@@ -351,5 +352,29 @@ describe('what counts no more goes', () => {
     isLeading = true;
     await until('they are gone', () => records.all('token').size === 0);
     stop();
+  });
+});
+
+describe('reserved combinations', () => {
+  test.each(['mesoctl-services', 'root'])('refuses to create the user %s', async (name) => {
+    const created = await accounts.setUser({ name, create: true, level: 'VIEW' }, 'root');
+    expect(created).toMatchObject(rejected('invalid', /reserved/));
+  });
+
+  test('refuses an admin that is bound, whichever of the two is set last', async () => {
+    await addUser('ann', { roles: { names: ['a'] } });
+    await addUser('adm', { level: 'ADMIN' });
+    const changes: readonly SetUser[] = [
+      { name: 'ann', level: 'ADMIN' },
+      { name: 'adm', roles: { names: ['a'] } },
+      { name: 'adm', run_as: { names: ['www'] } },
+    ];
+    for (const change of changes)
+      expect(await accounts.setUser(change, 'root')).toMatchObject(rejected('invalid', /Cannot bind the admin/));
+  });
+
+  test('treats a bound admin from an earlier version as level operate', () => {
+    const stored = { user: { name: 'old', level: 'ADMIN' as const, roles: ['a'] }, account: 'x' };
+    expect(callerOf(stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
   });
 });

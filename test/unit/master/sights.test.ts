@@ -1,4 +1,5 @@
 // What somebody sees of a cluster who may not see everything: on the stream of operators, and on the extension's.
+import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { describeCalls } from '../../../src/daemon/master/core/read/framework-calls.js';
@@ -120,25 +121,37 @@ describe('an account that is bound to a role', () => {
     scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info: scheduler.info } });
   };
 
-  it('sees tasks appear and disappear with the roles of their framework', () => {
-    const { harness, scheduler, watcher } = withTask(['web']);
+  it('keeps seeing its tasks when their framework gains or drops roles', () => {
+    const { scheduler, watcher } = withTask(['web']);
     expect(watcher.last('SUBSCRIBED').subscribed?.roles).toEqual(['web']);
-    expect([watcher.frameworks.size, watcher.tasks.size]).toEqual([1, 1]);
-    moveTo(scheduler, ['web', 'db']);
-    expect([watcher.isSynced, watcher.frameworks.size, watcher.tasks.size]).toEqual([true, 0, 0]);
-    moveTo(scheduler, ['web']);
-    expect([watcher.isSynced, watcher.frameworks.size, watcher.tasks.size]).toEqual([true, 1, 1]);
-    harness.advance(1_000);
+    for (const roles of [['web', 'db'], ['db'], ['web']]) {
+      moveTo(scheduler, roles);
+      expect([watcher.isSynced, watcher.frameworks.size, watcher.tasks.size]).toEqual([true, 1, 1]);
+    }
+  });
+
+  it("never sees another role's task, even when the framework has only its own role left", () => {
+    const { harness, scheduler, watcher } = withTask(['db']);
+    expect(watcher.frameworks.size).toBe(0);
+    for (const roles of [['web', 'db'], ['web']]) {
+      moveTo(scheduler, roles);
+      harness.advance(2_000);
+      expect([watcher.isSynced, watcher.frameworks.size, watcher.tasks.size]).toEqual([true, 1, 0]);
+      const view = seenBy(ANN, harness, ACCOUNTS);
+      expect(inspect(getState(view), { depth: null })).not.toContain("'db'");
+      expect(describeCalls(view, scheduler.id)?.calls).toEqual([]);
+      expect(view.frameworks.get(scheduler.id)?.allocatedTally.cpus).toBe(0);
+    }
     expect(watcher.last('HEARTBEAT').type).toBe('HEARTBEAT');
   });
 
   it('gets all of a new picture also when it reads slowly', () => {
-    const { harness, scheduler } = withTask(['web', 'db']);
+    const { harness, scheduler } = withTask(['db']);
     const slow = harness.watch({}, 1);
     expect(slow.isSynced).toBe(false);
     moveTo(scheduler, ['web']);
     harness.catchUp(slow);
-    expect([slow.isSynced, slow.tasks.size]).toEqual([true, 1]);
+    expect([slow.isSynced, slow.frameworks.size]).toEqual([true, 1]);
     expect(slow.types().filter((type) => type === 'SNAPSHOT_END')).toHaveLength(1);
   });
 

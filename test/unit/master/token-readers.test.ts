@@ -83,3 +83,16 @@ test.each(['Bearer x', 'Bearer mct_', 'Bearer eyJ.a.b', basic('ann', 'eyJ.a.b'),
     expect(await ask(text)).toEqual(expect.any(String));
   },
 );
+
+test('a ticket follows the account that it was issued for, and is revoked with it', async () => {
+  nowMs = NOW;
+  await accounts.setUser({ name: 'eve', create: true, level: 'OPERATE' }, 'root');
+  const created = await accounts.createToken({ user: 'eve' }, 'root');
+  if (isRejection(created)) throw new Error(created.message);
+  const eve = { proof: 'token', principal: 'eve', level: 'operate', credential: created.token.id } as const;
+  const { ticket } = await issueTicket(eve, { audience: MASTERS, identity, nowMs });
+  await accounts.setUser({ name: 'eve', level: 'VIEW' }, 'root');
+  expect(await ask(`Bearer ${ticket}`)).toMatchObject({ principal: 'eve', level: 'view' });
+  await accounts.deleteUser('eve');
+  expect(await ask(`Bearer ${ticket}`)).toContain('deleted');
+});

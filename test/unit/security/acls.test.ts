@@ -1,7 +1,7 @@
 // What --acls take and refuse, and who may do what by them and by level. Sentences in quotes are those of Mesos.
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import type { Caller, Level } from '../../../src/security/caller.js';
+import { type Caller, type Level, SERVICES } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { type Action, MESOS_ACTIONS } from '../../../src/security/rules/actions.js';
 import { ALLOWS_EVERYTHING } from '../../../src/security/rules/approver.js';
@@ -143,6 +143,8 @@ describe('levels', () => {
     expect(may('teardown_frameworks', { value: 'fw', roles: ['web'] })).toBe(true);
     expect(may('teardown_frameworks', { value: 'fw', roles: ['web', 'db'] })).toBe(false);
     expect(may('update_quotas', { value: 'db' })).toBe(false);
+    expect([may('update_quotas', { value: 'web' }), may('update_weights', { value: 'web' })]).toEqual([false, false]);
+    expect(may('teardown_frameworks', { value: 'fw', roles: [] })).toBe(false);
     expect(may('drain_agents')).toBe(false);
     expect(may('get_maintenance_statuses')).toBe(true);
     expect(may('attach_containers_input', { value: 'root', roles: ['web'] })).toBe(false);
@@ -166,4 +168,21 @@ it('an executor may handle containers within its own, whatever --acls say, and n
   expect(approver.approves(executor, 'kill_nested_containers', { value: 'root', rootContainer: 'd' })).toBe(false);
   expect(approverOf({}).approves(executor, 'attach_containers_input', { rootContainer: 'c' })).toBe(false);
   expect(approverOf({}).approves(executor, 'view_tasks', { value: 'root' })).toBe(false);
+});
+
+it('the services process needs no grants in --acls, but a matching run_tasks rule binds it', () => {
+  const approver = approverOf({ permissive: false, run_tasks: { principals: NONE, users: { values: 'root' } } }, true);
+  expect(approver.approves(SERVICES, 'register_frameworks', { value: 'web' })).toBe(true);
+  expect(approver.approves(SERVICES, 'run_tasks', { value: 'nobody' })).toBe(true);
+  expect(approver.approves(SERVICES, 'run_tasks', { value: 'root' })).toBe(false);
+  expect(approver.approves({ ...SERVICES, proof: 'token' }, 'register_frameworks', { value: 'web' })).toBe(false);
+});
+
+it('--no-root-submissions forbids tasks as root to every caller, and nothing else', () => {
+  const approver = createApprover({ hasAccounts: false, forbidsRoot: true });
+  const root: Caller = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true };
+  const mayRunAs = (value: string) => [old, root].map((caller) => approver.approves(caller, 'run_tasks', { value }));
+  expect(['root', '0', '0:0'].flatMap(mayRunAs)).not.toContain(true);
+  expect(['nobody', 'rooted', '1000'].flatMap(mayRunAs)).not.toContain(false);
+  expect(approver.approves(old, 'administer')).toBe(true);
 });

@@ -2,10 +2,12 @@
  * Who may do what to a container: rules know those of tasks and executors, with all that is in them, by the user of the outermost one and by the
  * framework's principal; of those that stand by themselves they only know that they do.
  */
-import type { Rejection } from '../../../base/rejection.js';
+import { type Rejection, reject } from '../../../base/rejection.js';
+import { accountName } from '../../../base/system/account.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
+import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { rootPowerOf } from '../../../wire/validation/root-power.js';
 import type { AgentView } from '../core/model/view.js';
@@ -20,6 +22,11 @@ const ACTIONS: Readonly<Record<Deed, { readonly inTask: Action; readonly standal
   remove: { inTask: 'remove_nested_containers', standalone: 'remove_standalone_containers' },
   view: { inTask: 'view_containers', standalone: 'view_standalone_containers' },
 };
+
+const ROOT_FORBIDDEN = reject(
+  'forbidden',
+  'Cannot launch a container as root: the masters have --no-root-submissions. Name another user',
+);
 
 export function refuseDeed(asked: Asked, view: AgentView, deed: Deed, id: mesos.ContainerID): Rejection | undefined {
   const object = objectOfContainer(view, id);
@@ -64,6 +71,7 @@ export function refuseLaunch(
   const object = objectOfContainer(view, id);
   if (rootPowerOf(container) !== undefined && !mayBeRoot(asked, object?.value)) return FORBIDDEN;
   const user = command?.user || object?.value;
+  if (view.forbidsRoot === true && isRootUser(user ?? accountName())) return ROOT_FORBIDDEN;
   if (object === undefined)
     return asked.approves('launch_standalone_containers', user === undefined ? undefined : { value: user })
       ? undefined
@@ -76,14 +84,10 @@ export function refuseLaunch(
 
 /** Rules say nothing of executors, so one that is not root cannot make itself root, or somebody else, by way of the agent. */
 function mayBecome({ caller }: Asked, own: string | undefined, wanted: string | undefined): boolean {
-  return caller.claims === undefined || isRoot(own) || wanted === own;
+  return caller.claims === undefined || isRootUser(own) || wanted === own;
 }
 
 /** As masters judge tasks: some containers are as good as root, whatever their user. */
 function mayBeRoot({ caller }: Asked, own: string | undefined): boolean {
-  return caller.claims === undefined ? caller.runAs === undefined || caller.runAs.some(isRoot) : isRoot(own);
-}
-
-function isRoot(user: string | undefined): boolean {
-  return user === 'root' || user === '0';
+  return caller.claims === undefined ? mayActAsRoot(caller) : isRootUser(own);
 }

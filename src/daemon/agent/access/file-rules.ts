@@ -7,6 +7,10 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { FileJudge } from '../../../runtime/sandbox/files.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfSandbox } from './objects.js';
+import { readSandboxOwner } from './sandbox-owner.js';
+
+/** The number of components in slaves/AGENT/frameworks/FRAMEWORK/executors/EXECUTOR. */
+const EXECUTOR_DEPTH = 6;
 
 /** Whether whoever asks may read what is at a path of the machine, without links in it; undefined: everything. `view` undefined: the agent recovers. */
 export function fileJudge(
@@ -17,10 +21,15 @@ export function fileJudge(
   const top = `${realpathSync(workDir)}/`;
   return (hostPath) => {
     if (!hostPath.startsWith(top)) return exchange.approves('access_mesos_logs');
-    const [slaves, , frameworks, frameworkId, executors, executorId] = hostPath.slice(top.length).split('/');
+    const parts = hostPath.slice(top.length).split('/');
+    const [slaves, , frameworks, frameworkId, executors, executorId, , containerId] = parts;
     const isSandbox =
       slaves === 'slaves' && frameworks === 'frameworks' && executors === 'executors' && executorId !== undefined;
-    const object = isSandbox && view && frameworkId ? objectOfSandbox(view, frameworkId, executorId) : undefined;
+    const readRecord = () => readSandboxOwner(top + parts.slice(0, EXECUTOR_DEPTH).join('/'));
+    const object =
+      isSandbox && view && frameworkId
+        ? objectOfSandbox(view, { frameworkId, executorId, containerId }, readRecord)
+        : undefined;
     // What is above them, or of nobody known, has something of everybody.
     return exchange.approves('access_sandboxes', object);
   };

@@ -1,15 +1,12 @@
 /**
  * Users that no task may run as: whoever is the owner of a master's keys on this machine can read them, and with them everything in the cluster
- * is his. A master is looked for where it is by default, and beside the agent's own work directory.
+ * is his.
  */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import type { UserIds } from '../../../runtime/users.js';
-import { defaultWorkDir } from '../../config/work-dir.js';
 import { securityDirectory } from '../../security/key-files.js';
-
-const USUAL_MASTER = defaultWorkDir('master', { isRoot: true, env: {} });
+import { findLocalMasters } from '../../security/local-masters.js';
 
 /** Of the agent itself, to be hidden from tasks; none where the cluster is not secured. */
 export function ownKeyDirectories(workDir: string): readonly string[] {
@@ -19,8 +16,7 @@ export function ownKeyDirectories(workDir: string): readonly string[] {
 /** What `user` keeps; undefined: no such thing. Tasks of the agent's own user are no worse than the agent. */
 export async function findKeptKeys(workDir: string, { uid }: UserIds): Promise<string | undefined> {
   if (uid === process.getuid?.()) return undefined;
-  const masters = new Set([USUAL_MASTER, join(dirname(workDir), 'master')]);
-  for (const master of masters) {
+  for (const master of await findLocalMasters(workDir)) {
     const found = await stat(securityDirectory(master)).catch(() => undefined);
     if (found?.uid === uid) return 'the keys of a master here';
   }

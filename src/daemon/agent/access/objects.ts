@@ -1,6 +1,6 @@
 /**
  * What rules compare where somebody wants to see or do something to a task, an executor or a container of this agent: the user that it runs as, and
- * whose framework it is of. What names no user runs as the agent's.
+ * whose framework it is of, and its own allocation role. What names no user runs as the agent's.
  */
 import { accountName } from '../../../base/system/account.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
@@ -8,14 +8,27 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { rolesOfFramework } from '../../../wire/validation/framework-info.js';
 import { outermost } from '../containers/container-id.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../core/model/view.js';
+import type { LaunchRequest } from '../core/protocol.js';
 
-export function objectOfFramework(info: mesos.FrameworkInfo): ActionObject {
-  return { ...belongingTo(info), value: info.user || accountName() };
+/** A framework has its current roles and those of the tasks that this agent still knows. */
+export function objectOfFramework({ completedTasks, info, tasks }: FrameworkView): ActionObject {
+  const ofTasks = [...tasks.values(), ...completedTasks].flatMap((task) => allocationRoleOf(task.info.resources) ?? []);
+  const roles = [...new Set([...rolesOfFramework(info), ...ofTasks])];
+  return { owner: info.principal ?? '', roles, value: info.user || accountName() };
 }
 
 export function objectOfTask(info: mesos.FrameworkInfo, task: Pick<TaskView, 'info'>): ActionObject {
-  const { command, executor } = task.info;
-  return { ...belongingTo(info), value: command?.user || executor?.command?.user || info.user || accountName() };
+  const { command, executor, resources } = task.info;
+  const role = allocationRoleOf(resources) ?? allocationRoleOf(executor?.resources);
+  return { ...belongingTo(info, role), value: command?.user || executor?.command?.user || info.user || accountName() };
+}
+
+/** Returns undefined for a task of a group, whose sandbox is inside that of its executor. */
+export function objectOfLaunch({ executor, framework, task, within }: LaunchRequest): ActionObject | undefined {
+  if (within !== undefined) return undefined;
+  const { command, resources } = executor ?? task;
+  const role = allocationRoleOf(resources) ?? allocationRoleOf(task.resources);
+  return { ...belongingTo(framework, role), value: command?.user || framework.user || accountName() };
 }
 
 /** One that the agent made is as its task. */
@@ -24,10 +37,11 @@ export function objectOfExecutor(
   { container, info, tasks }: ExecutorView,
 ): ActionObject {
   const [task] = tasks.values();
+  const role = allocationRoleOf(info?.resources) ?? allocationRoleOf(task?.info.resources);
   const object =
     info === undefined && task !== undefined
       ? objectOfTask(framework, task)
-      : { ...belongingTo(framework), value: info?.command?.user || framework.user || accountName() };
+      : { ...belongingTo(framework, role), value: info?.command?.user || framework.user || accountName() };
   return { ...object, rootContainer: container.id };
 }
 
@@ -46,19 +60,43 @@ export function objectOfContainer(view: AgentView, id: mesos.ContainerID): Actio
   return undefined;
 }
 
-/** Of an executor's directory of sandboxes; undefined: nobody knows any more whose it is. */
-export function objectOfSandbox(view: AgentView, frameworkId: string, executorId: string): ActionObject | undefined {
-  const framework = view.frameworks.get(frameworkId) ?? view.completedFrameworks.get(frameworkId);
-  if (framework === undefined) return undefined;
-  const isMeant = (run: { readonly executorId: string }) => run.executorId === executorId;
-  const executor = framework.executors.get(executorId) ?? framework.completedExecutors.findLast(isMeant);
-  if (executor !== undefined) return objectOfExecutor(framework.info, executor);
-  const task = framework.completedTasks.findLast(isMeant);
-  return task === undefined ? belongingTo(framework.info) : objectOfTask(framework.info, task);
+/** The parts of a path below the agent's directory of sandboxes. `containerId` is undefined above the directory of one run. */
+export interface SandboxPath {
+  readonly frameworkId: string;
+  readonly executorId: string;
+  readonly containerId: string | undefined;
 }
 
-function belongingTo(info: mesos.FrameworkInfo): ActionObject {
-  return { owner: info.principal ?? '', roles: rolesOfFramework(info) };
+/** An executor id may be reused in another role, so each run is judged by itself. `readRecord` is asked about runs that the agent has forgotten. */
+export function objectOfSandbox(
+  view: AgentView,
+  { containerId, executorId, frameworkId }: SandboxPath,
+  readRecord: () => ActionObject | undefined,
+): ActionObject | undefined {
+  const framework = view.frameworks.get(frameworkId) ?? view.completedFrameworks.get(frameworkId);
+  if (framework === undefined) return readRecord();
+  const isMeant = (run: Pick<TaskView, 'container' | 'executorId'>) =>
+    run.executorId === executorId &&
+    (containerId === undefined || containerId === (run.container.parentId ?? run.container.id));
+  const live = framework.executors.get(executorId);
+  const executor = live !== undefined && isMeant(live) ? live : framework.completedExecutors.findLast(isMeant);
+  if (executor !== undefined) return objectOfExecutor(framework.info, executor);
+  const task = framework.completedTasks.findLast(isMeant);
+  return task === undefined
+    ? (readRecord() ?? belongingTo(framework.info, undefined))
+    : objectOfTask(framework.info, task);
+}
+
+/** If the role is unknown, only a framework that cannot change its role supplies it. Otherwise bound accounts are refused. */
+function belongingTo(info: mesos.FrameworkInfo, role: string | undefined): ActionObject {
+  const owner = info.principal ?? '';
+  if (role !== undefined) return { owner, roles: [role] };
+  const isMultiRole = info.capabilities?.some(({ type }) => type === 'MULTI_ROLE') === true;
+  return { owner, roles: isMultiRole ? undefined : rolesOfFramework(info) };
+}
+
+function allocationRoleOf(resources: readonly mesos.Resource[] | undefined): string | undefined {
+  return resources?.[0]?.allocation_info?.role;
 }
 
 function* allFrameworks(view: AgentView): Iterable<FrameworkView> {

@@ -3,7 +3,7 @@
  * belongs to a framework that one may not see is not shown either. Who may see everything gets the agent's own view, at no cost.
  */
 import type { Action } from '../../../security/rules/actions.js';
-import type { ActionObject } from '../../../security/rules/approver.js';
+import { type ActionObject, seesFramework } from '../../../security/rules/approver.js';
 import type { AgentView, FrameworkView } from '../core/model/view.js';
 import { objectOfExecutor, objectOfFramework, objectOfTask } from './objects.js';
 
@@ -31,7 +31,8 @@ function visibleFrameworks(
   frameworks: ReadonlyMap<string, FrameworkView>,
   sight: Sight,
 ): ReadonlyMap<string, FrameworkView> {
-  const seen = [...frameworks].filter(([, { info }]) => sight.approves('view_frameworks', objectOfFramework(info)));
+  const approves = (action: Action, object: ActionObject) => sight.approves(action, object);
+  const seen = [...frameworks].filter(([, framework]) => seesFramework(approves, objectOfFramework(framework)));
   return new Map(seen.map(([id, framework]) => [id, visibleFramework(framework, sight)]));
 }
 
@@ -47,8 +48,10 @@ function visibleFramework(framework: FrameworkView, sight: Sight): FrameworkView
       ([id, executor]) =>
         [id, { ...executor, tasks: new Map([...executor.tasks].filter(([, task]) => seesTask(task))) }] as const,
     );
+  const object = objectOfFramework(framework);
+  const seesRole = (role: string) => sight.approves('view_frameworks', { ...object, roles: [role] });
   return {
-    info,
+    info: info.roles === undefined ? info : { ...info, roles: info.roles.filter(seesRole) },
     terminating: framework.terminating,
     executors: new Map(seenExecutors),
     tasks: seenTasks,

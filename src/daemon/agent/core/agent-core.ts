@@ -309,6 +309,9 @@ function createView({ state, streams }: TaskContext, registration: Registration)
     get full() {
       return state.full;
     },
+    get forbidsRoot() {
+      return state.forbidsRoot;
+    },
     operations: state.operations,
     get clusterId() {
       return state.clusterId;

@@ -26,6 +26,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AdvertisedAddress } from '../../lifecycle/own-address.js';
 import { LinkClient, type MasterDiscovery } from '../../link/link-client.js';
+import { objectOfLaunch } from '../access/objects.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { AgentCore } from '../core/agent-core.js';
 import { containerSize } from '../core/model/container-size.js';
@@ -460,7 +461,8 @@ export class AgentShell {
     const ids = await this.#idsOf(userOf(request));
     const { userOutside } = this.#options.containerizer.abilitiesFor(container);
     const owner = userOutside === undefined ? ids : userOutside(ids);
-    return { sandboxDir: await this.#options.sandboxes.create(runIdsOf(request), owner), owner };
+    const run = { ...runIdsOf(request), access: objectOfLaunch(request) };
+    return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
   }
 
   /** Only root can give a directory away; everybody else's tasks run as the agent or fail in the containerizer. */

@@ -12,6 +12,8 @@ import type { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import { createAgentDir, createSandbox, createTaskSandbox } from '../../../runtime/sandbox/create.js';
 import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
 import { agentDir, agentsDir, executorDir, frameworkDir, type RunIds, runDir } from '../../../runtime/sandbox/paths.js';
+import type { ActionObject } from '../../../security/rules/approver.js';
+import { recordSandboxOwner } from '../access/sandbox-owner.js';
 
 /** What some twenty launches at a time take. */
 const LEAST_INODES = 128;
@@ -26,6 +28,8 @@ export interface SandboxesOptions {
 export interface NewRun extends RunIds {
   /** The one that it is made for. */
   readonly taskId: string;
+  /** What authorization needs to know about the sandbox after the agent has forgotten the task. */
+  readonly access?: ActionObject | undefined;
 }
 
 export interface RetiredRun extends RunIds {
@@ -81,9 +85,13 @@ export class Sandboxes {
     const isReused = await collector.unschedule(executorDir(workDir, ids));
     if (isReused) await this.#scheduleRuns(executorDir(workDir, ids), (other) => other === run.containerId);
     if (lacksInodes(workDir)) await collector.makeRoom();
-    const { parentId, taskId } = ids;
-    if (parentId === undefined) return createSandbox({ workDir, ids, owner });
-    return createTaskSandbox({ workDir, ids: { ...ids, parentId }, taskId, owner });
+    const { access, parentId, taskId } = ids;
+    const sandbox =
+      parentId === undefined
+        ? createSandbox({ workDir, ids, owner })
+        : createTaskSandbox({ workDir, ids: { ...ids, parentId }, taskId, owner });
+    if (access !== undefined) recordSandboxOwner(executorDir(workDir, ids), access);
+    return sandbox;
   }
 
   /** Its time runs from now on. */

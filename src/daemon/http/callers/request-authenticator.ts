@@ -5,7 +5,7 @@
  * Invariants: where nobody is asked, nothing that is shown counts, right or wrong, as in Mesos. A cookie alone is nobody: browsers send it to every
  * port of a host. No answer and no log line has a secret.
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Realm } from '../../../http/access.js';
@@ -75,16 +75,32 @@ export class RequestAuthenticator implements Authenticator {
   }
 
   authenticate(asking: Asking, realm: AskedRealm): Proven | Promise<Proven> {
+    return this.#decide(asking.request.headers, realm, () => this.#find(asking, realm));
+  }
+
+  /** Authenticates a request that another process received, by its Authorization header alone. */
+  authenticateHeader(authorization: string | undefined, remoteIp: string, realm: AskedRealm): Proven | Promise<Proven> {
+    const nowMs = this.#options.clock.now().unixMs;
+    return this.#decide({}, realm, () =>
+      authorization ? this.#readHeader(authorization, remoteIp, nowMs) : undefined,
+    );
+  }
+
+  #decide(
+    headers: IncomingHttpHeaders,
+    realm: AskedRealm,
+    find: () => ReturnType<TokenReader>,
+  ): Proven | Promise<Proven> {
     const mode = this.#options.modeOf(realm);
     if (mode === 'ignored') return NOBODY;
-    const found = this.#find(asking, realm);
+    const found = find();
     const settle = (result: Caller | Rejection | undefined): Proven => {
       const wrong = isRejection(result) ? result : undefined;
       const caller = isRejection(result) ? undefined : result;
       if (caller !== undefined && (realm !== 'agents' || OF_AGENTS.has(caller.proof))) return caller;
       // Whoever guesses is not to go on unseen.
       if (mode === 'counted' && wrong !== TOO_MANY && wrong?.code !== 'unavailable') return NOBODY;
-      return this.#refuse(asking, realm, wrong);
+      return this.#refuse(headers, realm, wrong);
     };
     return found instanceof Promise ? found.then(settle) : settle(found);
   }
@@ -97,14 +113,16 @@ export class RequestAuthenticator implements Authenticator {
     // A ticket ends before a connection does.
     if (lent?.caller.proof === 'ticket') return lent.caller;
     const authorization = lent?.authorization ?? asking.request.headers.authorization;
-    if (authorization !== undefined) {
-      const shown = parseAuthorization(authorization);
-      if (shown === undefined) return undefined;
-      return shown.scheme === 'bearer' ? this.#readToken(shown.token, nowMs) : this.#checkPair(shown, asking, nowMs);
-    }
+    if (authorization !== undefined) return this.#readHeader(authorization, asking.remoteIp, nowMs);
     const pass = asking.query.get('pass');
     if (pass !== null) return browsers?.pass(pass, nowMs);
     return browsers?.session(asking.request, nowMs);
+  }
+
+  #readHeader(authorization: string, remoteIp: string, nowMs: number): ReturnType<TokenReader> {
+    const shown = parseAuthorization(authorization);
+    if (shown === undefined) return undefined;
+    return shown.scheme === 'bearer' ? this.#readToken(shown.token, nowMs) : this.#checkPair(shown, remoteIp, nowMs);
   }
 
   #readToken(token: string, nowMs: number): ReturnType<TokenReader> {
@@ -114,13 +132,13 @@ export class RequestAuthenticator implements Authenticator {
   /** A token may stand in the place of the secret, under the name of its user: so frameworks log in. */
   #checkPair(
     shown: Extract<Shown, { scheme: 'basic' }>,
-    asking: Asking,
+    remoteIp: string,
     nowMs: number,
   ): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
     const { principal, secret } = shown;
     const byToken = this.#readToken(secret, nowMs);
     const settle = (found: Caller | Rejection | undefined): Caller | Rejection | undefined => {
-      if (found === undefined) return this.#checkSecret(shown, asking, nowMs);
+      if (found === undefined) return this.#checkSecret(shown, remoteIp, nowMs);
       return isRejection(found) || found.principal === principal ? found : undefined;
     };
     return byToken instanceof Promise ? byToken.then(settle) : settle(byToken);
@@ -128,7 +146,7 @@ export class RequestAuthenticator implements Authenticator {
 
   #checkSecret(
     { principal, secret }: Extract<Shown, { scheme: 'basic' }>,
-    { remoteIp }: Asking,
+    remoteIp: string,
     nowMs: number,
   ): Caller | Rejection | undefined {
     const { credentials, guesses } = this.#options;
@@ -140,7 +158,7 @@ export class RequestAuthenticator implements Authenticator {
     return { proof: 'credentials', principal };
   }
 
-  #refuse({ request }: Asking, realm: AskedRealm, wrong: Rejection | undefined): Unproven {
+  #refuse(headers: IncomingHttpHeaders, realm: AskedRealm, wrong: Rejection | undefined): Unproven {
     if (wrong === TOO_MANY) return new Unproven(TOO_MANY, { 'Retry-After': String(WAIT_SECONDS) });
     if (wrong?.code === 'unavailable') return new Unproven(wrong, {});
     const name = `mesos-${this.#options.daemon}-${NAMES[realm]}`;
@@ -150,7 +168,6 @@ export class RequestAuthenticator implements Authenticator {
         : `Bearer realm="${name}", error="invalid_token", error_description="${quotable(wrong.message)}"`;
     const basic = `Basic realm="${name}"`;
     // For Basic a browser opens a window of its own, over pages that have better ones.
-    const { headers } = request;
     const isScript =
       /^(cors|same-origin|websocket)$/.test(String(headers['sec-fetch-mode'])) ||
       // Over plain HTTP browsers do not tell.

@@ -1,7 +1,7 @@
 /** Accounts and tokens as the registry keeps them: their bytes, and who somebody is by them. */
 import { isRejection } from '../../../base/rejection.js';
 import { formatAge } from '../../../base/text/format.js';
-import type { Caller, Level, Proof } from '../../../security/caller.js';
+import { type Caller, type Level, type Proof, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import { encodeProtobuf } from '../../../wire/codec.js';
 import * as security from '../../../wire/gen/mesoctl-security.js';
 import type { MessageType } from '../../../wire/schema.js';
@@ -79,14 +79,19 @@ export function agoText({ expires_at: at = 0 }: security.Token, nowMs: number): 
   return `${formatAge(nowMs / 1000 - at)} ago`;
 }
 
-/** undefined: its level is of a later version, and what that may is not known here. */
+export function isBound({ roles = [], run_as: runAs = [] }: security.User): boolean {
+  return roles.length > 0 || runAs.length > 0;
+}
+
+/** Returns undefined for an account that cannot log in: its level is from a later version, or an earlier version gave it the name of the services. */
 export function callerOf({ user }: security.StoredUser, proof: Proof, token?: security.Token): Caller | undefined {
   const level = LEVEL_OF[user.level];
-  if (level === undefined) return undefined;
+  if (level === undefined || user.name === SERVICES_PRINCIPAL) return undefined;
   return {
     proof,
     principal: user.name,
-    level,
+    // Earlier versions stored admins with bounds. An admin could lift them, so the bounds win.
+    level: level === 'admin' && isBound(user) ? 'operate' : level,
     roles: user.roles?.length ? user.roles : undefined,
     runAs: user.run_as?.length ? user.run_as : undefined,
     credential: token?.id,

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
-import type { Caller } from '../../../security/caller.js';
+import { type Caller, ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
 import { Passwords } from '../../../security/passwords/passwords.js';
 import { type CramAnswer, cramKeysOf } from '../../../security/tokens/cram-md5.js';
@@ -24,7 +24,7 @@ import type { Accounts, JoinGrant, Session } from './accounts.js';
 import { deleteOutdated } from './clean-up.js';
 import { changeRecords, type Decision } from './decide.js';
 import { JoinDesk } from './join-desk.js';
-import { agoText, callerOf, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
+import { agoText, callerOf, isBound, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
 
 export const MAX_USERS = 10_000;
 export const MAX_TOKENS = 100_000;
@@ -82,6 +82,7 @@ export class MasterAccounts implements Accounts {
   }
 
   recognize(tokenId: string, nowMs: number): Caller | Rejection {
+    if (this.#records.isUnread) return UNREAD;
     const kept = TOKENS.find(this.#records, tokenId);
     return kept === undefined
       ? reject('unauthenticated', 'The access token was deleted')
@@ -115,6 +116,7 @@ export class MasterAccounts implements Accounts {
     if (user === undefined || user.account !== account)
       return reject('unauthenticated', `The ${what} is of a user who was deleted`);
     if (isOver(token, nowMs)) return reject('unauthenticated', `The ${what} expired ${agoText(token, nowMs)}`);
+    if (user.user.name === SERVICES_PRINCIPAL) return reject('unauthenticated', reservedName(SERVICES_PRINCIPAL));
     const caller = callerOf(user, proof, token);
     return (
       caller ?? reject('unauthenticated', 'What this user may is known to a later version only: upgrade this master')
@@ -177,6 +179,8 @@ export class MasterAccounts implements Accounts {
   /** Also `not-found`, `conflict`. `by`: who wants it. */
   async setUser(wanted: security.SetUser, by: string | undefined): Promise<security.User | Rejection> {
     const { name, create = false, level, roles, run_as, password } = wanted;
+    if (create && (name === SERVICES_PRINCIPAL || name === ROOT_PRINCIPAL))
+      return reject('invalid', reservedName(name));
     const kept = password === undefined || password === '' ? undefined : await this.#passwords.keep(password);
     if (isRejection(kept)) return kept;
     return changeRecords<security.User>(this.#records, () => {
@@ -192,6 +196,11 @@ export class MasterAccounts implements Accounts {
         roles: roles === undefined ? before?.user.roles : (roles.names ?? []),
         run_as: run_as === undefined ? before?.user.run_as : (run_as.names ?? []),
       };
+      if (user.level === 'ADMIN' && isBound(user))
+        return reject(
+          'invalid',
+          `Cannot bind the admin ${name} to roles or users, because an admin can change its own account. Use level operate, or leave the account unbound`,
+        );
       const after = {
         user,
         account: before?.account ?? createTokenId(),
@@ -308,4 +317,8 @@ export class MasterAccounts implements Accounts {
 
 function shownUser({ password, user }: security.StoredUser): security.User {
   return { ...user, has_password: password !== undefined };
+}
+
+function reservedName(name: string): string {
+  return `The name ${name} is reserved for a principal of the masters. Create the account under another name`;
 }

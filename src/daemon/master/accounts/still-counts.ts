@@ -1,5 +1,5 @@
 /** For what lasts longer than a request: whether somebody is still who they were when it began. */
-import type { Caller } from '../../../security/caller.js';
+import { type Caller, isServices } from '../../../security/caller.js';
 import type { RecordBook } from '../registry/record-book.js';
 import { callerOf, isOrphan, TOKENS, USERS } from './kept-accounts.js';
 
@@ -7,8 +7,8 @@ import { callerOf, isOrphan, TOKENS, USERS } from './kept-accounts.js';
 export function stillCounts(records: Pick<RecordBook, 'get'>, caller: Caller, nowMs: number): boolean {
   const { credential, expiresAtMs, isRoot, level, principal, proof, roles, runAs } = caller;
   if (expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;
-  // Principals of --credentials have no account.
-  if (level === undefined || isRoot === true) return true;
+  // Principals of --credentials, root and the services have no account.
+  if (level === undefined || isRoot === true || isServices(caller)) return true;
   const user = USERS.find(records, principal ?? '');
   const token = credential === undefined ? undefined : TOKENS.find(records, credential);
   if (user === undefined || (credential !== undefined && (token === undefined || isOrphan(records, token))))

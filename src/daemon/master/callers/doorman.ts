@@ -3,19 +3,20 @@
  * together.
  */
 import type { Clock } from '../../../base/clock.js';
-import { messageOf } from '../../../base/error.js';
+import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { Authenticator } from '../../../http/authenticator.js';
+import { type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
 import { Guesses, WAIT_SECONDS } from '../../../http/guesses.js';
 import type { Address } from '../../../net/address.js';
 import type { KeyRing } from '../../../net/key-ring.js';
-import type { Caller } from '../../../security/caller.js';
+import { type Caller, NOBODY, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import type { CramAnswer } from '../../../security/tokens/cram-md5.js';
 import type { AuthenticationConfig } from '../../config/authentication-flags.js';
 import { type Credentials, readCredentials } from '../../http/callers/credentials.js';
 import { RequestAuthenticator, readInTurn, type TokenReader } from '../../http/callers/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
+import { AccountFreshness } from './account-freshness.js';
 import { Browsers } from './browsers.js';
 import { OpenClients } from './open-clients.js';
 import { chooseDriverMode, chooseRealmModes, type DriverMode } from './realm-modes.js';
@@ -38,6 +39,7 @@ export interface SecuredCluster {
 export class Doorman {
   readonly clock: Clock;
   readonly guesses = new Guesses();
+  readonly freshness: AccountFreshness;
   readonly browsers = new Browsers(() => this.#cluster?.accounts);
   /** undefined: nobody is asked anything. */
   readonly authenticator: Authenticator | undefined;
@@ -45,17 +47,27 @@ export class Doorman {
   readonly openClients: OpenClients | undefined;
   readonly driverMode: DriverMode;
   readonly #credentials: Credentials | undefined;
+  readonly #requests: RequestAuthenticator | undefined;
   #cluster: SecuredCluster | undefined;
   readonly #tokens: TokenReader[] = [];
 
   /** Throws BAD_INPUT. */
   constructor({ clock, config, logger, security }: DoormanOptions) {
     this.clock = clock;
+    this.freshness = new AccountFreshness(clock);
     const modes = chooseRealmModes(config, security);
     this.driverMode = chooseDriverMode(config, security);
     const file = config.credentials === undefined ? undefined : readCredentials(config.credentials, '--credentials');
     if (file?.doubt !== undefined) logger.warn({ path: config.credentials }, file.doubt);
     this.#credentials = file?.credentials;
+    if (security !== 'off' && file?.credentials.lists(SERVICES_PRINCIPAL) === true)
+      throw new MesoError(
+        'BAD_INPUT',
+        `--credentials: the principal ${SERVICES_PRINCIPAL} is reserved for apps and jobs`,
+        {
+          suggestions: [`rename it in ${config.credentials}`],
+        },
+      );
     if (Object.values(modes).every((mode) => mode === 'ignored')) return;
     const authenticator = new RequestAuthenticator({
       daemon: 'master',
@@ -66,8 +78,9 @@ export class Doorman {
       tokens: this.#tokens,
       browsers: this.browsers,
     });
+    this.#requests = authenticator;
     this.openClients = security === 'optional' ? new OpenClients(authenticator, clock) : undefined;
-    this.authenticator = this.openClients ?? authenticator;
+    this.authenticator = this.freshness.guard(this.openClients ?? authenticator);
   }
 
   get isOpen(): boolean {
@@ -80,9 +93,16 @@ export class Doorman {
     this.#tokens.push(...tokens);
   }
 
+  /** Authenticates a request to the services port as one to the extension API. */
+  async authenticateElsewhere(authorization: string | undefined, remoteIp: string): Promise<Proven> {
+    const proven = (await this.#requests?.authenticateHeader(authorization, remoteIp, 'extension')) ?? NOBODY;
+    const stale = proven instanceof Unproven ? undefined : this.freshness.check(proven);
+    return stale === undefined ? proven : new Unproven(stale, {});
+  }
+
   async checkPassword(user: string, password: string): Promise<Caller | Rejection> {
     if (this.#credentials?.has(user, password) === true) return { proof: 'credentials', principal: user };
-    return (await this.#cluster?.accounts.checkPassword(user, password)) ?? WRONG;
+    return this.#ifFresh((await this.#cluster?.accounts.checkPassword(user, password)) ?? WRONG);
   }
 
   /** Of an old driver: by --credentials, or by a token for drivers. */
@@ -112,7 +132,11 @@ export class Doorman {
 
   async readToken(text: string, nowMs: number): Promise<Caller | Rejection> {
     const found = await readInTurn(this.#tokens, text, nowMs);
-    return found ?? reject('unauthenticated', 'That is no access token: mct_...');
+    return this.#ifFresh(found ?? reject('unauthenticated', 'That is no access token: mct_...'));
+  }
+
+  #ifFresh(found: Caller | Rejection): Caller | Rejection {
+    return isRejection(found) ? found : (this.freshness.check(found) ?? found);
   }
 
   /** Of somebody with an account; the leader opens it. */

@@ -1,7 +1,7 @@
 /** For what lasts longer than a request: says when it is time to ask whether those who began it still count. */
 
 /** Tokens end without anybody doing anything. */
-const REVIEW_MS = 30_000;
+const REVIEW_MS = 1_000;
 
 interface Accounts {
   /** Calls back when accounts or tokens change. */

@@ -1,11 +1,13 @@
 /** What counts as `Bearer` at a master of a secured cluster: access tokens, and tickets that a master made for the masters. */
+import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
+import type { Caller } from '../../../security/caller.js';
 import { isTicket, MASTERS, readTicket } from '../../../security/tickets/tickets.js';
 import type { TokenReader } from '../../http/callers/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
 
 export interface TokenReaderOptions {
-  readonly accounts: Pick<Accounts, 'checkToken'>;
+  readonly accounts: Pick<Accounts, 'checkToken' | 'recognize'>;
   readonly keys: Pick<KeyRing, 'identity'>;
 }
 
@@ -14,7 +16,23 @@ export function createTokenReaders({ accounts, keys }: TokenReaderOptions): read
     (text, nowMs) => (text.startsWith('mct_') ? accounts.checkToken(text, nowMs) : undefined),
     (text, nowMs) => {
       const { authorities, revoked } = keys.identity;
-      return isTicket(text) ? readTicket(text, { audience: MASTERS, nowMs, authorities, revoked }) : undefined;
+      if (!isTicket(text)) return undefined;
+      return readTicket(text, { audience: MASTERS, nowMs, authorities, revoked }).then((caller) =>
+        isRejection(caller) ? caller : withCurrentAccount(accounts, caller, nowMs),
+      );
     },
   ];
+}
+
+/** A ticket that was issued for a token or session is revoked with it, and follows changes of the account. */
+function withCurrentAccount(
+  accounts: TokenReaderOptions['accounts'],
+  caller: Caller,
+  nowMs: number,
+): Caller | Rejection {
+  if (caller.credential === undefined) return caller;
+  const current = accounts.recognize(caller.credential, nowMs);
+  return isRejection(current)
+    ? current
+    : { ...caller, level: current.level, roles: current.roles, runAs: current.runAs };
 }

@@ -5,7 +5,7 @@
 
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
-import { type Caller, SERVICES } from '../../../security/caller.js';
+import { type Caller, isServices } from '../../../security/caller.js';
 import type { Acls } from '../../../security/rules/acls.js';
 import { createApprover } from '../../../security/rules/create-approver.js';
 import { issueTicket } from '../../../security/tickets/tickets.js';
@@ -58,13 +58,16 @@ export function whoAmI(site: MasterSite, caller: Caller): api.Response {
 }
 
 /** What a scheduler does for whoever asks it. */
-const BY_SCHEDULERS = ['register_frameworks', 'run_tasks', 'view_frameworks', 'view_tasks'] as const;
+const BY_SCHEDULERS = [
+  ...(['register_frameworks', 'run_tasks', 'teardown_frameworks', 'view_frameworks', 'view_tasks'] as const),
+  ...(['reserve_resources', 'unreserve_resources', 'create_volumes', 'destroy_volumes'] as const),
+];
 
 /** By the rules alone: levels, and what they are bound to, are told. */
 function isRuled({ isRoot, principal, proof }: Caller, acls: Acls | undefined): boolean {
   if (acls === undefined || isRoot === true) return false;
   // Processes of services ask each other for what is their own.
-  if (proof === 'ticket' && principal === SERVICES.principal) return false;
+  if (isServices({ principal, proof })) return false;
   const rules = createApprover({ acls, hasAccounts: false });
   return !BY_SCHEDULERS.every((action) => rules.approvesAll({ proof, principal }, action));
 }

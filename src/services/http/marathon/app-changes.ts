@@ -99,7 +99,7 @@ export function deleteApp(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, () => {
     const app = findApp(request, id);
     if (app === undefined) return unknownApp(id);
-    const refusal = versionRefusal(request, app) ?? request.refusalFor(app.spec);
+    const refusal = versionRefusal(request, app);
     if (refusal !== undefined) return refusal;
     return { ...appsChange(request, [{ id, spec: null, basedOn: app.version }]), force: request.flag('force', true) };
   });
@@ -109,8 +109,6 @@ export function restartApp(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, () => {
     const app = findApp(request, id);
     if (app === undefined) return unknownApp(id);
-    const refusal = request.refusalFor(app.spec);
-    if (refusal !== undefined) return refusal;
     return appsChange(request, [{ id, spec: app.spec, basedOn: app.version, restarts: true }]);
   });
 }
@@ -135,10 +133,10 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
     return invalid('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
   const older = view.versionsOf(id).find((candidate) => candidate.version === version);
   if (older === undefined) return unknownApp(id, String(version));
-  return request.refusalFor(older.spec) ?? { id, spec: older.spec, basedOn };
+  return { id, spec: older.spec, basedOn };
 }
 
-/** Whole and valid, and what the caller may have run. */
+/** Returns the complete, validated definition. */
 function specOf(
   request: ApiRequest,
   view: ServicesView,
@@ -149,8 +147,7 @@ function specOf(
   const enforceRole = view.groups.get(`/${top}`)?.enforceRole;
   const read = request.takesPodsAsApps ? readAppOrPod : readApp;
   const spec = read(fields, { existing, isPartial, id, enforceRole });
-  if (isSpecErrors(spec)) return new Refusal(422, spec.message, { details: spec.details });
-  return (existing && request.refusalFor(existing)) ?? request.refusalFor(spec) ?? spec;
+  return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 
 /* ---------------------------------------------------------------- shared */

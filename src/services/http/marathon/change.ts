@@ -20,7 +20,7 @@ export async function change(
   for (let turn = 0; turn < MAX_TURNS; turn++) {
     const planned = plan(request.services.view);
     if (isRefusal(planned)) return planned;
-    const answer = await ask(request, planned);
+    const answer = request.authorize(planned) ?? (await ask(request, planned));
     if (isRefusal(answer)) return answer;
     if (answer.type !== 'stale') return write(answer);
   }

@@ -20,11 +20,6 @@ export function cancelDeployment(request: ApiRequest, id: string): Promise<Reply
       const deployment = view.deployments.get(id);
       if (deployment === undefined || !isSeen(request, deployment))
         return new Refusal(404, `DeploymentPlan ${id} does not exist`);
-      for (const app of deployment.affectedApps) {
-        const spec = view.apps.get(app)?.spec ?? deployment.original[app]?.spec;
-        const refusal = spec && request.refusalFor(spec);
-        if (refusal !== undefined) return refusal;
-      }
       return { type: 'cancel', deploymentId: id, force };
     },
     (answer) => (answer.type === 'done' ? { status: 202 } : replyTo(answer)),

@@ -7,6 +7,7 @@ import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import { type GroupObject, writeGroup } from '../../spec/write-group.js';
 import type { ApiRequest } from '../api-request.js';
+import { visibleGroups } from '../group-roles.js';
 import { json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
 import { type AppTexts, textPart, writeVersion } from './app-texts.js';
@@ -28,7 +29,13 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
   const hasPods = wanted.length === 0 || wanted.includes('group.pods');
   const all = appsWithin(request, id);
   const written = await writeEachApp(view, texts, { apps: all.filter(isApp), embed: readEmbed(query) });
-  const group = writeGroup(id, written, view.groups, versionOf(request, all, id), writePods(all));
+  const group = writeGroup(
+    id,
+    written,
+    visibleGroups(view, request.rights),
+    versionOf(request, all, id),
+    writePods(all),
+  );
   if (group === undefined) return unknownGroup(id);
   return { status: 200, body: partsOf(group, { hasApps, hasGroups, hasPods }) };
 }
@@ -52,9 +59,11 @@ export function showGroupVersion(request: ApiRequest, id: string, version: strin
   if (!isThere(request, id)) return unknownGroup(id);
   if (!versionsOf(request, id).includes(version))
     return new Refusal(404, `Group '${id}' does not exist in version ${version}`);
-  const all = appsWithin(request, id).flatMap((app) => appAt(request, app, version) ?? []);
+  const all = appsWithin(request, id)
+    .flatMap((app) => appAt(request, app, version) ?? [])
+    .filter(({ spec }) => request.rights.maySee(spec));
   const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, writeVersion(app)]));
-  const group = writeGroup(id, apps, request.services.view.groups, version, writePods(all));
+  const group = writeGroup(id, apps, visibleGroups(request.services.view, request.rights), version, writePods(all));
   return group === undefined ? unknownGroup(id) : json(group);
 }
 
@@ -70,7 +79,7 @@ export function appsWithin({ rights, services }: ApiRequest, id: string): App[] 
 /** Something is in it, or something was said of it. */
 export function isThere(request: ApiRequest, id: string): boolean {
   if (id === '/' || appsWithin(request, id).length > 0) return true;
-  return [...request.services.view.groups.keys()].some((group) => isWithin(group, id));
+  return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));
 }
 
 /** Newest first. */

@@ -56,7 +56,7 @@ export async function createPod(request: ApiRequest): Promise<Reply> {
   if (isRefusal(fields)) return fields;
   const id = absoluteId(String(fields.id));
   const reply = await putPod(request, id, (view) => {
-    const spec = specOf(request, view, fields, undefined);
+    const spec = specOf(view, fields, undefined);
     const isTaken = !isRefusal(spec) && view.apps.get(id)?.isDeleting === false;
     return isTaken ? new Refusal(409, `A pod or an app with id [${id}] already exists.`) : spec;
   });
@@ -74,7 +74,7 @@ export async function updatePod(request: ApiRequest, id: string): Promise<Reply>
   const reply = await putPod(request, id, (view) => {
     const before = view.apps.get(id);
     const existing = before?.isDeleting === false ? before.spec : undefined;
-    return (existing && request.refusalFor(existing)) ?? specOf(request, view, fields, existing);
+    return specOf(view, fields, existing);
   });
   if (reply.status === 200) tellOfPod(request, 'pod_updated_event');
   return reply;
@@ -85,7 +85,7 @@ export async function deletePod(request: ApiRequest, id: string): Promise<Reply>
     request,
     (view) => {
       const pod = findPod(request, id);
-      return pod === undefined ? unknownPod(id) : (request.refusalFor(pod.spec) ?? changeOf(request, view, id, null));
+      return pod === undefined ? unknownPod(id) : changeOf(request, view, id, null);
     },
     (answer) =>
       answer.type === 'deployed'
@@ -130,7 +130,7 @@ async function kill(
       killed = found.map((instance) => writeKilled(pod, instance));
       const instances = found.map((instance) => instance.id);
       const wipe = request.flag('wipe');
-      return request.refusalFor(pod.spec) ?? { type: 'kill', instances, scale: false, wipe, force: false };
+      return { type: 'kill', instances, scale: false, wipe, force: false };
     },
     (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),
   );
@@ -152,16 +152,10 @@ function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => A
   );
 }
 
-function specOf(
-  request: ApiRequest,
-  { groups }: ServicesView,
-  fields: Fields,
-  existing: AppSpec | undefined,
-): AppSpec | Refusal {
+function specOf({ groups }: ServicesView, fields: Fields, existing: AppSpec | undefined): AppSpec | Refusal {
   const [top] = segmentsOf(absoluteId(String(fields.id)));
   const spec = readPod(fields, { existing, enforceRole: groups.get(`/${top}`)?.enforceRole });
-  if (isSpecErrors(spec)) return new Refusal(422, spec.message, { details: spec.details });
-  return request.refusalFor(spec) ?? spec;
+  return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 
 function changeOf(request: ApiRequest, { apps }: ServicesView, id: string, spec: AppSpec | null): Change {

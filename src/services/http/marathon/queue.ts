@@ -28,7 +28,7 @@ export function resetDelay(request: ApiRequest, id: string): Promise<Reply> {
       const app = findAppOrPod(request, id);
       if (app === undefined || view.waitOf(id) === undefined)
         return new Refusal(404, `Application ${id} not found in tasks queue.`);
-      return request.refusalFor(app.spec) ?? { type: 'reset-delay', appId: id };
+      return { type: 'reset-delay', appId: id };
     },
     (answer) => (answer.type === 'done' ? { status: 204 } : replyTo(answer)),
   );

@@ -111,10 +111,6 @@ async function kill(
     () => {
       const found = find();
       if (isRefusal(found)) return found;
-      for (const { app } of found) {
-        const refusal = request.refusalFor(app.spec);
-        if (refusal !== undefined) return refusal;
-      }
       killed = found.map(({ app, instance }) => writeTask(app, instance));
       return { type: 'kill', instances: found.map(({ instance }) => instance.id), scale, wipe, force };
     },

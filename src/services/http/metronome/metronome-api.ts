@@ -65,7 +65,7 @@ function showJob({ id, request }: Asked): Reply {
 }
 
 async function createJob(request: ApiRequest): Promise<Reply> {
-  const spec = specOf(request, await request.readFields(), {});
+  const spec = specOf(await request.readFields(), {});
   return isRefusal(spec) ? spec : askFor(request, { type: 'put-job', spec, isNew: true }, 201);
 }
 
@@ -73,14 +73,14 @@ async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise
   const fields = await request.readFields();
   const before = findJob(request, id);
   if (isRefusal(before)) return before;
-  const spec = specOf(request, fields, { id, before: before.spec });
+  const spec = specOf(fields, { id, before: before.spec });
   if (isRefusal(spec)) return spec;
   const schedules = hasSchedules ? spec.schedules : before.spec.schedules;
   return askFor(request, { type: 'put-job', spec: { ...spec, schedules } });
 }
 
 function deleteJob({ id, request }: Asked): Reply | Promise<Reply> {
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   if (isRefusal(job)) return job;
   const stopsRuns = request.flag('stopCurrentJobRuns');
   const written = json(writeJobInfo(job, [], WITH_SCHEDULES, systemClock.now().unixMs));
@@ -101,7 +101,7 @@ function showSchedule({ id, part, request }: Asked): Reply {
 
 async function addSchedule({ id, request }: Asked): Promise<Reply> {
   const fields = await request.readFields();
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   if (isRefusal(job)) return job;
   const schedule = scheduleOf(job, fields);
   if (isRefusal(schedule)) return schedule;
@@ -112,7 +112,7 @@ async function addSchedule({ id, request }: Asked): Promise<Reply> {
 
 async function changeSchedule({ id, part, request }: Asked): Promise<Reply> {
   const fields = await request.readFields();
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   if (isRefusal(job)) return job;
   if (!job.spec.schedules.some((other) => other.id === part)) return unknownSchedule(part);
   const schedule = scheduleOf(job, isRefusal(fields) ? fields : { ...fields, id: part });
@@ -122,7 +122,7 @@ async function changeSchedule({ id, part, request }: Asked): Promise<Reply> {
 }
 
 function removeSchedule({ id, part, request }: Asked): Reply | Promise<Reply> {
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   if (isRefusal(job)) return job;
   const schedules = job.spec.schedules.filter((other) => other.id !== part);
   if (schedules.length === job.spec.schedules.length) return unknownSchedule(part);
@@ -180,12 +180,12 @@ function showRun({ id, part, request }: Asked): Reply {
 }
 
 function startRun({ id, request }: Asked): Reply | Promise<Reply> {
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   return isRefusal(job) ? job : askFor(request, { type: 'run-job', jobId: id }, 201);
 }
 
 function stopRun({ id, part, request }: Asked): Reply | Promise<Reply> {
-  const job = changeable(request, id);
+  const job = findJob(request, id);
   if (isRefusal(job)) return job;
   return askFor(request, { type: 'stop-run', jobId: id, runId: part }, 200, () => showRun({ id, part, request }));
 }
@@ -210,32 +210,27 @@ function findJob({ rights, services }: ApiRequest, id: string): Job | Refusal {
   return job !== undefined && rights.maySee(job.spec.run) ? job : new Refusal(404, 'Job not found', { id });
 }
 
-function changeable(request: ApiRequest, id: string): Job | Refusal {
-  const job = findJob(request, id);
-  return isRefusal(job) ? job : (request.refusalFor(job.spec.run) ?? job);
-}
-
-/** Whole and valid, and what the caller may have run. */
+/** Returns the complete, validated definition. */
 export function specOf(
-  request: ApiRequest,
   fields: Fields | Refusal,
   { before, id }: { readonly id?: string; readonly before?: JobSpec | undefined },
 ): JobSpec | Refusal {
   if (isRefusal(fields)) return fields;
   const read = readJob(id === undefined ? fields : { ...fields, id });
   if (isSpecErrors(read)) return new Refusal(422, read.message, { details: read.details });
-  const spec = before === undefined ? read : keptOfJob(read, before, fields);
-  return (before && request.refusalFor(before.run)) ?? request.refusalFor(spec.run) ?? spec;
+  return before === undefined ? read : keptOfJob(read, before, fields);
 }
 
 export async function askFor(
-  { onAccepted, services }: ApiRequest,
+  request: ApiRequest,
   change: JobChange,
   status = 200,
   write: (answer: JobAnswer) => Reply = (answer) => writeAnswer(answer, status),
 ): Promise<Reply> {
+  const forbidden = request.authorizeJob(change);
+  if (forbidden !== undefined) return forbidden;
   try {
-    const answer = await services.askJobs(change, onAccepted);
+    const answer = await request.services.askJobs(change, request.onAccepted);
     if (answer.type === 'unknown') return new Refusal(404, `${answer.what} not found`);
     return answer.type === 'refused' ? new Refusal(answer.status, answer.message) : write(answer);
   } catch (error) {

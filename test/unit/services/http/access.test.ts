@@ -29,7 +29,7 @@ it('lets in whom the masters know, as far as their level goes', async () => {
 });
 
 it('has in the history who changed an app and why, but no version of a role that the caller may not see', async () => {
-  const port = await securedPort({ ann: { level: 'OPERATE' }, ci: { level: 'FRAMEWORK', roles: ['build'] } });
+  const port = await securedPort({ ann: { level: 'OPERATE' }, ci: { level: 'OPERATE', roles: ['build'] } });
   const ann = { authorization: 'Bearer ann' };
   const utf8 = Buffer.from('größer').toString('latin1');
   await port.ask('PUT', '/v2/apps/build/x', { cmd: 'true', role: '*' }, { ...ann, 'mesoctl-message': 'schöner' });
@@ -43,15 +43,16 @@ it('has in the history who changed an app and why, but no version of a role that
   expect(await notesFor('Bearer ci')).toEqual([newest]);
 });
 
-it('asks the masters once for many requests', async () => {
+it('refuses a deleted account at its next request', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' } });
-  const authorization = 'Bearer ann';
-  for (let i = 0; i < 5; i++) await port.ask('GET', '/v2/apps', undefined, { authorization });
-  expect(port.master.calls).toBe(1);
+  const as = { authorization: 'Bearer ann' };
+  expect((await port.ask('GET', '/v2/apps', undefined, as)).status).toBe(200);
+  port.master.callers.clear();
+  expect((await port.ask('POST', '/v2/apps', APP, as)).status).toBe(401);
 });
 
 it('keeps an account within its roles and users', async () => {
-  const port = await securedPort({ ci: { level: 'FRAMEWORK', roles: ['build'], run_as: ['nobody'] } });
+  const port = await securedPort({ ci: { level: 'OPERATE', roles: ['build'], run_as: ['nobody'] } });
   const as = { authorization: 'Bearer ci' };
   port.services.run(APP);
   port.services.run({ id: '/build/x', cmd: 'true', role: 'build' });
@@ -65,7 +66,7 @@ it('keeps an account within its roles and users', async () => {
   const refused = [{ user: 'root' }, { role: '*' }, { container: { type: 'DOCKER', docker: { image: 'busybox' } } }];
   for (const change of refused)
     expect([change, (await port.ask('PUT', '/v2/apps/build/x', change, as)).status]).toEqual([change, 403]);
-  expect((await port.ask('GET', '/v2/events', undefined, as)).status).toBe(403);
+  expect((await port.ask('GET', '/mesoctl/v1/names', undefined, as)).status).toBe(403);
   expect(port.services.asked.length).toBe(1);
 });
 
@@ -73,8 +74,8 @@ it.each(['suspend', 'resume', 'runs/report.run0/retry'])('lets only those %s a j
   const port = await securedPort({
     ann: { level: 'OPERATE' },
     bob: { level: 'VIEW' },
-    ci: { level: 'FRAMEWORK', roles: ['build'] },
-    web: { level: 'FRAMEWORK', run_as: ['www'] },
+    ci: { level: 'OPERATE', roles: ['build'] },
+    web: { level: 'OPERATE', run_as: ['www'] },
   });
   const as = (name: string) => ({ authorization: `Bearer ${name}` });
   await port.ask('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true' } }, as('ann'));
@@ -100,7 +101,7 @@ it('refuses pages of other sites, and names that are not its own', async () => {
   expect((await port.ask('POST', '/v2/apps', APP, { origin: port.url })).status).toBe(201);
 });
 
-it('lets nobody do by an app what the rules of the masters keep them from', async () => {
+it('refuses callers that --acls restrict if the process was started by hand', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE', ruled: true } });
   const { json, status } = await port.ask('GET', '/v2/apps', undefined, { authorization: 'Bearer ann' });
   expect([status, json.message]).toEqual([403, expect.stringContaining('--acls')]);

@@ -177,9 +177,9 @@ it('goes with its group, and not because a list of apps leaves it out', async ()
 it('keeps an account within its roles and users, in each container', async () => {
   const master = await FakeMaster.start();
   master.security = 'required';
-  const ci = { principal: 'ci', security: 'required', level: 'FRAMEWORK' } as const;
+  const ci = { principal: 'ci', security: 'required', level: 'OPERATE' } as const;
   master.callers.set('Bearer ci', { ...ci, roles: ['shop'], run_as: ['nobody'] });
-  master.callers.set('Bearer all', { ...ci, level: 'OPERATE' });
+  master.callers.set('Bearer all', ci);
   const port = await startPort({ master });
   const as = (token: string) => ({ authorization: `Bearer ${token}` });
   const post = async (pod: object, web: object = {}) => {

@@ -25,6 +25,8 @@ export interface AgentView {
   readonly drain: Drain | undefined;
   /** What the machine has run out of; undefined: it takes tasks. */
   readonly full: string | undefined;
+  /** The master that last registered this agent has --no-root-submissions. */
+  readonly forbidsRoot?: boolean | undefined;
   readonly clusterId: string | undefined;
   readonly highestTerm: number;
   /** Of the leader this agent is connected to. */

@@ -1,25 +1,31 @@
 /** Whether rules let a framework run a task as the user that it asks for. The master has asked its own rules; here are those of this agent. */
 import { ALLOWS_EVERYTHING } from '../../../../security/rules/approver.js';
+import { isRootUser } from '../../../../security/rules/root-user.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
-import type { AgentCoreOptions } from '../options.js';
+import type { Context } from '../step/context.js';
 import type { Outcome } from '../tasks/ending.js';
 
 /** How the task ends that may not; undefined: it may. */
 export function findForbidden(
-  { approver = ALLOWS_EVERYTHING }: AgentCoreOptions,
+  { options: { approver = ALLOWS_EVERYTHING }, state: { forbidsRoot = false } }: Context,
   { executor, framework_info: framework, group }: link.RunTasks,
   task: mesos.TaskInfo,
 ): Outcome | undefined {
-  if (approver === ALLOWS_EVERYTHING) return undefined;
+  if (approver === ALLOWS_EVERYTHING && !forbidsRoot) return undefined;
   // As of an unknown one: who is known to the masters is not known here.
   const { principal } = framework;
   const caller = { proof: 'none', principal: principal === '' ? undefined : principal } as const;
   const belonging = { owner: principal ?? '', roles: rolesOfFramework(framework) };
   const users = [...usersOfTask({ ...task, executor }, framework)];
-  const forbidden = users.find((value) => !approver.approves(caller, 'run_tasks', { ...belonging, value }));
+  // A task without a user would inherit the agent's, which is usually root.
+  const forbidden = users.find(
+    (value) =>
+      (forbidsRoot && (value === '' || isRootUser(value))) ||
+      !approver.approves(caller, 'run_tasks', { ...belonging, value }),
+  );
   if (forbidden === undefined) return undefined;
   return {
     state: 'TASK_ERROR',

@@ -36,7 +36,7 @@ export function runTasks(context: TaskContext, message: link.RunTasks): void {
     return;
   }
   const { tasks = [] } = message;
-  const refusals = tasks.map((info) => findForbidden(context.options, message, info) ?? refusalOf(message, info));
+  const refusals = tasks.map((info) => findForbidden(context, message, info) ?? refusalOf(message, info));
   // Of a group all or none.
   const ofGroup = message.group ? refusals.find((refusal) => refusal !== undefined) : undefined;
   // Not by the ids of its tasks, which may come again while the end of one is not acknowledged.

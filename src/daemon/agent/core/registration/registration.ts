@@ -120,6 +120,7 @@ export class Registration {
       return;
     }
     timers.cancel(current.registerTimer);
+    state.forbidsRoot = registered.forbids_root;
     if (known === undefined || state.clusterId !== current.welcome.cluster_id) this.#admit(current.welcome, id);
     if (state.registered) return;
     state.registered = true;

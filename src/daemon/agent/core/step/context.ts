@@ -54,6 +54,8 @@ export interface AgentState {
   drain: Drain | undefined;
   /** What the machine has run out of; no task is taken meanwhile. */
   full: string | undefined;
+  /** The master that last registered this agent has --no-root-submissions. */
+  forbidsRoot?: boolean | undefined;
   readonly frameworks: Map<string, FrameworkRecord>;
   readonly completedFrameworks: Map<string, FrameworkRecord>;
   /** By id: those that are being made or run. */

@@ -101,7 +101,8 @@ function admit(context: Context, channel: Channel, unnamed: AgentFacts): void {
 }
 
 export function acknowledge(context: Context, channel: Channel, agentId: string, reregistered: boolean): void {
-  const registered = { agent_id: { value: agentId }, master_info: context.masterInfo, reregistered };
+  const forbids_root = context.config.rootSubmissions ? undefined : true;
+  const registered = { agent_id: { value: agentId }, master_info: context.masterInfo, reregistered, forbids_root };
   context.outbox.agentMessage(channel.link, { registered });
 }
 

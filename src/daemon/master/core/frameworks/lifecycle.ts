@@ -71,7 +71,7 @@ export function reconnectFramework(
   framework.backPressured = false;
   framework.reregisteredAtUnixMs = context.now.unixMs;
   attach(context, framework, stream);
-  const before = framework.info;
+  const before = framework.scope;
   applyFacts(context, framework, facts);
   context.allocator.setBackPressure(framework.id, false);
   context.allocator.activateFramework(framework.id);
@@ -126,7 +126,7 @@ function heartbeat(context: Context, framework: FrameworkRecord, dueMs: number):
 
 /** New facts of a framework whose stream stays as it is (UPDATE_FRAMEWORK). Returns nothing; agents hear of it. */
 export function updateFramework(context: Context, framework: FrameworkRecord, facts: FrameworkFacts): void {
-  const before = framework.info;
+  const before = framework.scope;
   applyFacts(context, framework, facts);
   tell(context, { type: 'framework-updated', framework, before, reason: 'CHANGED' });
   context.jobs.add(broadcast(context, framework));

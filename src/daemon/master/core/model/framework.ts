@@ -19,7 +19,7 @@ import { PagedMap } from './paged.js';
 import { PerPage } from './per-page.js';
 import { Tally } from './tally.js';
 import type { TaskRecord } from './task.js';
-import type { FrameworkState, FrameworkView } from './view.js';
+import type { FrameworkScope, FrameworkState, FrameworkView } from './view.js';
 
 export interface SchedulerStream {
   readonly connectionId: ConnectionId;
@@ -37,9 +37,13 @@ export interface FrameworkFacts {
   readonly offerConstraints: scheduler.OfferConstraints | undefined;
 }
 
+/** Beyond this number, a framework's scope drops the former roles that no task has any more. */
+const MAX_SCOPE_ROLES = 10_000;
+
 export class FrameworkRecord extends Holder implements FrameworkView {
   #facts: FrameworkFacts;
   #roles: readonly string[];
+  #scope: FrameworkScope;
   #capabilities: ReadonlySet<mesos.FrameworkInfo_Capability_Type>;
   stream: SchedulerStream | undefined;
   /** That of its last stream. */
@@ -95,6 +99,7 @@ export class FrameworkRecord extends Holder implements FrameworkView {
     this.#facts = facts;
     this.#roles = rolesOfFramework(facts.info);
     this.#capabilities = capabilityTypes(facts.info);
+    this.#scope = { info: facts.info, roles: new Set(this.#roles) };
     this.registeredAtUnixMs = registeredAtUnixMs;
     this.stateSinceUnixMs = registeredAtUnixMs;
     this.completedTasks = new CompletedTasks(maxCompletedTasks);
@@ -104,6 +109,21 @@ export class FrameworkRecord extends Holder implements FrameworkView {
     this.#facts = facts;
     this.#roles = rolesOfFramework(facts.info);
     this.#capabilities = capabilityTypes(facts.info);
+    this.widenScope(this.#roles);
+  }
+
+  widenScope(roles: readonly string[]): void {
+    const known = this.#scope.roles.size < MAX_SCOPE_ROLES ? this.#scope.roles : this.#rolesInUse();
+    this.#scope = { info: this.info, roles: new Set([...known, ...roles]) };
+  }
+
+  #rolesInUse(): readonly string[] {
+    const tasks = [...this.tasks.values(), ...this.unreachableTasks.values(), ...this.completedTasks];
+    return [...this.#roles, ...tasks.flatMap(({ resources }) => resources.allocationRole ?? [])];
+  }
+
+  get scope(): FrameworkScope {
+    return this.#scope;
   }
 
   setSuppressedRoles(suppressedRoles: ReadonlySet<string>): void {

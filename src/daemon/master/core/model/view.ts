@@ -53,6 +53,8 @@ export interface ExecutorView {
   readonly frameworkId: string;
   readonly agentId: string;
   readonly info: mesos.ExecutorInfo;
+  /** Tagged with allocation_info. */
+  readonly resources: Resources;
 }
 
 /** What one framework has on one agent. */
@@ -148,8 +150,16 @@ export interface LostAgent {
   readonly total: Resources | undefined;
 }
 
+/** What authorization needs to know about a framework. It is immutable, and replaced when one of its parts changes. */
+export interface FrameworkScope {
+  readonly info: mesos.FrameworkInfo;
+  /** Its current roles, and those that it or its tasks had earlier under this master. Tasks outlive the subscription to their role. */
+  readonly roles: ReadonlySet<string>;
+}
+
 export interface FrameworkView extends Revised {
   readonly id: string;
+  readonly scope: FrameworkScope;
   readonly info: mesos.FrameworkInfo;
   readonly roles: readonly string[];
   readonly suppressedRoles: ReadonlySet<string>;

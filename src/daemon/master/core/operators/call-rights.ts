@@ -2,10 +2,10 @@
  * Which operator calls somebody may make: all actions that a call comes to are allowed, or the call is refused as a whole. Of things that are not
  * there nothing is forbidden: the call says that they are not known. Changes of resources are judged with their operation (resource-calls.ts).
  */
-import type { Caller } from '../../../../security/caller.js';
+import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import type { MesosActionName } from '../../../../security/rules/actions.js';
 import type * as master from '../../../../wire/gen/master.js';
-import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { FrameworkScope, TaskView } from '../model/view.js';
 import type { Context } from '../step/context.js';
 import { type Asked, frameworkObject, mayAll } from '../validation/rights.js';
 
@@ -14,20 +14,30 @@ export function mayCall(context: Context, caller: Caller, call: master.Call): bo
   return asked !== undefined && mayAll(context.approver, caller, asked);
 }
 
-export function mayTearDown({ approver }: Context, caller: Caller, info: mesos.FrameworkInfo): boolean {
-  return mayAll(approver, caller, [tearingDown(info)]);
+/** Returns whether the caller may kill or resize a task of the framework. The task's own role decides; without a task, any role of the framework does. */
+export function mayStopTask(
+  { approver }: Context,
+  caller: Caller,
+  scope: FrameworkScope,
+  task: Pick<TaskView, 'resources'> | undefined,
+): boolean {
+  const mayIn = (role: string | undefined) =>
+    approver.approves(caller, 'teardown_frameworks', frameworkObject(scope, scope.info.principal ?? '', role));
+  return task === undefined ? mayIn(undefined) || [...scope.roles].some(mayIn) : mayIn(task.resources.allocationRole);
 }
 
-function tearingDown(info: mesos.FrameworkInfo): Asked {
-  return ['teardown_frameworks', frameworkObject(info, info.principal ?? '')];
+function tearingDown(scope: FrameworkScope): Asked {
+  const object = frameworkObject(scope, scope.info.principal ?? '');
+  // The framework of apps and jobs serves all teams, whichever roles it has at the moment.
+  return ['teardown_frameworks', object.owner === SERVICES_PRINCIPAL ? { ...object, roles: undefined } : object];
 }
 
 /** undefined: nobody has said, so nobody may. */
 function askedBy({ state }: Context, call: master.Call): readonly Asked[] | undefined {
   switch (call.type) {
     case 'TEARDOWN': {
-      const info = state.frameworks.get(call.teardown?.framework_id.value ?? '')?.info;
-      return info === undefined ? [] : [tearingDown(info)];
+      const scope = state.frameworks.get(call.teardown?.framework_id.value ?? '')?.scope;
+      return scope === undefined ? [] : [tearingDown(scope)];
     }
     case 'MARK_AGENT_GONE':
       return [['mark_agents_gone']];

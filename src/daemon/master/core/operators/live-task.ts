@@ -1,6 +1,6 @@
 /**
- * Finds the task that an operator means: of a framework that may not be named, and only one that still runs. Whoever may tear its framework down may
- * kill and resize it; tasks of other frameworks are not looked at.
+ * Finds the task that an operator means: of a framework that may not be named, and only one that still runs. Killing or resizing it needs
+ * `teardown_frameworks` in the task's own role; tasks of other frameworks are not looked at.
  */
 import { type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
@@ -9,7 +9,7 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { mayTearDown } from './call-rights.js';
+import { mayStopTask } from './call-rights.js';
 
 type Asked = Pick<api.Call_KillTask, 'task_id' | 'framework_id'>;
 type Wanted = 'killed' | 'resized';
@@ -29,13 +29,14 @@ export function findLiveTask(
 ): TaskRecord | Rejection {
   const { frameworks, completedFrameworks } = context.state;
   const taskId = task_id.value;
+  const isTheirs = (framework: FrameworkRecord) =>
+    mayStopTask(context, caller, framework.scope, anyTaskOf(framework, taskId));
   if (framework_id !== undefined) {
     const framework = frameworks.get(framework_id.value) ?? completedFrameworks.get(framework_id.value);
     if (framework === undefined) return reject('not-found', `framework '${framework_id.value}' is not known`);
-    if (!mayTearDown(context, caller, framework.info)) return FORBIDDEN;
+    if (!isTheirs(framework)) return FORBIDDEN;
     return liveTaskOf(framework, taskId) ?? whyNot([framework], taskId, wanted);
   }
-  const isTheirs = ({ info }: FrameworkRecord) => mayTearDown(context, caller, info);
   const running = [...frameworks.values()].filter((framework) => liveTaskOf(framework, taskId) !== undefined);
   const live = running.filter(isTheirs);
   const [only, ...others] = live;
@@ -44,6 +45,13 @@ export function findLiveTask(
     return whyNot([...frameworks.values(), ...completedFrameworks.values()].filter(isTheirs), taskId, wanted);
   if (others.length > 0) return severalFrameworks(live, taskId);
   return liveTaskOf(only, taskId) ?? whyNot([only], taskId, wanted);
+}
+
+function anyTaskOf(
+  { completedTasks, tasks, unreachableTasks }: FrameworkRecord,
+  taskId: string,
+): TaskRecord | undefined {
+  return tasks.get(taskId) ?? unreachableTasks.get(taskId) ?? completedTasks.find(taskId);
 }
 
 /** One that has not ended, of a framework that is not being removed with its tasks. */

@@ -4,12 +4,14 @@
  */
 import { resourcesIn } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import { Tally } from '../model/tally.js';
 import type {
   AgentView,
   ExecutorView,
   FrameworkView,
   HoldingView,
   MasterView,
+  OfferView,
   OperationView,
   TaskView,
 } from '../model/view.js';
@@ -32,7 +34,17 @@ const showHolding = showing<HoldingView, FrameworkEyes>()(['revision', 'framewor
 
 const showFramework = showing<FrameworkView, FrameworkEyes>()(
   [
-    ...(['revision', 'id', 'info', 'suppressedRoles', 'offerConstraints', 'connected', 'active', 'state'] as const),
+    ...([
+      'revision',
+      'id',
+      'scope',
+      'info',
+      'suppressedRoles',
+      'offerConstraints',
+      'connected',
+      'active',
+      'state',
+    ] as const),
     ...(['stateSinceUnixMs', 'removalAtUnixMs', 'recovered', 'registeredAtUnixMs', 'reregisteredAtUnixMs'] as const),
     ...(['unregisteredAtUnixMs', 'offers', 'operations', 'inverseOffers', 'backPressured', 'counts'] as const),
     ...(['pid', 'refusedLaunches', 'calls', 'allocatedTally', 'offeredTally'] as const),
@@ -69,8 +81,39 @@ const showFramework = showing<FrameworkView, FrameworkEyes>()(
 
 /** undefined: it is not seen. */
 export function seenFramework(framework: FrameworkView, eyes: Eyes): FrameworkView | undefined {
-  const sight = eyes.of(framework.info);
-  return sight === undefined ? undefined : showFramework(framework, frameworkEyes(eyes, sight));
+  const sight = eyes.of(framework.scope);
+  if (sight === undefined) return undefined;
+  const seen = showFramework(framework, frameworkEyes(eyes, sight));
+  return sight.isWhole ? seen : Object.defineProperties(seen, withoutOtherRoles(framework, eyes, sight));
+}
+
+/** Overrides for a framework that several teams share. What cannot be split by role, such as its calls and counters, is left out. */
+function withoutOtherRoles(framework: FrameworkView, eyes: Eyes, sight: Sight): PropertyDescriptorMap {
+  const overrides: Partial<FrameworkView> = {
+    info: sight.info,
+    offerConstraints: undefined,
+    offers: new SeenBook(framework.offers, offersSeen(eyes)),
+    operations: new SeenMap(framework.operations, (one) => (seesOperation(one, eyes) ? one : undefined)),
+    counts: new Map(),
+    refusedLaunches: 0,
+    calls: { total: 0, hasEarlier: false, lines: () => [] },
+  };
+  return {
+    ...Object.getOwnPropertyDescriptors(overrides),
+    suppressedRoles: { get: () => new Set([...framework.suppressedRoles].filter(sight.includesRole)) },
+    allocatedTally: { get: () => tallyOf(eyes.resources(framework.allocated())) },
+    offeredTally: { get: () => tallyOf(eyes.resources(framework.offered())) },
+  };
+}
+
+function tallyOf(resources: Resources): Tally {
+  const tally = new Tally();
+  tally.add(resources);
+  return tally;
+}
+
+function offersSeen(eyes: Eyes): Show<OfferView> {
+  return (offer) => (eyes.seesOffer(offer) ? offer : undefined);
 }
 
 function frameworkEyes(eyes: Eyes, sight: Sight): FrameworkEyes {
@@ -113,7 +156,7 @@ export const seenAgent = showing<AgentView, Eyes>()(
         const sight = eyes.ofFramework(holding.frameworkId);
         return sight === undefined ? undefined : showHolding(holding, frameworkEyes(eyes, sight));
       }),
-    offers: ({ offers }, eyes) => new SeenMap(offers, ofFrameworks(eyes)),
+    offers: ({ offers }, eyes) => new SeenMap(offers, offersSeen(eyes)),
     operations: ({ operations }, eyes) =>
       new SeenMap(operations, (operation) => (seesOperation(operation, eyes) ? operation : undefined)),
     allocated: (agent, eyes) => () => eyes.resources(agent.allocated()),
@@ -130,14 +173,17 @@ function takenByOthers({ holdings, offers }: AgentView, eyes: Eyes): Resources {
     return isSeen(holding) ? taken.subtract(eyes.resources(holding.used)) : taken;
   });
   const offered = Array.from(offers.values(), (offer) =>
-    isSeen(offer) ? Resources.empty : eyes.reserved(offer.resources),
+    eyes.seesOffer(offer) ? Resources.empty : eyes.reserved(offer.resources),
   );
   return Resources.sum([...used, ...offered]);
 }
 
-/** Of operators: by the roles of what it changes. */
+/** An operation is visible with its whole framework. Otherwise the roles of the resources that it changes decide. */
 function seesOperation({ message }: OperationView, eyes: Eyes): boolean {
-  if (message.framework_id !== undefined) return eyes.ofFramework(message.framework_id.value) !== undefined;
+  if (message.framework_id !== undefined) {
+    const sight = eyes.ofFramework(message.framework_id.value);
+    if (sight === undefined || sight.isWhole) return sight !== undefined;
+  }
   const resources = Resources.of(resourcesIn(message.info));
   return eyes.resources(resources).entries.length === resources.entries.length;
 }
@@ -167,7 +213,7 @@ const showCluster = showing<Omit<MasterView, 'maintenanceSchedule'>, Eyes>()(
       })),
     frameworks: ({ frameworks }, eyes) => new SeenMap(frameworks, frameworksSeen(eyes)),
     completedFrameworks: ({ completedFrameworks }, eyes) => new SeenMap(completedFrameworks, frameworksSeen(eyes)),
-    offers: ({ offers }, eyes) => new SeenMap(offers, ofFrameworks(eyes)),
+    offers: ({ offers }, eyes) => new SeenMap(offers, offersSeen(eyes)),
     inverseOffers: ({ inverseOffers }, eyes) => new SeenMap(inverseOffers, ofFrameworks(eyes)),
     weights: ({ weights }, eyes) => new SeenMap(weights, (weight, role) => (eyes.seesRole(role) ? weight : undefined)),
     quotas: ({ quotas }, eyes) => new SeenMap(quotas, (quota, role) => (eyes.seesQuota(role) ? quota : undefined)),

@@ -41,6 +41,7 @@ export function addTask(context: Context, framework: FrameworkRecord, agent: Age
 /** As `addTask`, but for its use, which is entered by `addUse` before anybody looks: for many tasks at once. */
 export function enterTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
   assert(!framework.tasks.has(task.id), 'a task id is live once');
+  noteRoleOf(context, framework, task);
   const holding = holdingOf(agent, framework);
   task.shareIds(framework.wireId, agent.wireId);
   framework.tasks.set(task.id, task);
@@ -49,6 +50,14 @@ export function enterTask(context: Context, framework: FrameworkRecord, agent: A
   task.holdsResources = !task.isTerminal;
   countLive(context, framework, task.state, 1);
   tell(context, { type: 'task-added', task });
+}
+
+function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }: TaskRecord): void {
+  const role = resources.allocationRole;
+  const before = framework.scope;
+  if (role === undefined || before.roles.has(role)) return;
+  framework.widenScope([role]);
+  tell(context, { type: 'framework-widened', framework, before });
 }
 
 /** Of tasks that were entered on the agent. */
@@ -190,6 +199,7 @@ export function completeTask(context: Context, framework: FrameworkRecord, task:
 
 /** Into the history of a framework; the task is in no other book. */
 export function retireTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+  noteRoleOf(context, framework, task);
   task.place = 'completed';
   const forgotten = framework.completedTasks.push(task);
   tell(context, { type: 'task-moved', task });

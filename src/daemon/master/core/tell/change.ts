@@ -8,6 +8,7 @@ import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OfferRecord } from '../model/offer.js';
 import type { TaskRecord } from '../model/task.js';
+import type { FrameworkScope } from '../model/view.js';
 
 interface Changes {
   'task-added': { task: TaskRecord };
@@ -31,7 +32,9 @@ interface Changes {
   'agent-removed': { agentId: string; reason: Known<api.Event_AgentRemoved_Reason>; hostname: string | undefined };
   'framework-added': { framework: FrameworkRecord; reason: FrameworkReason };
   /** What it says of itself. */
-  'framework-updated': { framework: FrameworkRecord; before: mesos.FrameworkInfo; reason: FrameworkReason };
+  'framework-updated': { framework: FrameworkRecord; before: FrameworkScope; reason: FrameworkReason };
+  /** An agent reported a task in a role that the framework has not subscribed to under this master. */
+  'framework-widened': { framework: FrameworkRecord; before: FrameworkScope };
   /** Anything else about it. */
   'framework-changed': { framework: FrameworkRecord; reason: FrameworkReason };
   'framework-removed': { framework: FrameworkRecord; reason: Known<api.Event_FrameworkRemoved_Reason> };

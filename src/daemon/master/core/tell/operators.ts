@@ -38,6 +38,10 @@ function seenEvent(change: Change, event: master.Event, eyes: Eyes): master.Even
         ? { type: 'FRAMEWORK_ADDED', framework_added: { framework } }
         : { type: 'FRAMEWORK_UPDATED', framework_updated: { framework } };
     }
+    case 'framework-removed': {
+      const info = eyes.of(change.framework.scope)?.info;
+      return info && { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: info } };
+    }
     default:
       return event;
   }

@@ -15,6 +15,7 @@ export function reviseHolders(context: Context, change: Change): void {
       context.state.agents.get(change.agentId)?.touch();
       return;
     case 'framework-updated':
+    case 'framework-widened':
     case 'framework-changed':
     case 'framework-removed':
       change.framework.touch();

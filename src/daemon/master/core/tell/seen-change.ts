@@ -10,18 +10,20 @@ export function seesChange(eyes: Eyes, change: Change): boolean {
     case 'task-moved':
       return eyes.ofFramework(change.task.frameworkId)?.seesTask(change.task) === true;
     case 'task-forgotten':
-      return eyes.of(change.framework.info)?.seesTask(change.task) === true;
+      return eyes.of(change.framework.scope)?.seesTask(change.task) === true;
     case 'use-changed':
       return eyes.ofFramework(change.frameworkId) !== undefined;
     case 'offer-made':
     case 'offer-ended':
-      return eyes.ofFramework(change.offer.frameworkId) !== undefined;
+      return eyes.seesOffer(change.offer);
     case 'launch-judged':
+      return eyes.of(change.framework.scope)?.isWhole === true;
     case 'framework-added':
     case 'framework-updated':
+    case 'framework-widened':
     case 'framework-changed':
     case 'framework-removed':
-      return eyes.of(change.framework.info) !== undefined;
+      return eyes.of(change.framework.scope) !== undefined;
     // Everybody sees agents; what of them is told apart in their pictures.
     case 'agent-added':
     case 'agent-changed':

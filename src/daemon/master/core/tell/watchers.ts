@@ -17,7 +17,7 @@ export function tellWatchers(context: Context, change: Change): void {
   for (const audience of context.watchers.audiences) {
     const { eyes } = audience;
     if (eyes !== undefined) {
-      if (change.type === 'framework-updated' && comesOrGoes(eyes, change)) {
+      if ((change.type === 'framework-updated' || change.type === 'framework-widened') && comesOrGoes(eyes, change)) {
         // With all that is its own.
         for (const watcher of audience.watchers) watcher.begin();
         continue;
@@ -34,9 +34,12 @@ export function tellWatchers(context: Context, change: Change): void {
   }
 }
 
-/** Other roles may bring a framework into sight, or take it away. */
-function comesOrGoes(eyes: Eyes, { before, framework }: ChangeOf<'framework-updated'>): boolean {
-  return (eyes.of(before) === undefined) !== (eyes.of(framework.info) === undefined);
+/** A new role may make a framework visible, and another principal or user may hide it. */
+function comesOrGoes(
+  eyes: Eyes,
+  { before, framework }: ChangeOf<'framework-updated'> | ChangeOf<'framework-widened'>,
+): boolean {
+  return (eyes.of(before) === undefined) !== (eyes.of(framework.scope) === undefined);
 }
 
 /** By which change other amounts of an agent are in use, or offered. */

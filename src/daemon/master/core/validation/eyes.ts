@@ -1,15 +1,16 @@
 /**
- * What somebody who may not see everything sees of single things, as in Mesos: frameworks, tasks and executors by their users, resources by the
+ * What somebody who may not see everything sees of single things, as in Mesos: frameworks, tasks and executors by their users and their own roles, resources by the
  * roles that they are reserved and allocated to. Nobody is told that something is kept from them.
  */
 import type { ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
-import type { Approver } from '../../../../security/rules/approver.js';
+import type { Action } from '../../../../security/rules/actions.js';
+import { type ActionObject, type Approver, seesFramework } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { ExecutorView, TaskView } from '../model/view.js';
+import type { ExecutorView, FrameworkScope, OfferView, TaskView } from '../model/view.js';
 import { frameworkObject } from './rights.js';
 
-type Frameworks = ReadonlyMap<string, { readonly info: mesos.FrameworkInfo }>;
+type Frameworks = ReadonlyMap<string, { readonly scope: FrameworkScope }>;
 
 /** Where frameworks are found, also those that have ended. */
 interface Books {
@@ -19,8 +20,13 @@ interface Books {
 
 /** Of a framework that is seen. */
 export interface Sight {
-  seesTask(task: Pick<TaskView, 'message'>): boolean;
-  seesExecutor(executor: Pick<ExecutorView, 'info'>): boolean;
+  /** False if the framework also has roles that the caller may not see. */
+  readonly isWhole: boolean;
+  /** The framework's info without those roles. */
+  readonly info: mesos.FrameworkInfo;
+  includesRole(role: string): boolean;
+  seesTask(task: Pick<TaskView, 'message' | 'resources'>): boolean;
+  seesExecutor(executor: Pick<ExecutorView, 'info' | 'resources'>): boolean;
 }
 
 export class Eyes {
@@ -28,8 +34,7 @@ export class Eyes {
   readonly #caller: Caller;
   readonly #books: Books;
   readonly #seesAllRoles: boolean;
-  /** An info never changes: a framework that does gets another one. */
-  readonly #sights = new WeakMap<mesos.FrameworkInfo, { readonly sight: Sight | undefined }>();
+  readonly #sights = new WeakMap<FrameworkScope, { readonly sight: Sight | undefined }>();
   readonly #agentInfos = new WeakMap<mesos.AgentInfo, mesos.AgentInfo>();
 
   constructor(approver: Approver, caller: Caller, { completedFrameworks, frameworks }: Books) {
@@ -51,36 +56,51 @@ export class Eyes {
   }
 
   /** undefined: the framework is not seen, nor anything of it. */
-  of(info: mesos.FrameworkInfo): Sight | undefined {
-    const known = this.#sights.get(info);
+  of(scope: FrameworkScope): Sight | undefined {
+    const known = this.#sights.get(scope);
     if (known !== undefined) return known.sight;
-    const isSeen = this.#approver.approves(this.#caller, 'view_frameworks', frameworkObject(info, info.user));
-    const sight = isSeen ? this.#look(info) : undefined;
-    this.#sights.set(info, { sight });
+    const sight = this.#look(scope);
+    this.#sights.set(scope, { sight });
     return sight;
   }
 
   ofFramework(id: string): Sight | undefined {
     const { completedFrameworks, frameworks } = this.#books;
     const framework = frameworks.get(id) ?? completedFrameworks.get(id);
-    return framework === undefined ? undefined : this.of(framework.info);
+    return framework === undefined ? undefined : this.of(framework.scope);
   }
 
-  /** Each user is looked up once. */
-  #look(info: mesos.FrameworkInfo): Sight {
-    const byUser = (action: 'view_tasks' | 'view_executors') => {
-      const known = new Map<string, boolean>();
-      return (user = info.user) => {
-        const sees = known.get(user) ?? this.#approver.approves(this.#caller, action, frameworkObject(info, user));
-        known.set(user, sees);
+  seesOffer({ frameworkId, role }: Pick<OfferView, 'frameworkId' | 'role'>): boolean {
+    return this.ofFramework(frameworkId)?.includesRole(role) === true;
+  }
+
+  #look(scope: FrameworkScope): Sight | undefined {
+    const { info } = scope;
+    const approves = (action: Action, object: ActionObject) => this.#approver.approves(this.#caller, action, object);
+    const framework = frameworkObject(scope, info.user);
+    if (!seesFramework(approves, framework)) return undefined;
+    // The rules are asked once for each pair of role and user.
+    const cached = (action: Action) => {
+      const byRole = new Map<string | undefined, Map<string, boolean>>();
+      return (role: string | undefined, user = info.user) => {
+        const byUser = byRole.get(role) ?? new Map<string, boolean>();
+        const known = byUser.get(user);
+        if (known !== undefined) return known;
+        const sees = approves(action, frameworkObject(scope, user, role));
+        byRole.set(role, byUser.set(user, sees));
         return sees;
       };
     };
-    const tasks = byUser('view_tasks');
-    const executors = byUser('view_executors');
+    const roles = cached('view_frameworks');
+    const tasks = cached('view_tasks');
+    const executors = cached('view_executors');
+    const isWhole = approves('view_frameworks', framework);
     return {
-      seesTask: ({ message }) => tasks(message.user),
-      seesExecutor: (executor) => executors(executor.info.command?.user),
+      isWhole,
+      info: isWhole ? info : { ...info, roles: info.roles?.filter((role) => roles(role)) },
+      includesRole: (role) => roles(role),
+      seesTask: ({ message, resources }) => tasks(resources.allocationRole, message.user),
+      seesExecutor: (executor) => executors(executor.resources.allocationRole, executor.info.command?.user),
     };
   }
 

@@ -5,11 +5,13 @@
 import type { Caller } from '../../../../security/caller.js';
 import { type MesosActionName, SEEING_EVERYTHING } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from '../../../../security/rules/approver.js';
+import { mayActAsRoot } from '../../../../security/rules/root-user.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
 import { rootPowerOf } from '../../../../wire/validation/root-power.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
+import type { FrameworkScope } from '../model/view.js';
 
 /** An action and what it is done to; undefined: whatever there is. */
 export type Asked = readonly [action: MesosActionName, object?: ActionObject | undefined];
@@ -42,9 +44,9 @@ export function principalComplaint({ principal }: Caller, info: mesos.FrameworkI
   return `Authenticated principal '${principal}' does not match principal '${info.principal ?? ''}' set in \`FrameworkInfo\``;
 }
 
-/** What a framework is to rules: somebody's, of some roles. */
-export function frameworkObject(info: mesos.FrameworkInfo, value: string): ActionObject {
-  return { value, owner: info.principal, roles: rolesOfFramework(info) };
+/** Describes a framework to the rules. With `role`, describes one of its tasks, executors or offers, which is judged by that role alone. */
+export function frameworkObject({ info, roles }: FrameworkScope, value: string, role?: string): ActionObject {
+  return { value, owner: info.principal, roles: role === undefined ? [...roles] : [role] };
 }
 
 /** In the words of Mesos. */
@@ -88,8 +90,9 @@ export function rightsComplaint(
   for (const value of usersOfTask(task, info))
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
       return `${nameOf(caller)} is not authorized to run tasks as user '${value}'`;
-  const isBound = caller.runAs !== undefined && !caller.runAs.includes('root');
-  const power = isBound ? (rootPowerOf(task.container) ?? rootPowerOf(task.executor?.container)) : undefined;
+  const power = mayActAsRoot(caller)
+    ? undefined
+    : (rootPowerOf(task.container) ?? rootPowerOf(task.executor?.container));
   return power === undefined ? undefined : `${nameOf(caller)} may not run tasks as root, and ${power}`;
 }
 

@@ -1,0 +1,30 @@
+/** The messages by which a services process uses its master's authentication, rules and audit log. They are part of services-channel.ts. */
+import type { RejectionCode } from '../base/rejection.js';
+import type { Caller } from '../security/caller.js';
+import type { ApproverOptions } from '../security/rules/create-approver.js';
+
+export interface AccessSettings {
+  readonly rules: ApproverOptions;
+  readonly hasAuditLog: boolean;
+  /** The master's name in the audit log. */
+  readonly member: string | undefined;
+}
+
+/** From the services process to its master. */
+export type AccessRequest =
+  | {
+      readonly kind: 'authenticate';
+      readonly number: number;
+      readonly authorization: string | undefined;
+      readonly remoteIp: string;
+    }
+  | { readonly kind: 'audit'; readonly line: string };
+
+export type AuthenticationResult =
+  | { readonly caller: Caller }
+  | { readonly code: RejectionCode; readonly message: string; readonly headers: Readonly<Record<string, string>> };
+
+/** From the master to its services process. */
+export type AccessUpdate =
+  | { readonly kind: 'authenticated'; readonly number: number; readonly result: AuthenticationResult }
+  | { readonly kind: 'accounts-changed' };

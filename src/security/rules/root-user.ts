@@ -1,0 +1,12 @@
+/** Recognizes root among the users that tasks and containers name. Pure. */
+import type { Caller } from '../caller.js';
+
+/** Matches the name and the uid, with or without a group, because container engines accept `USER:GROUP`. */
+export function isRootUser(user: string | undefined): boolean {
+  return user !== undefined && /^(?:root|0+)(?::|$)/.test(user);
+}
+
+/** Returns whether the account's bounds include root. Docker engine containers and added capabilities need that, whatever their user. */
+export function mayActAsRoot({ runAs }: Caller): boolean {
+  return runAs === undefined || runAs.some(isRootUser);
+}

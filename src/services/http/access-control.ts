@@ -1,0 +1,22 @@
+/**
+ * What the services port takes from its master: who a caller is, the rules, and the audit log. The port keeps no accounts and caches no answers.
+ */
+import type { Auditor } from '../../http/audit/auditor.js';
+import type { Proven } from '../../http/authenticator.js';
+import type { Approver } from '../../security/rules/approver.js';
+
+export interface RequestCredentials {
+  /** The Authorization header. */
+  readonly authorization: string | undefined;
+  readonly remoteIp: string;
+}
+
+export interface AccessControl {
+  readonly approver: Approver;
+  /** Undefined if there is no audit log. */
+  readonly auditor: Auditor | undefined;
+  /** Asks the master each time. Never rejects. */
+  authenticate(credentials: RequestCredentials): Proven | Promise<Proven>;
+  /** Sets the function to call when an account or a token changes. Undefined if the master cannot report that. */
+  readonly onAccountsChanged?: ((listener: () => void) => void) | undefined;
+}

@@ -1,0 +1,141 @@
+/**
+ * Translates apps and jobs into the actions and objects of the shared rules (src/security/rules), as the master does for tasks. This file has no
+ * rules of its own. Pure.
+ *
+ * Invariant: a caller needs every permission that the scheduler uses on the caller's behalf.
+ */
+import { type Caller, SERVICES_PRINCIPAL } from '../../security/caller.js';
+import type { Action } from '../../security/rules/actions.js';
+import type { ActionObject, Approver } from '../../security/rules/approver.js';
+import { isRoleOf } from '../../security/rules/matching.js';
+import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
+import type { AppContainer } from '../spec/app-spec.js';
+import { persistentVolumesOf } from '../spec/app-traits.js';
+import type { PodSpec } from '../spec/pod-spec.js';
+
+/** The part of an app, pod or job that authorization looks at. */
+export interface Workload {
+  readonly role: string;
+  readonly user?: string | undefined;
+  readonly container?: AppContainer | undefined;
+  readonly pod?: PodSpec | undefined;
+}
+
+/** The `why...` methods return the reason for a refusal, or undefined if the caller has the permission. */
+export class Permissions {
+  readonly #approver: Approver;
+  /** The user of the framework, and of tasks that name none. */
+  readonly #defaultUser: string;
+  /** True if no app or job is hidden from the caller. */
+  readonly seesAll: boolean;
+
+  constructor(
+    readonly caller: Caller,
+    approver: Approver,
+    defaultUser: string,
+  ) {
+    this.#approver = approver;
+    this.#defaultUser = defaultUser;
+    this.seesAll = approver.approvesAll(caller, 'view_frameworks') && approver.approvesAll(caller, 'view_tasks');
+  }
+
+  /** Checks the account's level, before the request's object is known. */
+  whyNotEnter(isChange: boolean): string | undefined {
+    if (this.#may(isChange ? 'change_apps' : 'view_apps')) return undefined;
+    const [verb, needed] = isChange ? ['change', 'operate'] : ['read', 'view or operate'];
+    return `${this.#name} may not ${verb} apps and jobs: that takes level ${needed}, and the account has level ${this.caller.level}`;
+  }
+
+  whyNotReadMetrics(): string | undefined {
+    const isAllowed = this.#may('get_endpoints', { value: '/metrics/snapshot' });
+    return isAllowed ? undefined : `${this.#name} may not read metrics: that takes level view and get_endpoints`;
+  }
+
+  maySee(workload: Workload): boolean {
+    if (this.seesAll) return true;
+    const { role } = workload;
+    return (
+      this.#may('view_frameworks', inRole(role, this.#defaultUser)) &&
+      this.#usersOf(workload).every((user) => this.#may('view_tasks', inRole(role, user)))
+    );
+  }
+
+  get mayChange(): boolean {
+    return this.#may('change_apps');
+  }
+
+  get mayUseAllRoles(): boolean {
+    return this.#approver.approvesAll(this.caller, 'register_frameworks');
+  }
+
+  mayUseRole(role: string): boolean {
+    return this.#may('register_frameworks', { value: role });
+  }
+
+  /** Starting tasks needs the role and every user. Persistent volumes also need a reservation. */
+  whyNotRun(workload: Workload): string | undefined {
+    const { container, pod, role } = workload;
+    if (!this.mayUseRole(role))
+      return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role)}`;
+    const whyNotAsUser = this.#whyNotAsUsers(workload);
+    if (whyNotAsUser !== undefined) return whyNotAsUser;
+    const hasRootPower =
+      container?.type === 'DOCKER' || (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
+    if (hasRootPower && !mayActAsRoot(this.caller))
+      return `${this.#name} may not run tasks as root, which containers of a Docker engine and linuxInfo take`;
+    if (persistentVolumesOf({ container }).length === 0) return undefined;
+    return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
+  }
+
+  /** Killing, replacing or deleting tasks needs what killing them at the master needs. An account that is bound to users manages only their apps. */
+  whyNotStop(workload: Workload): string | undefined {
+    const { role } = workload;
+    return (
+      this.#whyNot(['teardown_frameworks'], inRole(role, SERVICES_PRINCIPAL), `stop tasks in role ${role}`) ??
+      (this.caller.runAs === undefined ? undefined : this.#whyNotAsUsers(workload))
+    );
+  }
+
+  whyNotDestroyVolumes(role: string): string | undefined {
+    const object = { value: SERVICES_PRINCIPAL, roles: [role] };
+    return this.#whyNot(['destroy_volumes', 'unreserve_resources'], object, `destroy volumes in role ${role}`);
+  }
+
+  #whyNotAsUsers(workload: Workload): string | undefined {
+    const user = this.#usersOf(workload).find((one) => !this.#may('run_tasks', inRole(workload.role, one)));
+    if (user === undefined) return undefined;
+    const isOutOfBounds = this.caller.runAs?.includes(user) === false;
+    const rules = isRootUser(user) ? '--no-root-submissions, and run_tasks in --acls' : 'run_tasks in --acls';
+    return `${this.#name} may not run tasks as ${user}${isOutOfBounds ? '' : ` (see ${rules})`}`;
+  }
+
+  #whyNot(actions: readonly Action[], object: ActionObject, what: string): string | undefined {
+    const denied = actions.find((action) => !this.#may(action, object));
+    return denied === undefined
+      ? undefined
+      : `${this.#name} may not ${what}${this.#hint(denied, object.roles?.[0] ?? object.value ?? '')}`;
+  }
+
+  /** Points to --acls, unless the account's own roles explain the refusal. */
+  #hint(action: Action, role: string): string {
+    const isOutOfBounds = this.caller.roles?.some((bound) => isRoleOf(bound, role)) === false;
+    return isOutOfBounds ? '' : ` (see ${action} in --acls)`;
+  }
+
+  #usersOf({ pod, user }: Workload): readonly string[] {
+    const common = user || this.#defaultUser;
+    return pod?.containers.map((container) => container.user || common) ?? [common];
+  }
+
+  #may(action: Action, object?: ActionObject): boolean {
+    return this.#approver.approves(this.caller, action, object);
+  }
+
+  get #name(): string {
+    return this.caller.principal ?? 'An anonymous client';
+  }
+}
+
+function inRole(role: string, value: string): ActionObject {
+  return { value, owner: SERVICES_PRINCIPAL, roles: [role] };
+}

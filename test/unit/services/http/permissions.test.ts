@@ -1,0 +1,203 @@
+// The services port with the access control that a master gives it: shared rules, revocation and the audit log.
+import { describe, expect, it } from 'vitest';
+import { isRejection, reject } from '../../../../src/base/rejection.js';
+import { systemClock } from '../../../../src/base/system/clock.js';
+import { Auditor } from '../../../../src/http/audit/auditor.js';
+import { Unproven } from '../../../../src/http/authenticator.js';
+import type { Caller } from '../../../../src/security/caller.js';
+import { parseAcls } from '../../../../src/security/rules/acls.js';
+import { createApprover } from '../../../../src/security/rules/create-approver.js';
+import type { Deployment } from '../../../../src/services/core/model.js';
+import type { SeenReservation } from '../../../../src/services/core/view.js';
+import { startPort } from './fixture.js';
+
+const ANY = { type: 'ANY' };
+const NONE = { type: 'NONE' };
+const ACCOUNTS: Readonly<Record<string, Partial<Caller>>> = {
+  ops: { level: 'operate' },
+  ann: { level: 'operate', roles: ['a'] },
+  bob: { level: 'operate', roles: ['b'] },
+  spark: { level: 'framework' },
+};
+const VOLUME = { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }] };
+
+async function start({ acls: written = {}, forbidsRoot = false }: { acls?: object; forbidsRoot?: boolean } = {}) {
+  const acls = parseAcls(written);
+  if (isRejection(acls)) throw new Error(acls.message);
+  const accounts = new Map(Object.entries(ACCOUNTS));
+  const audit: unknown[] = [];
+  let notify = (): void => undefined;
+  const port = await startPort({
+    accessControl: {
+      approver: createApprover({ acls, forbidsRoot, hasAccounts: true }),
+      auditor: new Auditor({ clock: systemClock, member: () => 'm1', write: (line) => audit.push(JSON.parse(line)) }),
+      authenticate: ({ authorization: principal = '' }) =>
+        accounts.has(principal)
+          ? { proof: 'token', principal, ...accounts.get(principal) }
+          : new Unproven(reject('unauthenticated', 'unknown'), {}),
+      onAccountsChanged: (listener) => {
+        notify = listener;
+      },
+    },
+  });
+  const as = (authorization: string) => async (method: string, path: string, body?: unknown) =>
+    (await port.ask(method, path, body, { authorization })).status;
+  const open = (authorization: string, path: string) => fetch(`${port.url}${path}`, { headers: { authorization } });
+  return { port, services: port.services, accounts, audit, as, open, notify: () => notify() };
+}
+
+it('refuses an account of level framework everywhere', async () => {
+  const { as, services } = await start();
+  services.run({ id: '/web', cmd: 'true' });
+  for (const path of ['/v2/apps', '/v2/apps/web', '/v1/jobs', '/v2/events', '/mesoctl/v1/names', '/metrics'])
+    expect([path, await as('spark')('GET', path)]).toEqual([path, 403]);
+  expect(await as('spark')('DELETE', '/v2/apps/web')).toBe(403);
+  expect(await as('spark')('POST', '/v2/apps', { id: '/x', cmd: 'true' })).toBe(403);
+});
+
+describe.each(['/v2/events', '/mesoctl/v1/events', '/mesoctl/v1/names'])('the stream %s', (path) => {
+  it('is closed when its account is deleted or lowered', async () => {
+    const { accounts, notify, open } = await start();
+    accounts.set('other', { level: 'operate' });
+    const streams = [await open('ops', path), await open('other', path)];
+    expect(streams.map(({ status }) => status)).toEqual([200, 200]);
+    accounts.delete('ops');
+    accounts.set('other', { level: 'framework' });
+    notify();
+    for (const stream of streams) await expect(stream.text()).rejects.toThrow();
+  });
+});
+
+it('closes a stream whose token expires, although no account changes', async () => {
+  const { accounts, open } = await start();
+  const stream = await open('ops', '/v2/events');
+  accounts.delete('ops');
+  await expect(stream.text()).rejects.toThrow();
+});
+
+it('sends a bound reader only the events of its roles', async () => {
+  const { as, open, services } = await start();
+  const stream = await open('ann', '/v2/events');
+  await open('bob', '/v2/events');
+  await as('bob')('POST', '/v2/apps', { id: '/theirs', cmd: 'true', role: 'b' });
+  services.tell('status_update_event', { appId: '/theirs' });
+  await as('ann')('POST', '/v2/apps', { id: '/mine', cmd: 'true', role: 'a' });
+  let text = '';
+  for await (const chunk of stream.body ?? []) {
+    text += Buffer.from(chunk).toString();
+    if (text.includes('/mine')) break;
+  }
+  expect(text.match(/^event: .*/gm)).toEqual(['event: event_stream_attached', 'event: api_post_event']);
+});
+
+it('writes one audit line for each change and each refusal, without the body', async () => {
+  const { as, audit } = await start();
+  await as('ann')('POST', '/v2/apps', { id: '/web', cmd: 'true', role: 'a', env: { KEY: 'hunter2' } });
+  await as('ann')('GET', '/v2/apps');
+  await as('bob')('DELETE', '/v2/apps/web');
+  await as('ann')('DELETE', '/v2/apps/web?force=true');
+  await as('ann')('POST', '/v1/jobs', { id: 'report', run: { cmd: 'true', role: 'b' } });
+  await as('spark')('GET', '/v1/jobs');
+  await as('nobody')('GET', '/v1/jobs');
+  expect(audit).toMatchObject([
+    { principal: 'ann', action: 'POST /v2/apps', object: '/web', outcome: 'ok' },
+    { principal: 'bob', action: 'DELETE /v2/apps/web', status: 404 },
+    { principal: 'ann', action: 'DELETE /v2/apps/web?force=true', object: '/web', outcome: 'ok' },
+    { principal: 'ann', action: 'POST /v1/jobs', object: 'report', outcome: 'denied' },
+    { principal: 'spark', action: 'GET /v1/jobs', outcome: 'denied' },
+    { event: 'refused', status: 401 },
+  ]);
+  expect(JSON.stringify(audit)).not.toContain('hunter2');
+});
+
+describe('--acls', () => {
+  async function withVolume(acls: object) {
+    const started = await start({ acls });
+    const { services } = started;
+    services.run({ id: '/shop/db', cmd: 'true', role: 'a', container: VOLUME });
+    const { id: instanceId, place } = services.start('/shop/db');
+    services.reservations.push({
+      appId: '/shop/db',
+      instanceId,
+      role: 'a',
+      state: 'created',
+      place,
+    } as SeenReservation);
+    const original = { '/shop/db': null };
+    services.deployments.set('d', { id: 'd', affectedApps: ['/shop/db'], original } as unknown as Deployment);
+    return { ...started, task: `/v2/apps/shop/db/tasks/${instanceId}` };
+  }
+
+  it('without destroy_volumes refuse every request that would destroy a volume', async () => {
+    const { as, services, task } = await withVolume({ destroy_volumes: { principals: ANY, creator_principals: NONE } });
+    for (const path of [`${task}?wipe=true`, '/v2/apps/shop/db', '/v2/groups/shop', '/v2/deployments/d'])
+      expect([path, await as('ops')('DELETE', path)]).toEqual([path, 403]);
+    expect(await as('ops')('PUT', '/v2/groups/shop', { apps: [] })).toBe(403);
+    expect(services.asked).toEqual([]);
+    expect(await as('ops')('DELETE', task)).toBe(200);
+  });
+
+  it('without teardown_frameworks refuse kills, restarts and scaling', async () => {
+    const { as, task } = await withVolume({ teardown_frameworks: { principals: ANY, framework_principals: NONE } });
+    expect(await as('ops')('DELETE', task)).toBe(403);
+    expect(await as('ops')('POST', '/v2/apps/shop/db/restart')).toBe(403);
+    expect(await as('ops')('PUT', '/v2/apps/shop/db', { instances: 0 })).toBe(403);
+    expect(await as('ops')('GET', '/v2/apps/shop/db')).toBe(200);
+  });
+
+  it('apply to the role, the user and the volumes of each app', async () => {
+    const { as } = await start({
+      acls: {
+        register_frameworks: { principals: NONE, roles: { values: ['b'] } },
+        run_tasks: { principals: NONE, users: { values: ['www'] } },
+        create_volumes: { principals: ANY, roles: NONE },
+      },
+    });
+    const create = (more: object) => as('ops')('POST', '/v2/apps', { id: '/x', cmd: 'true', role: 'a', ...more });
+    for (const more of [{ role: 'b' }, { user: 'www' }, { container: VOLUME }]) expect(await create(more)).toBe(403);
+    expect(await create({})).toBe(201);
+  });
+});
+
+it('--no-root-submissions refuses apps and jobs that run as root, but lets old ones be fixed or deleted', async () => {
+  const { as, services } = await start({ forbidsRoot: true });
+  for (const user of ['root', '0']) {
+    expect(await as('ops')('POST', '/v2/apps', { id: '/x', cmd: 'id', user })).toBe(403);
+    expect(await as('ops')('PUT', '/mesoctl/v1/jobs/who', { run: { cmd: 'id', user } })).toBe(403);
+  }
+  for (const id of ['/one', '/two']) services.run({ id, cmd: 'id', user: 'root' });
+  expect(await as('ops')('PUT', '/v2/apps/one', { user: 'nobody' })).toBe(200);
+  expect(await as('ops')('DELETE', '/v2/apps/two')).toBe(200);
+});
+
+describe('a group', () => {
+  it('takes no apps, pods or groups from an account of another role', async () => {
+    const { as, port, services } = await start();
+    services.run({ id: '/shop/web', cmd: 'true', role: 'b' });
+    services.groups.set('/empty', { id: '/empty', dependencies: [], enforceRole: false, version: '', roles: ['b'] });
+    for (const id of ['/shop/x', '/shop/sub/x', '/empty/x'])
+      expect([id, await as('ann')('POST', '/v2/apps', { id, cmd: 'true', role: 'a' })]).toEqual([id, 403]);
+    const containers = [{ name: 'c', exec: { command: { shell: 'true' } }, resources: { cpus: 0.1, mem: 32 } }];
+    expect(await as('ann')('POST', '/v2/pods', { id: '/shop/pod', role: 'a', containers })).toBe(403);
+    for (const group of [{ id: '/shop' }, { id: '/shop/sub' }, { id: '/b', enforceRole: true }])
+      expect([group, await as('ann')('POST', '/v2/groups', group)]).toEqual([group, 403]);
+    expect(await as('ann')('DELETE', '/v2/groups/empty')).toBe(404);
+    expect((await port.ask('GET', '/v2/groups', undefined, { authorization: 'ann' })).json.groups).toEqual([]);
+    expect(await as('bob')('POST', '/v2/apps', { id: '/shop/x', cmd: 'true', role: 'b' })).toBe(201);
+  });
+
+  it('can be created by a bound account, and remembers its roles', async () => {
+    const { as, services } = await start();
+    const apps = [{ id: 'web', cmd: 'true', role: 'a' }];
+    expect(await as('ann')('POST', '/v2/groups', { id: '/mine', apps })).toBe(201);
+    expect(services.asked[0]?.change).toMatchObject({ groups: [{ id: '/mine', roles: ['a'] }] });
+  });
+});
+
+it("refuses a forced change that would cancel a deployment of another role's apps", async () => {
+  const { as, services } = await start();
+  services.run({ id: '/mine', cmd: 'true', role: 'a' });
+  services.run({ id: '/theirs', cmd: 'true', role: 'b' });
+  services.deployments.set('d', { id: 'd', affectedApps: ['/mine', '/theirs'], original: {} } as unknown as Deployment);
+  expect(await as('ann')('PUT', '/v2/apps/mine?force=true', { instances: 2 })).toBe(403);
+});
