@@ -4,6 +4,7 @@
  */
 import type { App } from '../../core/model.js';
 import type { AppChange, Change } from '../../core/protocol.js';
+import { withInstances } from '../../core/releases.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -133,7 +134,9 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
     return invalid('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
   const older = view.versionsOf(id).find((candidate) => candidate.version === version);
   if (older === undefined) return unknownApp(id, String(version));
-  return { id, spec: older.spec, basedOn };
+  // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
+  const spec = request.flag('keepInstances') ? withInstances(older.spec, app.spec.instances) : older.spec;
+  return { id, spec, basedOn };
 }
 
 /** Returns the complete, validated definition. */
