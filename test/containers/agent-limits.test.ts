@@ -12,7 +12,7 @@ const WHOLE = cpus().length;
 const stateOf = async (agent: Daemon): Promise<Json> => JSON.parse((await get(`${agent.url}/state`)).text);
 
 it.skipIf(WHOLE === 1)(
-  'an agent that restarts on one CPU keeps its id, its tasks and its registered resources',
+  'an agent that restarts on one CPU keeps its id, its tasks and its registered resources (needs two CPUs)',
   async () => {
     const cluster = await startCluster({ agents: 0 });
     onTestFinished(() => cluster.stop());

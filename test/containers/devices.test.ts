@@ -11,9 +11,8 @@ const findings = judgeIsolators(await readMachineFacts());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
 const canRun = lack === undefined;
-if (!canRun) console.log(`devices of tasks: skipped, ${lack}`);
 
-describe.skipIf(!canRun)('devices of tasks', () => {
+describe.skipIf(!canRun)('devices of tasks (needs cgroup device filters)', () => {
   const dir = canRun ? mkdtempSync('/var/tmp/mesoctl-devices-') : '';
   const [allowed, other] = [join(dir, 'fuse'), join(dir, 'loop')];
   let cluster: Cluster;

@@ -28,12 +28,11 @@ import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
-if (missing !== undefined) console.log(`disks: skipped, ${missing}`);
 
 const RELATIVE = path('roots/a');
 const PLACE = 'volumes/roles/eng db';
 
-describe.skipIf(missing !== undefined)('on real disks', { timeout: 120_000 }, () => {
+describe.skipIf(missing !== undefined)('on real disks (needs loop devices)', { timeout: 120_000 }, () => {
   let disks: RealDisks;
   let cluster: Cluster;
   let user: VolumeFramework;

@@ -8,9 +8,8 @@ import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
-if (missing !== undefined) console.log(`full disk of a master: skipped, ${missing}`);
 
-describe.skipIf(missing !== undefined)('a single master on a full disk', { timeout: 240_000 }, () => {
+describe.skipIf(missing !== undefined)('a master on a full disk (needs loop devices)', { timeout: 240_000 }, () => {
   let disks: RealDisks;
   let master: Daemon;
 

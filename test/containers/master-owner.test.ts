@@ -11,9 +11,8 @@ import { mesoctlPath, until } from '../harness/process.mjs';
 const UID = 54_322;
 const READY = 'master is ready';
 const canRun = spawnSync(process.execPath, [mesoctlPath, '--version'], { uid: UID, gid: UID }).status === 0;
-if (!canRun) console.log('a master of another user: skipped, other users cannot read this checkout');
 
-describe.skipIf(!canRun)('the work directory of another user', () => {
+describe.skipIf(!canRun)('the work directory of another user (needs a checkout that other users can read)', () => {
   let scratch: string;
   let workDir: string;
   let master: CliRun | undefined;

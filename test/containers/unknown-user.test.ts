@@ -26,9 +26,8 @@ function mesoctl(...args: readonly string[]) {
 }
 
 const canRun = mesoctl('--version').status === 0;
-if (!canRun) console.log('an unknown user: skipped, other users cannot read this checkout');
 
-describe.skipIf(!canRun)('a user without an entry in /etc/passwd', () => {
+describe.skipIf(!canRun)('a user without an entry in /etc/passwd (needs a checkout that other users can read)', () => {
   it('runs a task in a cluster of its own', () => {
     expect(mesoctl('dev', '--', 'id', '-u')).toMatchObject({ status: 0, stdout: `${UID}\n` });
   });

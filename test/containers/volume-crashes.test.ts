@@ -25,9 +25,8 @@ import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
-if (missing !== undefined) console.log(`volumes of a killed agent: skipped, ${missing}`);
 
-describe.skipIf(missing !== undefined)('an operation on a volume', { timeout: 120_000 }, () => {
+describe.skipIf(missing !== undefined)('an operation on a volume (needs loop devices)', { timeout: 120_000 }, () => {
   let disks: RealDisks;
   let cluster: Cluster;
   let user: VolumeFramework;

@@ -23,7 +23,7 @@ const offeredCpus = async (agent: Daemon): Promise<number> =>
   JSON.parse((await get(`${agent.url}/state`)).text).resources.cpus;
 
 it.skipIf(!canPin)(
-  'an agent on one of several CPUs offers that CPU and logs why, unless --resources is set',
+  'an agent on one of several CPUs offers that CPU and logs why, unless --resources is set (needs two CPUs and taskset)',
   async () => {
     const pinned = await startPinnedAgent();
     expect(await offeredCpus(pinned)).toBe(1);

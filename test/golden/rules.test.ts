@@ -130,7 +130,7 @@ function sentencesOf(page: string): readonly Sentence[] {
   return sentences;
 }
 
-describe.skipIf(specification === undefined)('the specification', () => {
+describe.skipIf(specification === undefined)('the specification (needs a copy of the protocol specification)', () => {
   // Skipped or not, this is read.
   const pages = specification === undefined ? [] : PAGES.map((page) => readFileSync(join(specification, page), 'utf8'));
   const sentences = pages.flatMap(sentencesOf);

@@ -15,13 +15,12 @@ const findings = judgeIsolators(await readMachineFacts());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
 const canRun = lack === undefined;
-if (!canRun) console.log(`tests of devices: skipped, ${lack}`);
 
 /** That of FUSE: whoever may use it hears of a driver at worst. */
 const NUMBERS = ['c', '10', '229'];
 const REFUSED = 'Operation not permitted';
 
-describe.skipIf(!canRun)('GPUs of containers', () => {
+describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () => {
   let agent: Agent;
   let dir: string;
   const isolation = [...ACCOUNTING, ...NAMESPACES, 'cgroups/devices', 'gpu/nvidia'];
@@ -114,7 +113,7 @@ describe.skipIf(!canRun)('GPUs of containers', () => {
   });
 });
 
-describe.skipIf(!canRun)('devices of containers', () => {
+describe.skipIf(!canRun)('devices of containers (needs cgroup device filters)', () => {
   let agent: Agent;
   let dir: string;
   let fuse: string;

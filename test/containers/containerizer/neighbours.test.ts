@@ -9,9 +9,8 @@ import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-conta
 import { Agent, isAlive, until } from './fixture.js';
 
 const mount = (await findCgroupHierarchy())?.mount;
-if (mount === undefined) console.log('agents side by side: skipped, the kernel has no cgroup v2 hierarchy mounted');
 
-describe.skipIf(mount === undefined)('agents side by side', () => {
+describe.skipIf(mount === undefined)('agents side by side (needs a cgroup v2 hierarchy)', () => {
   let cgroupsRoot: string;
   let records: string;
   let agents: Agent[];

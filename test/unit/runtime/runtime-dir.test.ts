@@ -30,7 +30,6 @@ function findObstacle(): string | undefined {
 }
 
 const obstacle = findObstacle();
-if (obstacle !== undefined) console.log(`runtime-dir: cases in memory skipped: ${obstacle}`);
 
 let workDir: string;
 let root: string;
@@ -96,7 +95,7 @@ describe('a new agent', () => {
   });
 });
 
-describe.skipIf(obstacle !== undefined)('in memory', () => {
+describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /dev/shm)', () => {
   const open = () => openRuntimeDir(workDir, { roots: ['/nowhere', root] });
 
   it('is not shared with a new agent on a copy of the work directory', () => {

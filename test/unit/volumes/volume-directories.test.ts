@@ -168,7 +168,7 @@ describe('directories of volumes', () => {
     expect(missing).toEqual([volume()]);
   });
 
-  test.skipIf(!isRoot)('are given to the user of the task, what is in them is not', async () => {
+  test.skipIf(!isRoot)('are given to the user of the task, but their content is not (needs root)', async () => {
     await create(volume());
     const path = directories.path(volume());
     writeFileSync(join(path, 'data'), 'x');
