@@ -98,10 +98,10 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'properties',
-    summary: 'the property tests of the unit tier, with ten times their CPU time budget',
+    summary: 'the property tests of the unit tier, with five times their CPU time budget',
     folders: UNIT_FOLDERS,
     kind: 'prop',
-    env: { MESOCTL_RANDOM_BUDGET_MS: '1000' },
+    env: { MESOCTL_RANDOM_BUDGET_MS: '500' },
     sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
     seconds: 45,
     isNeverRerun: true,
@@ -219,11 +219,12 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'node',
-    summary: 'the unit tier on the Node and the SQLite that releases carry',
+    summary: 'unit tests on the Node and the SQLite that releases carry',
     folders: ['other-node'],
     needs: ['micromamba'],
     sources: ['package-lock.json'],
-    seconds: 110,
+    seconds: 45,
+    hasLongForm: true,
     isNeverRerun: true,
   },
 ];

@@ -166,7 +166,7 @@ export class ClusterClient {
       }
     };
     const explain = () => `${lastError}\n${this.cluster.logs()}`;
-    return until<T>(what, poll, { deadlineMs: HANG_TIMEOUT_MS, pollMs: 100, explain });
+    return until<T>(what, poll, { deadlineMs: HANG_TIMEOUT_MS, pollMs: 300, explain });
   }
 
   /** Runs a command of the build at `binPath` against this cluster and returns its stdout. */

@@ -4,7 +4,7 @@ import type { Json } from '../harness/api.mjs';
 import type { ClusterClient, Endpoint } from './cluster-client.js';
 
 const PREFIX = 'written-';
-const PAUSE_MS = 200;
+const PAUSE_MS = 400;
 
 export class SteadyWriter {
   /** The longest time between two acknowledged writes. */
