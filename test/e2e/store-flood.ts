@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { until } from '../harness/process.mjs';
 
 const WRITES_PER_BATCH = 150;
-/** The rate limit counts this write as 256 KiB although it is small, so even a busy machine exceeds the limit. */
+/** The rate limit counts this write as 256 KiB although it is small. */
 const BODY = JSON.stringify({
   type: 'STORE_WRITE',
   store_write: {
@@ -12,6 +12,12 @@ const BODY = JSON.stringify({
     changes: Array.from({ length: 1_024 }, (_, at) => ({ key: `${at}`, delete: true })),
   },
 });
+
+/** Node options with which SIGUSR2 stops a master's monotonic clock, so that its rate limit is never refilled. */
+export const STOPPABLE_CLOCK = [
+  '--import',
+  'data:text/javascript,process.on("SIGUSR2", () => { const now = performance.now(); performance.now = () => now; })',
+];
 
 export class StoreFlood {
   /** The distinct responses so far, each as its status and its Retry-After header. */

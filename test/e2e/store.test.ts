@@ -5,11 +5,11 @@ import { SchedulerClient } from '../../src/client/scheduler-client.js';
 import { Store, type StoreEvent } from '../../src/client/store.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { StoreFlood } from './store-flood.js';
+import { STOPPABLE_CLOCK, StoreFlood } from './store-flood.js';
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startCluster({ agents: 0, master: { args: ['--store-limit', '3MB'] } });
+  cluster = await startCluster({ agents: 0, master: { args: ['--store-limit', '3MB'], nodeArgs: STOPPABLE_CLOCK } });
 });
 const stores: Store[] = [];
 afterAll(async () => {
@@ -197,6 +197,8 @@ test('plain calls in JSON', async () => {
 
 // test/cluster/store-flood.test.ts also registers agents during the flood.
 test('a client that writes too fast gets 429 with Retry-After', async () => {
+  // With a running clock, a busy machine cannot write faster than the limit.
+  process.kill(cluster.master.pid, 'SIGUSR2');
   const flood = new StoreFlood(cluster.master.address);
   await flood.until('a write is rejected', () => flood.responses.has('429 1'));
   expect([...flood.responses].sort()).toEqual(['200 null', '429 1']);
