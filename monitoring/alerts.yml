@@ -125,3 +125,57 @@ groups:
         annotations:
           summary: "Nobody has saved a snapshot of the registry for days: let `mesoctl master snapshot save` run once a day."
           description: Without one, the loss of most masters' disks loses the cluster.
+
+  # These rules need a scrape job for /metrics/prometheus on the services port of every master.
+  - name: mesoctl-services
+    rules:
+      - alert: MesoctlAppDown
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem="down"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The app {{ $labels.app }} has no ready instance: `mesoctl why app {{ $labels.app }}` gives the cause."
+
+      # An app in a crash loop alternates between these problems, so one rule covers them all.
+      - alert: MesoctlAppDegraded
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"down|failing|degraded|restarted"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The app {{ $labels.app }} lacks instances, or its tasks keep failing: `mesoctl why app {{ $labels.app }}` gives the cause."
+
+      - alert: MesoctlDeploymentIncomplete
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"deployment-failed|rolled-back|outdated|stalled|unplaced"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A deployment or replacement of {{ $labels.app }} failed or is stuck: `mesoctl why app {{ $labels.app }}` gives the next step."
+
+      - alert: MesoctlJobFailed
+        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem="run-failed"}) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last run of the job {{ $labels.job_id }} failed, timed out or was missed: `mesoctl why job {{ $labels.job_id }}` gives the cause."
+
+      - alert: MesoctlJobBlocked
+        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem=~"unplaced|run-skipped"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.job_id }} waits for an agent or for its previous run: see `mesoctl job show {{ $labels.job_id }}`."
+
+      - alert: MesoctlNoScheduler
+        expr: >
+          sum by (job) (marathon_leadership_gauge) == 0
+          or (count by (job) (last_over_time(marathon_leadership_gauge[1d])) unless count by (job) (marathon_leadership_gauge))
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No process schedules apps and jobs: the logs of the masters give the cause."
+          description: Tasks keep running, but none is replaced, no job starts, and the other alerts of this group cannot fire.

@@ -203,3 +203,47 @@ tests:
         eval_time: 70h
         exp_samples:
           - { labels: '{alertname="MesoctlSnapshotTooOld"}', value: 1 }
+
+  - name: apps and jobs
+    interval: 1m
+    input_series:
+      - series: 'mesoctl_master_is_leader{job="m", instance="a"}'
+        values: "1x120"
+      - series: 'marathon_leadership_gauge{job="s", instance="a"}'
+        values: "1x60 0x15 stale"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/db", role="*", problem="down"}'
+        values: "_x11 1x30 stale"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="outdated"}'
+        values: "_x21 1x20 stale"
+      - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="report", role="*", problem="run-failed"}'
+        values: "_x21 1x20 stale"
+      - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="big", role="*", problem="unplaced"}'
+        values: "_x21 1x20 stale"
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MesoctlAppDown"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="MesoctlAppDown"}', value: 1 }
+          - { labels: '{alertname="MesoctlAppDegraded"}', value: 1 }
+          - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
+          - { labels: '{alertname="MesoctlJobFailed"}', value: 1 }
+          - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: []
+      # First no process schedules, then none can be scraped.
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{alertname="MesoctlNoScheduler"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 100m
+        exp_samples:
+          - { labels: '{alertname="MesoctlNoScheduler"}', value: 1 }
