@@ -18,6 +18,8 @@ const TIMEOUT_MS = 5_000;
 /** A slow scheduler is asked less often, so that one viewer takes at most a twentieth of its time. */
 const PAUSE_FACTOR = 20;
 const MAX_INTERVAL_MS = 30_000;
+/** The empty list of a user who may not read apps. */
+const FORBIDDEN: ProblemList = { ...NO_PROBLEMS };
 
 /** Never rejects. If the request fails, the problems in `before` stay listed, after an entry that reports the failure. */
 export async function fetchServiceProblems(
@@ -38,7 +40,7 @@ export async function fetchServiceProblems(
     const report = await services?.problems(deadline);
     return report === undefined ? NO_PROBLEMS : serviceProblemList(report);
   } catch (error) {
-    if (error instanceof MesoError && error.code === 'NOT_ALLOWED') return NO_PROBLEMS;
+    if (error instanceof MesoError && error.code === 'NOT_ALLOWED') return FORBIDDEN;
     // The views already report a master that does not answer.
     if (!isReached || before.first[0]?.key === '') return before;
     const entry = unknownServicesProblem(failureText(error), clock.unixMs() / 1000);
@@ -48,7 +50,7 @@ export async function fetchServiceProblems(
   }
 }
 
-/** Calls `onChange` with the first list, and with each list that differs from the one before. Runs until `signal` aborts, and never rejects. */
+/** Calls `onChange` with the first list, and with each list that differs from the one before. Runs until `signal` aborts or the user is refused. Never rejects. */
 export async function followServiceProblems(
   source: ServiceProblemsSource,
   signal: AbortSignal,
@@ -61,6 +63,8 @@ export async function followServiceProblems(
     const problems = await fetchServiceProblems(source, signal, last);
     if (signal.aborted) return;
     if (!sameValue(last, problems)) onChange(problems);
+    // Each further request would add a refusal to the audit log.
+    if (problems === FORBIDDEN) return;
     last = problems;
     const pauseMs = Math.max(INTERVAL_MS, PAUSE_FACTOR * (clock.unixMs() - startMs));
     await clock.pause(Math.min(pauseMs, MAX_INTERVAL_MS), signal);
