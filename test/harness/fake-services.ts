@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { appFilter, compareApps } from '../../src/services/client/app-order.js';
-import type { AppReport, FirstApps, JobReport } from '../../src/services/http/reports.js';
+import type { AppReport, FirstApps, JobReport, ProblemsReport } from '../../src/services/http/reports.js';
 import { readApp } from '../../src/services/spec/read-app.js';
 import { readJob } from '../../src/services/spec/read-job.js';
 import { isSpecErrors } from '../../src/services/spec/spec-errors.js';
@@ -12,6 +12,7 @@ type Instance = NonNullable<AppReport['instances']>[number];
 export class FakeServices {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
+  problems: ProblemsReport = { total: 0, problems: [] };
   /** `PUT /v2/apps/shop/web?force=false {"instances":3}` */
   readonly changes: string[] = [];
   /** Of the next change. */
@@ -64,6 +65,7 @@ export class FakeServices {
   #find(path: string): object | undefined {
     if (path === '/v2/info') return { frameworkId: 'F-services' };
     if (path.startsWith('/mesoctl/v1/apps?')) return this.#first(new URLSearchParams(path.split('?')[1]));
+    if (path === '/mesoctl/v1/problems') return this.problems;
     if (path === '/mesoctl/v1/jobs') return { jobs: [...this.jobs.values()] };
     const [, kind, id = ''] = /^\/mesoctl\/v1\/(apps|jobs)\/?(.+)$/.exec(path) ?? [];
     return kind === 'apps' ? this.apps.get(`/${id}`) : this.jobs.get(id);

@@ -57,7 +57,7 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
     'POST /mesoctl/v1/rollouts/shop/web {"action":"pause"}',
     'PUT /v2/apps/shop/web?force=false {"instances":15}',
     'PUT /v2/apps/shop/web?force=true {"instances":15}',
-    `PUT /v2/apps/shop/web?force=false {"version":"${older}"}`,
+    `PUT /v2/apps/shop/web?force=false&keepInstances=true {"version":"${older}"}`,
   ]);
 }
 

@@ -168,3 +168,43 @@ describe('files that describe apps and jobs', () => {
     expect(faults('- {id: a, cmd: x, cpu: 1}\n- {id: b, cmd: x, mem: -1}\n')).toHaveLength(2);
   });
 });
+
+describe('large files and aliases', () => {
+  const lines = (count: number, line: (at: number) => string) =>
+    Array.from({ length: count }, (_, at) => line(at)).join('\n');
+
+  // In quadratic time this takes many minutes.
+  test('reads 30,000 variables that YAML takes for numbers', () => {
+    const [app] = readDefinitions(`id: a\ncmd: x\nenv:\n${lines(30_000, (at) => `  V${at}: 0${at}`)}`, 'web.yaml');
+    expect(app?.json.env).toMatchObject({ V0: '00', V29999: '029999' });
+  });
+
+  test('accepts one anchor that 101 apps merge, and reads its values as they are written', () => {
+    const apps = lines(101, (at) => `  - {<<: *base, id: a${at}}`);
+    const read = readDefinitions(`id: g\nx-base: &base {cmd: x, env: {V: 1.10}}\napps:\n${apps}`, 'web.yaml');
+    expect(read).toHaveLength(101);
+    expect(read[100]?.json).toMatchObject({ id: '/g/a100', env: { V: '1.10' } });
+  });
+
+  test.each([
+    ['nested lists', `x-0: &a0 [x]\n${lines(30, (at) => `x-${at + 1}: &a${at + 1} [*a${at}, *a${at}]`)}`],
+    ['nested merges', `x-0: &a0 {}\n${lines(30, (at) => `x-${at + 1}: &a${at + 1} {<<: [*a${at}, *a${at}]}`)}`],
+    ['one long text', `x-0: &a ${'x'.repeat(100_000)}\nargs:\n${lines(2_000, () => '  - *a')}`],
+  ])('refuses an expansion bomb of %s', (_, text) => {
+    expect(faults(text)).toEqual([expect.stringContaining('web.yaml: its aliases expand to too much data')]);
+  });
+
+  test('still refuses a key that is written twice', () => {
+    expect(faults('id: a\nenv: {A: x, A: y}')).toEqual(['web.yaml line 2, column 13: Map keys must be unique']);
+  });
+});
+
+test.each([
+  ['cmd: x', 'the key "id" is missing'],
+  ['id: a\ncontainers: [{name: a}]', 'the key "containers.0.resources" is missing'],
+  ['services:\n  web: {image: nginx}', 'this is a Docker Compose file'],
+  ['apiVersion: apps/v1\nkind: Deployment', 'this is a Kubernetes manifest'],
+  ['{"name": "tidy", "command": "true", "schedule": "R/2027-01-01T03:00:00Z/P1D"}', 'this is a Chronos job'],
+])('the error for %j names the missing key or the format', (text, message) => {
+  expect(faults(text)).toEqual([expect.stringContaining(message)]);
+});

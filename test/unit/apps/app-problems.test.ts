@@ -1,0 +1,121 @@
+/** What the commands say about an app that is not as it should be, and when they accept a deployment. */
+import { describe, expect, test } from 'vitest';
+import { appRecord } from '../../../src/cli/app/app-rows.js';
+import { describeChange } from '../../../src/cli/app/describe-change.js';
+import { RolloutVerdict, timeoutError } from '../../../src/cli/app/rollout-verdict.js';
+import { describeApp } from '../../../src/cli/app/show-app.js';
+import { explainState } from '../../../src/cli/app/why-app.js';
+import type { AppReport } from '../../../src/services/http/reports.js';
+import { appRow, instanceRows } from '../../../src/views/facts/app-rows.js';
+import { dueTimeText } from '../../../src/views/facts/job.js';
+import { schemaErrors } from '../../harness/schemas.js';
+import { reportOf, VERSION } from './fixtures.js';
+
+const AT = Date.parse(VERSION);
+const ID = 'web.instance-7f3a';
+const ROLLOUT = { appId: '/web', deploymentId: 'd1', from: 'old', to: VERSION, instancesBefore: 1, progressAt: AT };
+
+function instanceOf(incarnation: number, more: object = {}): NonNullable<AppReport['instances']>[number] {
+  const place = { agentId: 'S1', host: 'node-1', values: {}, ports: [31_000], launchedAt: AT + incarnation };
+  const names = { id: ID, appId: '/web', taskId: `${ID}._app.${incarnation}`, incarnation, version: VERSION };
+  return { ...names, phase: 'running', phaseSince: AT, place, health: [], isReady: true, ...more };
+}
+
+describe('the wait for a deployment', () => {
+  const verdictOf = (isNew: boolean) => new RolloutVerdict('/web', { deploymentId: 'd1', isNew, isReturning: false });
+  const exits = new Map([[ID, { count: 3, incarnation: 3, taskId: `${ID}._app.3`, message: 'exit 1' }]]);
+  const starts = { failed: 3, hasRun: true, message: 'exit 1', exits };
+
+  test('accepts a new task only when it sees the same task a second time', () => {
+    const verdict = verdictOf(true);
+    const confirmations = [1, 2, 2].map((incarnation) => {
+      const report = reportOf({}, { instances: [instanceOf(incarnation)] });
+      expect(verdict.judge({ report, starts: { failed: 0, hasRun: true, message: '' } })).toBe(report);
+      return verdict.isConfirmed(report);
+    });
+    expect(confirmations).toEqual([false, false, true]);
+  });
+
+  test('fails when an instance has exited three times, even if it is ready at that moment', () => {
+    const verdict = verdictOf(false);
+    const report = reportOf({}, { instances: [instanceOf(4)] });
+    expect(() => verdict.judge({ report, starts })).toThrow('web does not stay up: its task ended 3 times: exit 1.');
+    expect(verdict.failedTask?.taskId).toBe(`${ID}._app.3`);
+  });
+
+  test('keeps waiting if the old version crashes, or if the scheduler is going to roll back', () => {
+    const deploying = { ready: 0, deployments: ['d1'], rollout: { ...ROLLOUT, state: 'rolling' } } as const;
+    const old = reportOf({}, { ...deploying, instances: [instanceOf(4, { version: 'old' })] });
+    expect(verdictOf(false).judge({ report: old, starts })).toBeUndefined();
+    const guarded = reportOf({ rollout: { onFailure: 'rollback' } }, { ...deploying, instances: [instanceOf(4)] });
+    expect(verdictOf(false).judge({ report: guarded, starts })).toBeUndefined();
+  });
+
+  test('never suggests deleting an app that was not placed', () => {
+    const wait = { count: 1, since: AT, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
+    const error = timeoutError('db', reportOf({}, { ready: 0, wait }), 5_000);
+    expect([error.code, ...error.suggestions]).toEqual(['NO_FIT', 'mesoctl why app db', 'mesoctl app show db']);
+  });
+});
+
+test('an outdated app is shown with the command that finishes its deployment', () => {
+  const problem = {
+    kind: 'app',
+    id: '/web',
+    code: 'outdated',
+    severity: 'waiting',
+    summary: 'is outdated',
+    since: AT,
+  } as const;
+  const rollout = { ...ROLLOUT, state: 'cancelled' } as const;
+  const report = reportOf({}, { state: 'outdated', outdated: 1, problem, rollout });
+  const text = '1 instance still runs an earlier definition';
+  expect(describeApp(report, AT / 1000)).toMatch(new RegExp(`^web outdated, .*${text}`, 's'));
+  expect(explainState(report)).toMatchObject({
+    summary: expect.stringContaining(text),
+    commands: ['mesoctl app resume web', 'mesoctl app abort web'],
+  });
+  expect(appRow(report).note).toContain('Finish the deployment: mesoctl app resume web');
+  expect(describeChange(report, report.spec).isAny).toBe(true);
+  expect(schemaErrors('app-list', [appRecord(report)])).toEqual([]);
+});
+
+test.each([
+  ['ready again', 1, {}],
+  ['starting', 0, { phase: 'starting', isReady: false }],
+])('why app names the check that killed the last task while its replacement is %s', (_, ready, more) => {
+  const message = 'health check COMMAND failed: no database';
+  const lastFailure = {
+    appId: '/web',
+    taskId: 't',
+    host: 'node-1',
+    state: 'TASK_KILLED',
+    message,
+    version: VERSION,
+    at: AT,
+  } as const;
+  const report = reportOf({}, { ready, lastFailure, instances: [instanceOf(2, more)] });
+  expect(explainState(report).summary).toContain(`Last failure: ${message}.`);
+});
+
+test('the page of an app shows the port of an agent with the host of that agent', () => {
+  const task = { state: 'TASK_RUNNING', addresses: [{ ipAddress: '10.200.0.2', protocol: 'IPv4' }] };
+  const [row] = instanceRows(reportOf({}, { instances: [instanceOf(1, { task })] }), undefined);
+  expect(row?.address).toBe('node-1:31000');
+});
+
+test.each([
+  ['Europe/Berlin', '2027-01-01T01:00:00Z', '2027-01-01 02:00:00 +01:00'],
+  ['Europe/Berlin', '2027-07-01T00:00:00Z', '2027-07-01 02:00:00 +02:00'],
+  ['America/St_Johns', '2027-01-01T01:00:00Z', '2026-12-31 21:30:00 -03:30'],
+  ['UTC', '2027-01-01T01:00:00Z', '2027-01-01 01:00:00 +00:00'],
+])('a due time of a job is written in its time zone %s', (timezone, at, text) => {
+  const schedule = {
+    id: 'a',
+    cron: '',
+    startingDeadlineSeconds: 0,
+    concurrencyPolicy: 'ALLOW',
+    enabled: true,
+  } as const;
+  expect(dueTimeText(Date.parse(at), [{ ...schedule, timezone }])).toBe(text);
+});

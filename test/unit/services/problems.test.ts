@@ -1,0 +1,181 @@
+/** The state and the problem that are derived for an app or a job, and the metrics that are made from them. */
+import { describe, expect, test } from 'vitest';
+import type { App, Instance, Rollout, TaskFailure } from '../../../src/services/core/model.js';
+import { appStatusOf, jobProblemOf } from '../../../src/services/core/problems.js';
+import type { SeenReservation, ServicesView, Wait } from '../../../src/services/core/view.js';
+import { problemMetrics } from '../../../src/services/http/problem-metrics.js';
+import type { Job, Run } from '../../../src/services/jobs/protocol.js';
+import { specOf, VERSION } from '../apps/fixtures.js';
+
+const NOW = Date.parse(VERSION) + 2 * 3_600_000;
+const OLD = '2026-12-01T00:00:00.000Z';
+const PLACE = { agentId: 'S1', host: 'node-1', values: {}, ports: [], launchedAt: 0 };
+const WAITING = { phase: 'waiting', isReady: false } as const;
+const STARTING = { phase: 'starting', isReady: false } as const;
+
+interface Situation {
+  readonly wanted?: number;
+  readonly instances: readonly Partial<Instance>[];
+  readonly rollout?: Partial<Rollout>;
+  readonly wait?: Partial<Wait>;
+  readonly failedAgoMs?: number;
+  readonly obstacle?: SeenReservation['obstacle'];
+}
+
+function viewOf({ failedAgoMs, instances, obstacle, rollout, wait, wanted = instances.length }: Situation) {
+  const spec = specOf({ instances: wanted });
+  const app: App = { spec, version: VERSION, lastScalingAt: VERSION, lastConfigChangeAt: VERSION, isDeleting: false };
+  const ready = {
+    version: VERSION,
+    phase: 'running',
+    phaseSince: NOW - 5_000,
+    isReady: true,
+    health: [],
+    place: PLACE,
+  };
+  const failure: Partial<TaskFailure> = { message: 'exit 3', version: VERSION, at: NOW - (failedAgoMs ?? 0) };
+  const view = {
+    apps: new Map([[spec.id, app]]),
+    instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
+    rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
+    waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
+    lastFailureOf: () => (failedAgoMs === undefined ? undefined : failure),
+    reservationsOf: () => (obstacle === undefined ? [] : [{ instanceId: 'i0', place: PLACE, obstacle }]),
+  } as unknown as ServicesView;
+  return { app, view };
+}
+
+function statusOf(situation: Situation) {
+  const { app, view } = viewOf(situation);
+  return appStatusOf(view, app, NOW);
+}
+
+const DRAINED: Situation = { instances: [WAITING], wait: {}, obstacle: 'draining' };
+const UPDATE = { from: OLD, instancesBefore: 1 };
+
+describe('an app', () => {
+  test('is down at once when the agent of its persistent volume is drained', () => {
+    expect(statusOf(DRAINED).problem).toEqual({
+      kind: 'app',
+      id: '/web',
+      code: 'down',
+      severity: 'bad',
+      summary: 'is down: 0 of 1 instance ready',
+      cause: 'its volumes are on node-1, which is drained or deactivated',
+      since: NOW - 5_000,
+    });
+  });
+
+  test.each<[string, Situation, string, string | undefined]>([
+    ['all instances are ready', { instances: [{}], failedAgoMs: 61_000 }, 'running', undefined],
+    ['it is scaled to zero', { instances: [], failedAgoMs: 0 }, 'suspended', undefined],
+    ['it has just been created', { instances: [STARTING], rollout: { state: 'rolling' } }, 'deploying', undefined],
+    [
+      'its first task has failed',
+      { instances: [STARTING], rollout: { state: 'rolling' }, failedAgoMs: 0 },
+      'deploying',
+      'down',
+    ],
+    [
+      'it fits nowhere',
+      { instances: [WAITING], rollout: { state: 'rolling' }, wait: { since: 0 } },
+      'deploying',
+      'down',
+    ],
+    [
+      'an update has stopped its only instance',
+      { instances: [STARTING], rollout: { ...UPDATE, state: 'rolling' } },
+      'deploying',
+      'down',
+    ],
+    ['one agent is unreachable', { instances: [{}, { phase: 'unreachable' }] }, 'degraded', 'degraded'],
+    ['one instance keeps crashing', { instances: [{}, WAITING], wait: { delayLeftMs: 20_000 } }, 'failing', 'failing'],
+    ['it is up between two crashes', { instances: [{}], failedAgoMs: 2_000 }, 'running', 'restarted'],
+    [
+      'a cancelled deployment left an old instance',
+      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'cancelled' } },
+      'outdated',
+      'outdated',
+    ],
+    [
+      'its dependency failed to deploy',
+      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'blocked', reason: 'x' } },
+      'outdated',
+      'outdated',
+    ],
+    [
+      'it waits for its dependency',
+      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'blocked' } },
+      'deploying',
+      undefined,
+    ],
+    [
+      'its deployment is paused by a failure',
+      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'paused', reason: 'x' } },
+      'deploying',
+      'deployment-failed',
+    ],
+    [
+      'its deployment makes no progress',
+      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'rolling', progressAt: 0 } },
+      'deploying',
+      'stalled',
+    ],
+    [
+      'a replacement finds no agent',
+      { wanted: 1, instances: [{}, WAITING], wait: { since: 0 } },
+      'waiting',
+      'unplaced',
+    ],
+    [
+      'it was just rolled back',
+      { instances: [{}], rollout: { ...UPDATE, state: 'returned' } },
+      'running',
+      'rolled-back',
+    ],
+    [
+      'it was rolled back long ago',
+      { instances: [{}], rollout: { ...UPDATE, state: 'returned', progressAt: 0 } },
+      'running',
+      undefined,
+    ],
+  ])('has the right state and problem when %s', (_, situation, state, code) => {
+    const status = statusOf(situation);
+    expect([status.state, status.problem?.code]).toEqual([state, code]);
+  });
+});
+
+function jobOf(isScheduled: boolean): Job {
+  return { spec: { id: 'report', run: { role: 'b' }, schedules: [{ enabled: isScheduled }] } } as unknown as Job;
+}
+
+function runsOf(states: readonly Run['state'][], agoMs: number): Run[] {
+  return states.map((state) => ({ state, dueAt: NOW - agoMs, endedAt: NOW - agoMs }) as Run);
+}
+
+test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
+  [['succeeded', 'failed'], true, 0, undefined],
+  [['running', 'skipped', 'timed-out'], true, 86_400_000, 'run-failed'],
+  [['failed'], false, 60_000, 'run-failed'],
+  [['failed'], false, 86_400_000, undefined],
+  [['waiting'], false, 1_000, undefined],
+  [['waiting'], false, 60_000, 'unplaced'],
+  [['running', 'skipped'], true, 0, 'run-skipped'],
+])('a job with the runs %j (scheduled: %s, %i ms old) has the problem %s', (states, isScheduled, agoMs, code) => {
+  expect(jobProblemOf(jobOf(isScheduled), runsOf(states, agoMs), NOW)?.code).toBe(code);
+});
+
+test('the metrics name the apps and jobs in trouble, but only those that the caller may see', () => {
+  const jobs = { jobs: new Map([['report', jobOf(true)]]), runsOf: () => runsOf(['missed'], 0) };
+  const samplesFor = (maySee: (spec: { readonly role: string }) => boolean) =>
+    problemMetrics(viewOf(DRAINED).view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);
+  expect(samplesFor(() => true)).toEqual([
+    'mesoctl_services_problems{kind="app"} 1',
+    'mesoctl_services_problems{kind="job"} 1',
+    'mesoctl_services_app_problem{app="/web",role="*",problem="down"} 1',
+    'mesoctl_services_job_problem{job_id="report",role="b",problem="run-failed"} 1',
+    'mesoctl_services_app_instances_wanted{app="/web",role="*"} 1',
+    'mesoctl_services_app_instances_ready{app="/web",role="*"} 0',
+  ]);
+  expect(samplesFor(({ role }) => role === 'b')?.join()).not.toContain('/web');
+});

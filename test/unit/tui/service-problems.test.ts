@@ -1,0 +1,71 @@
+/** Apps and jobs in the problem list of `top` and of the web UI. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
+import { pause } from '../../../src/client/back-off.js';
+import type { ProblemsReport } from '../../../src/services/http/reports.js';
+import { fetchServiceProblems } from '../../../src/views/control/service-problems.js';
+import { serviceProblemList } from '../../../src/views/facts/problems.js';
+import { createClusterModel } from '../../../src/views/model/cluster-model.js';
+import { changeSentences, heardAll } from '../../../src/views/plain/change-sentences.js';
+import { createPart } from '../../../src/views/tabs/create-part.js';
+import type { TabWorld } from '../../../src/views/tabs/live-part.js';
+import { describeCluster } from '../../../src/views/web/pages/cluster-words.js';
+import { FakeServices } from '../../harness/fake-services.js';
+import { Driver } from './driver.js';
+import { mockupModel, NOW_MS } from './mockup-cluster.js';
+
+const REPORT: ProblemsReport = {
+  total: 2,
+  problems: [
+    { kind: 'app', id: '/db', code: 'down', severity: 'bad', summary: 'is down', cause: 'drained', since: NOW_MS },
+    { kind: 'app', id: '/api', code: 'outdated', severity: 'waiting', summary: 'is outdated', since: NOW_MS },
+  ],
+};
+const clock = { unixMs: () => NOW_MS, pause: (_: number, signal: AbortSignal) => pause(10, signal) };
+
+test('top lists an app that is down before the problems of the cluster, explains it and opens it', () => {
+  const model = mockupModel();
+  const before = model.problems(0).total;
+  const heard = heardAll(model);
+  model.setServiceProblems(serviceProblemList(REPORT));
+  const top = new Driver(model);
+  expect(top.text()).toContain(`${before + 2} problems: app /db is down`);
+  expect(top.press('w').text()).toMatch(/Cause: drained[\s\S]*Next: mesoctl why app db/);
+  top.press('escape enter enter');
+  expect(top.takeWishes()).toContainEqual({ kind: 'follow-services', topic: { kind: 'app', id: '/db' } });
+  expect(model.problems(100).first.find(({ key }) => key === '/api')?.details).toEqual([
+    'Next: mesoctl app resume api',
+  ]);
+  expect(changeSentences(model, heard, NOW_MS).lines[0]).toMatch(/ app \/db is down$/);
+});
+
+test('a scheduler that does not answer is one problem, and a refusal is none', async () => {
+  const fetchWith = (error: MesoError, before = serviceProblemList(REPORT)) => {
+    const reach = async () => ({ problems: () => Promise.reject(error) });
+    return fetchServiceProblems({ reach, clock }, new AbortController().signal, before);
+  };
+  const lost = new MesoError('NO_LEADER', 'connection refused');
+  const { first } = await fetchWith(lost, await fetchWith(lost));
+  expect(first.map(({ text }) => text)).toEqual([
+    'the state of apps and jobs is unknown',
+    'app /db is down',
+    'app /api is outdated',
+  ]);
+  expect((await fetchWith(new MesoError('NOT_ALLOWED', 'no'))).total).toBe(0);
+});
+
+test('the web overview does not say that all is well before the scheduler has answered', async () => {
+  const services = await FakeServices.start();
+  onTestFinished(() => services.close());
+  services.problems = REPORT;
+  const client = { callExtension: async () => ({ lease: { value: services.address } }) };
+  const world = { client, clock, model: createClusterModel(), access: undefined } as unknown as TabWorld;
+  const part = createPart(world, { part: 'problems', count: 1 });
+  onTestFinished(() => part.close());
+  expect(part.value()).toEqual({ total: 0, isComplete: false, rows: [] });
+  const totals = { agentCount: 1, agents: {}, tasks: {} };
+  expect(describeCluster({ name: 'prod', sight: '' }, totals, 0, false).title).toBe('Checking prod');
+  await vi.waitFor(() => expect(part.value()?.isComplete).toBe(true), { timeout: 60_000 });
+  expect(part.value()).toMatchObject({ total: 2, rows: [{ table: 'apps', key: '/db' }] });
+  expect(world.model.problems(0).total).toBe(0);
+});
