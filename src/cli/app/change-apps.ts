@@ -5,7 +5,8 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Deployed, RolloutStep } from '../../services/client/services-client.js';
 import { refuseLocked } from '../../services/client/services-error.js';
-import type { AppReport } from '../../services/http/reports.js';
+import { previousReleaseOf } from '../../services/core/releases.js';
+import type { AppHistory, AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
@@ -42,40 +43,50 @@ export function restartApp(name: string, flags: AppChangeFlags): Promise<number>
   return changeOne(name, flags, ({ id }, { services }, signal) => services.restartApp(id, flags.force, signal));
 }
 
-/** `version`: any beginning of one that only one has; undefined: the one before. */
+/** Restores a release and keeps the instance count. `version` is a unique prefix of one; the default is the last healthy release before this one. */
 export function rollBackApp(name: string, version: string | undefined, flags: AppChangeFlags): Promise<number> {
-  return changeOne(name, flags, (report, { console, services }, signal) => {
-    const target = versionFrom(report, version);
+  return changeOne(name, flags, async (report, { console, services }, signal) => {
+    const target =
+      version === undefined
+        ? previousVersionOf(report, await services.history(report.id, signal))
+        : versionFrom(report, version);
     console.say(`${nameOfApp(report.id)}: back to ${target}.`);
-    return services.changeApp(report.id, { version: target }, { force: flags.force, version: report.version }, signal);
+    const options = { force: flags.force, keepInstances: true, version: report.version };
+    return services.changeApp(report.id, { version: target }, options, signal);
   });
 }
 
 /** What becomes of the change that is under way. */
 export function steerChange(name: string, step: RolloutStep, flags: SteerFlags): Promise<number> {
   const send: Send = async ({ id, rollout }, { services }, signal) => {
-    await services.steerRollout(id, step, signal);
-    return { deploymentId: rollout?.deploymentId ?? '' };
+    // A change that was cancelled or has failed continues in a new deployment.
+    const { deploymentId } = await services.steerRollout(id, step, signal);
+    return { deploymentId: deploymentId ?? rollout?.deploymentId ?? '' };
   };
   return changeOne(name, flags, send, { isReturning: step === 'abort' });
 }
 
-function versionFrom({ id, version: now, versions }: AppReport, wanted: string | undefined): string {
-  const older = versions.map(({ version }) => version).filter((version) => version !== now);
+function previousVersionOf({ id }: AppReport, { versions }: AppHistory): string {
+  const previous = previousReleaseOf(versions);
+  if (previous !== undefined) return previous.version;
   const name = nameOfApp(id);
-  const [first, ...others] =
-    wanted === undefined ? older.slice(0, 1) : older.filter((version) => version.startsWith(wanted));
+  const message =
+    versions.length > 1
+      ? `${name} has no other release that was healthy. To restore a version anyway, name it.`
+      : `${name} has no older version`;
+  throw new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl app history ${name}`] });
+}
+
+function versionFrom({ id, version: now, versions }: AppReport, wanted: string): string {
+  const name = nameOfApp(id);
+  const [first, ...others] = versions.filter(({ version }) => version !== now && version.startsWith(wanted));
   if (first === undefined)
-    throw new MesoError(
-      'NOT_FOUND',
-      wanted === undefined ? `${name} has no older version` : `${name} has no version ${wanted}`,
-      {
-        suggestions: [sh`mesoctl app history ${name}`],
-      },
-    );
+    throw new MesoError('NOT_FOUND', `${name} has no version ${wanted}`, {
+      suggestions: [sh`mesoctl app history ${name}`],
+    });
   if (others.length > 0)
     throw new MesoError('AMBIGUOUS', `${others.length + 1} versions of ${name} begin with ${wanted}`);
-  return first;
+  return first.version;
 }
 
 /** Returns the exit status. */

@@ -2,7 +2,7 @@ import { SteerCommand } from '../../cli/app/steer-command.js';
 
 /** A change that was paused. */
 export default class AppResume extends SteerCommand {
-  static override summary = 'Go on with a change that is paused.';
+  static override summary = 'Continue a change that is paused, was cancelled or has failed.';
   static override examples = ['mesoctl app resume web'];
 
   protected readonly step = 'resume';

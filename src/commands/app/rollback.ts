@@ -4,7 +4,7 @@ import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/service
 
 /** An older version of an app. */
 export default class AppRollback extends BaseCommand {
-  static override summary = 'Bring back an older version of an app, by default the one before.';
+  static override summary = 'Restore the last healthy release of an app, and keep its instance count.';
   static override examples = ['mesoctl app rollback web', 'mesoctl app rollback web 2026-11-22T14:02'];
   static override helpExtras = {
     next: 'mesoctl app show APP',
