@@ -3,7 +3,7 @@
 import { AppBook } from './app-book.js';
 import type { EndedTask } from './ended-tasks.js';
 import { appIdOf } from './instance-id.js';
-import type { App, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
+import type { App, ArchiveEntry, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
 import { ProbedTasks } from './probed-tasks.js';
 import type { AgentFacts } from './protocol.js';
 import { obstacleAt, ReservationBook } from './reservation-book.js';
@@ -17,6 +17,7 @@ export class Books implements ServicesView {
   framework: { readonly id?: string | undefined; readonly isConnected: boolean } = { isConnected: false };
   readonly apps = new Map<string, App>();
   readonly groups = new Map<string, Group>();
+  readonly archive = new Map<string, ArchiveEntry>();
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
   readonly reservations = new ReservationBook();

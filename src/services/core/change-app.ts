@@ -1,6 +1,7 @@
 /** What a request means for one app: a new one, a new configuration, another number, or its end. */
 import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
+import { archiveApp } from './archive.js';
 import { isSame, needsNewTasks } from './configuration.js';
 import type { Context } from './context.js';
 import { putApp, storeApp } from './history.js';
@@ -30,7 +31,7 @@ export interface WantedApp {
 export function changeApp(context: Context, wanted: WantedApp): AppOutcome | undefined {
   const { appId, spec } = wanted;
   const before = context.books.book(appId);
-  if (spec === null) return before && deleteApp(context, before);
+  if (spec === null) return before && deleteApp(context, before, wanted.version);
   if (before === undefined) return createApp(context, wanted, spec);
   const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
   const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
@@ -38,7 +39,8 @@ export function changeApp(context: Context, wanted: WantedApp): AppOutcome | und
   return updateApp(context, before, wanted, spec);
 }
 
-function deleteApp(context: Context, book: AppBook): AppOutcome {
+function deleteApp(context: Context, book: AppBook, version: string): AppOutcome {
+  if (!book.app.isDeleting) archiveApp(context, [book.app, ...book.older], version);
   const app = { ...book.app, isDeleting: true };
   book.rollout = undefined;
   context.books.setApp(app);
@@ -49,7 +51,7 @@ function deleteApp(context: Context, book: AppBook): AppOutcome {
 
 function createApp(context: Context, { appId, version, by, deploymentId }: WantedApp, spec: AppSpec): AppOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
-  const book = putApp(context, { ...app, isUnproven: true });
+  const book = putApp(context, { ...app, createdAt: version, isUnproven: true });
   setRollout(context, book, {
     appId,
     deploymentId,
@@ -71,6 +73,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   const after: App = {
     spec,
     version,
+    createdAt: before.isDeleting ? version : before.createdAt,
     lastScalingAt: isScaled ? version : before.lastScalingAt,
     lastConfigChangeAt: configuration,
     isDeleting: false,

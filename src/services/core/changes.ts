@@ -5,6 +5,7 @@
 
 import { isRejection } from '../../base/rejection.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { archiveGroup, trimArchive } from './archive.js';
 import { type AppOutcome, changeApp } from './change-app.js';
 import { isSame } from './configuration.js';
 import type { Context } from './context.js';
@@ -109,6 +110,7 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
     original[appId] = before ?? null;
     outcomes.push(outcome);
   }
+  if (groups.size > 0 || change.apps.some(({ spec }) => spec === null)) trimArchive(context);
   // The client of a repeated request waits for the deployment in its answer, so that must not be an empty one.
   if (outcomes.length === 0 && running !== undefined)
     return { type: 'deployed', deploymentId: running.id, version: running.version };
@@ -139,14 +141,19 @@ function changedGroups({ books }: Context, change: AppsChange): ReadonlyMap<stri
   );
 }
 
-function putGroups({ books, outbox }: Context, groups: ReadonlyMap<string, Group | null>, version: string): void {
-  for (const [id, group] of groups) {
+function putGroups(context: Context, groups: ReadonlyMap<string, Group | null>, version: string): void {
+  const { books, outbox } = context;
+  for (const [id, wanted] of groups) {
+    const before = books.groups.get(id);
+    const group = wanted && { ...wanted, version, createdAt: before === undefined ? version : before.createdAt };
+    if (before !== undefined && isSame(group, { ...before, version })) continue;
+    if (before !== undefined) archiveGroup(context, before, version);
     if (group === null) {
       books.groups.delete(id);
       outbox.remove({ kind: 'group', id });
     } else {
-      books.groups.set(id, { ...group, version });
-      outbox.put({ kind: 'group', group: { ...group, version } });
+      books.groups.set(id, group);
+      outbox.put({ kind: 'group', group });
     }
   }
 }

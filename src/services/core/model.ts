@@ -12,6 +12,8 @@ export interface App {
   readonly spec: AppSpec;
   /** Of the newest accepted change. Later than the one before, also where the clock has gone back. */
   readonly version: string;
+  /** The version that created the app. Undefined if an earlier release created it. */
+  readonly createdAt?: string | undefined;
   readonly lastScalingAt: string;
   /** Names the configuration of tasks: those that were started with an older one are old. */
   readonly lastConfigChangeAt: string;
@@ -36,6 +38,18 @@ export interface Group {
   /** The roles of the account that created the group. Undefined if that account was not bound to roles. */
   readonly roles?: readonly string[] | undefined;
   readonly version: string;
+  /** The version that created this record. Undefined if an earlier release created it. */
+  readonly createdAt?: string | undefined;
+}
+
+/** A deleted app, the earlier settings of a group, or, with neither, a gap: something in the group `id` that existed up to `until` was evicted. */
+export interface ArchiveEntry {
+  readonly id: string;
+  /** The version that deleted or replaced it. */
+  readonly until: string;
+  /** The last versions of a deleted app, newest first. */
+  readonly versions: readonly App[];
+  readonly group?: Group | undefined;
 }
 
 export type Phase =

@@ -8,7 +8,17 @@ import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { EndedTask } from './ended-tasks.js';
-import type { App, ChangeNote, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
+import type {
+  App,
+  ArchiveEntry,
+  ChangeNote,
+  Deployment,
+  Group,
+  Instance,
+  Reservation,
+  Rollout,
+  TaskFailure,
+} from './model.js';
 
 /* ---------------------------------------------------------------- what is kept */
 
@@ -23,7 +33,13 @@ export type StoredRecord =
       readonly lastFailure?: TaskFailure | undefined;
     }
   /** Newest first, without the one of today; at most 50, and those that tasks still have. */
-  | { readonly kind: 'versions'; readonly appId: string; readonly versions: readonly App[] }
+  | {
+      readonly kind: 'versions';
+      readonly appId: string;
+      readonly versions: readonly App[];
+      /** Set in an entry of the archive, whose key is `appId`. */
+      readonly archived?: Omit<ArchiveEntry, 'versions'> | undefined;
+    }
   | { readonly kind: 'group'; readonly group: Group }
   /** Of an instance only what a takeover needs is stored: all but health, readiness and the task's facts. */
   | { readonly kind: 'instance'; readonly instance: Instance }

@@ -34,6 +34,7 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
         break;
       case 'group':
         books.groups.set(record.group.id, record.group);
+        context.sawVersion(record.group.version);
         break;
       case 'instance':
         loadInstance(context, record.instance);
@@ -83,10 +84,13 @@ function beginOrphans(context: Context): void {
 
 function loadVersions(
   context: Context,
-  { appId, versions }: Extract<StoredRecord, { readonly kind: 'versions' }>,
+  { appId, archived, versions }: Extract<StoredRecord, { readonly kind: 'versions' }>,
 ): void {
   const book = context.books.book(appId);
   if (book !== undefined) book.older = versions;
+  if (archived === undefined) return;
+  context.books.archive.set(appId, { ...archived, versions });
+  context.sawVersion(archived.until);
 }
 
 /** One with a task counts as running until somebody has said how it is; what was ready is, until a check fails. */

@@ -1,7 +1,7 @@
 /** What others may read of the core between its steps. Everything is a record of `model.ts`: kept, compared by `===`, never changed. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { EndedTask } from './ended-tasks.js';
-import type { App, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
+import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {
   /** False until the store is read: nothing below says anything. */
@@ -12,6 +12,8 @@ export interface ServicesView {
   /** By id. */
   readonly apps: ReadonlyMap<string, App>;
   readonly groups: ReadonlyMap<string, Group>;
+  /** Deleted apps and earlier settings of groups, by their keys in the store. */
+  readonly archive: ReadonlyMap<string, ArchiveEntry>;
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** By instance id, in the order in which they were made. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;

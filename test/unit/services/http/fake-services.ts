@@ -55,6 +55,7 @@ export class FakeServices implements Services {
       framework: { id: 'f-0001', isConnected: true },
       apps: this.apps,
       groups: this.groups,
+      archive: new Map(),
       deployments: this.deployments,
       instancesOf: (id) => this.instances.get(id) ?? new Map(),
       versionsOf: (id) => this.versions.get(id) ?? [],
