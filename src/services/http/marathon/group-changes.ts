@@ -1,6 +1,6 @@
 /** Changing a tree of groups and apps: one deployment, or nothing of it happens. */
-import { MAX_OLDER } from '../../core/history.js';
-import type { App, Group } from '../../core/model.js';
+import { isSame } from '../../core/configuration.js';
+import type { Group } from '../../core/model.js';
 import type { AppChange, Change } from '../../core/protocol.js';
 import { isKept } from '../../core/reservation-book.js';
 import type { ServicesView } from '../../core/view.js';
@@ -13,7 +13,8 @@ import { invalid, isRefusal, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
 import { change } from './change.js';
 import { dryRun } from './dry-run.js';
-import { appAt, appsWithin, isThere, unknownGroup, versionsOf } from './groups.js';
+import { groupAt, groupVersionsOf } from './group-history.js';
+import { appsWithin, isThere, unknownGroup } from './groups.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }>;
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
@@ -95,26 +96,33 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: s
   return update.kind === 'tree' ? update : treeAt(request, idIn(fields, base), update.version);
 }
 
-/** What was created since goes; what was deleted since is lost. */
+/** Deletes what was created since `version`, and restores what was changed or deleted. */
 function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusal {
-  if (!versionsOf(request, id).includes(version))
+  const { view } = request.services;
+  if (!groupVersionsOf(request, id).includes(version))
     return new Refusal(422, `Group ${id} is not known in version ${version}`);
-  const then = (app: App): AppSpec | null => appAt(request, app, version)?.spec ?? null;
-  const apps = new Map(appsWithin(request, id).map((app) => [app.spec.id, then(app)]));
-  for (const [appId, spec] of apps) {
-    const why = spec === null ? whyItStays(request.services.view, appId) : undefined;
-    if (why !== undefined) return new Refusal(409, why);
+  const past = groupAt(request, id, version);
+  if (past.incomplete !== undefined)
+    return new Refusal(
+      409,
+      `what ${past.incomplete} was then is not kept any more: choose a later version, or take each app back by itself`,
+    );
+  const apps = new Map<string, AppSpec | null>(appsWithin(request, id).map(({ spec }) => [spec.id, null]));
+  for (const { spec } of past.apps) apps.set(spec.id, spec);
+  for (const [appId, spec] of apps)
+    if (spec === null && view.reservationsOf(appId).some(isKept))
+      return new Refusal(
+        409,
+        `going back would delete ${appId} with the data in its persistent volumes: delete it first, or take each app back by itself`,
+      );
+  const groups = new Map<string, GroupNote | null>();
+  for (const groupId of view.groups.keys())
+    if (isWithin(groupId, id) && !past.groups.has(groupId)) groups.set(groupId, null);
+  for (const [groupId, group] of past.groups) {
+    const current = view.groups.get(groupId);
+    if (current === undefined || !isSame(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);
   }
-  return { kind: 'tree', apps, groups: new Map() };
-}
-
-/** Of an app that has no version so old: who goes back has not asked for its end. */
-function whyItStays(view: ServicesView, id: string): string | undefined {
-  if (view.reservationsOf(id).some(isKept))
-    return `going back would delete ${id} with the data in its persistent volumes: delete it first, or take each app back by itself`;
-  if (view.versionsOf(id).length > MAX_OLDER)
-    return `what ${id} was then is not kept any more: choose a later version, or take each app back by itself`;
-  return undefined;
+  return { kind: 'tree', apps, groups };
 }
 
 function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tree): AppsChange | Refusal {

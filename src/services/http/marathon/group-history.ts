@@ -1,0 +1,76 @@
+/** A group as it was at an earlier version, from the histories of its apps and from the archive. Only apps that the caller may see count. */
+import { isGap } from '../../core/archive.js';
+import { MAX_OLDER } from '../../core/history.js';
+import type { App, ArchiveEntry, Group } from '../../core/model.js';
+import { isWithin } from '../../spec/app-id.js';
+import type { ApiRequest } from '../api-request.js';
+import { appsAndPodsOf } from './app-list.js';
+
+export interface PastGroup {
+  readonly apps: readonly App[];
+  /** The settings of the group and of the groups below it. */
+  readonly groups: ReadonlyMap<string, Group>;
+  /** The id of an app or group whose state at that version is no longer stored. Undefined if the result is complete. */
+  readonly incomplete: string | undefined;
+}
+
+/** Every version at which something in the group changed, newest first. */
+export function groupVersionsOf(request: ApiRequest, id: string): readonly string[] {
+  const versions = [
+    ...historiesWithin(request, id).flatMap((history) => history.map(({ version }) => version)),
+    ...settingsWithin(request, id).map(({ version }) => version),
+    ...archivedWithin(request, id).flatMap(({ group, until, versions }) => [
+      until,
+      ...[...versions, group ?? []].flat().map(({ version }) => version),
+    ]),
+  ];
+  return [...new Set(versions)].sort().reverse();
+}
+
+/** The version of the last deletion or replacement in the group; an empty string if there was none. */
+export function lastArchivedAt(request: ApiRequest, id: string): string {
+  return archivedWithin(request, id).reduce((last, { until }) => (until > last ? until : last), '');
+}
+
+export function groupAt(request: ApiRequest, id: string, version: string): PastGroup {
+  const archived = archivedWithin(request, id).filter(({ until }) => version < until);
+  let incomplete = archived.find(isGap)?.id;
+  const apps: App[] = [];
+  const deleted = archived.map(({ versions }) => versions).filter(({ length }) => length > 0);
+  for (const history of [...historiesWithin(request, id), ...deleted]) {
+    const app = appAt(history, version);
+    if (app === 'unknown') incomplete ??= history[0]?.spec.id;
+    else if (app !== undefined) apps.push(app);
+  }
+  // Older settings overwrite newer ones, which leaves the first that lasted beyond `version`.
+  const newestFirst = archived.toSorted((a, b) => (a.until < b.until ? 1 : -1)).flatMap(({ group }) => group ?? []);
+  const lasting = new Map([...settingsWithin(request, id), ...newestFirst].map((group) => [group.id, group]));
+  return { apps, groups: new Map([...lasting].filter(([, { createdAt = '' }]) => createdAt <= version)), incomplete };
+}
+
+/** Returns undefined if the app was created later. */
+function appAt(history: readonly App[], version: string): App | 'unknown' | undefined {
+  const createdAt = history[0]?.createdAt;
+  if (createdAt !== undefined && version < createdAt) return undefined;
+  const index = history.findIndex((app) => app.version <= version);
+  if (index === -1) return createdAt === undefined && history.length <= MAX_OLDER ? undefined : 'unknown';
+  // Beyond the limit only the versions that tasks or a rollback need are kept, so the ones in between are missing.
+  return index > MAX_OLDER && history[index]?.version !== version ? 'unknown' : history[index];
+}
+
+function historiesWithin({ rights, services: { view } }: ApiRequest, id: string): readonly (readonly App[])[] {
+  return appsAndPodsOf(view)
+    .filter(({ spec }) => spec.id !== id && isWithin(spec.id, id) && rights.maySee(spec))
+    .map(({ spec }) => view.versionsOf(spec.id));
+}
+
+function settingsWithin({ services }: ApiRequest, id: string): readonly Group[] {
+  return [...services.view.groups.values()].filter((group) => isWithin(group.id, id));
+}
+
+function archivedWithin({ rights, services }: ApiRequest, id: string): readonly ArchiveEntry[] {
+  return [...services.view.archive.values()].filter((entry) => {
+    const [app] = entry.versions;
+    return isWithin(entry.id, id) && (app === undefined || (entry.id !== id && rights.maySee(app.spec)));
+  });
+}
