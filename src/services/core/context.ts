@@ -35,6 +35,8 @@ export interface ServicesCoreOptions {
   readonly jobs?: JobsPart | undefined;
   /** Units of work in one step at most: apps that are looked at, offers that are compared. */
   readonly stepBudget?: number | undefined;
+  /** The current size limit of the archive of deleted apps, in bytes of JSON. */
+  readonly archiveBytes?: (() => number) | undefined;
   /** How long a task may take to start without any status update. */
   readonly launchTimeoutMs?: number | undefined;
 }
