@@ -147,7 +147,8 @@ async function checks(site: ServicesSite): Promise<void> {
     return { rate, us: shares.map((share) => (share * 10_000) / rate) };
   };
   const ours = await each(() => usageOf(pid).cpuSeconds, own);
-  await site.send('PUT', '/v2/apps/web', { healthChecks: [] });
+  await site.send('PUT', '/v2/apps/web', { instances: 0 });
+  await site.deployed(0);
   await sleep(2_000);
   const get = () => request({ host: '127.0.0.1', port, agent: false }, (response) => response.resume()).end();
   const timer = setInterval(() => Array.from({ length: 10 }, get), 10);

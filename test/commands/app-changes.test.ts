@@ -99,7 +99,13 @@ test.concurrent('a canary rollout waits until it is promoted or aborted, and a f
   expect(failed.status).toBe(1);
   const { stdout } = await app('show', 'careful', '--json');
   expect(JSON.parse(stdout)).toMatchObject({ ready: 2, rollout: 'returned' });
-  expect(await step('delete')).toBe('0 careful is deleted, 2 instances ended.\n');
+  // The rollback skips the scaling, the failed release and the aborted one.
+  expect((await app('scale', 'careful', '1')).status).toBe(0);
+  expect(await step('rollback')).toMatch(/^0 /);
+  const [current] = JSON.parse((await app('history', 'careful', '--json')).stdout);
+  expect(current.definition).toMatchObject({ cmd: 'sleep 1000', instances: 1 });
+  expect(await step('promote')).toBe('0 careful: 1 of 1 ready (TIME)\n');
+  expect(await step('delete')).toBe('0 careful is deleted, 1 instance ended.\n');
 });
 
 // This test comes last because it schedules maintenance for the only agent.

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type {
   App,
+  ArchiveEntry,
   ChangeNote,
   Deployment,
   Group,
@@ -21,6 +22,7 @@ const BEGAN_MS = Date.parse('2026-01-02T10:00:00.000Z');
 export class FakeServices implements Services {
   readonly apps = new Map<string, App>();
   readonly groups = new Map<string, Group>();
+  readonly archive = new Map<string, ArchiveEntry>();
   readonly deployments = new Map<string, Deployment>();
   readonly instances = new Map<string, Map<string, Instance>>();
   readonly versions = new Map<string, App[]>();
@@ -55,7 +57,7 @@ export class FakeServices implements Services {
       framework: { id: 'f-0001', isConnected: true },
       apps: this.apps,
       groups: this.groups,
-      archive: new Map(),
+      archive: this.archive,
       deployments: this.deployments,
       instancesOf: (id) => this.instances.get(id) ?? new Map(),
       versionsOf: (id) => this.versions.get(id) ?? [],

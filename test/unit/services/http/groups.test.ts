@@ -71,6 +71,16 @@ it('does not take an app whose old versions are forgotten for one that was creat
   expect(port.services.asked).toEqual([]);
 });
 
+it('refuses to go back to a version from which a deleted app was evicted', async () => {
+  const port = await startPort();
+  const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
+  const other = port.services.run({ id: '/other/web', cmd: 'x' });
+  port.services.archive.set('gap', { id: '/shop', until: port.services.nextVersion(), versions: [] });
+  const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
+  expect([status, json.message]).toEqual([409, expect.stringContaining('what /shop was then is not kept')]);
+  expect((await port.ask('PUT', '/v2/groups/other', { version: other.version })).status).toBe(200);
+});
+
 it('says what a change would do, and does nothing', async () => {
   const port = await startPort();
   port.services.run({ id: '/shop/old', cmd: 'x' });

@@ -1,0 +1,36 @@
+/** Limits on deployments and on the archive of deleted apps, with the real core in virtual time. */
+import { expect, it } from 'vitest';
+import { isGap } from '../../../src/services/core/archive.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { appSpec } from '../../sim/services/specs.js';
+import { World } from '../../sim/services/world.js';
+
+function change(world: World, id: string, spec: AppSpec | null) {
+  const basedOn = world.core.view.apps.get(id)?.version ?? null;
+  const request = world.ask({ type: 'apps', apps: [{ id, spec, basedOn }], force: true });
+  world.advance(10);
+  return world.answers.get(request);
+}
+
+it('accepts a new app while more than 100 others fit nowhere', () => {
+  const world = new World();
+  for (let i = 0; i < 101; i++) change(world, `/waiting-${i}`, appSpec(`/waiting-${i}`));
+  expect(change(world, '/next', appSpec('/next'))).toMatchObject({ type: 'deployed' });
+  expect(world.core.view.deployments.size).toBe(102);
+});
+
+it('limits the archive of deleted apps, leaves one gap per remaining group, and keeps it across a takeover', () => {
+  const world = new World({ core: { archiveBytes: () => 2_000 } });
+  change(world, '/shop/web', appSpec('/shop/web'));
+  for (let i = 0; i < 10; i++)
+    for (const id of [`/shop/job-${i}`, `/preview-${i}/web`]) {
+      change(world, id, appSpec(id));
+      change(world, id, null);
+    }
+  const before = new Map(world.core.view.archive);
+  const entries = [...before.values()].map((entry) => `${isGap(entry) ? 'gap in' : 'app'} ${entry.id}`);
+  expect(entries.sort()).toEqual(['app /preview-9/web', 'app /shop/job-9', 'gap in /', 'gap in /shop']);
+  world.restart();
+  world.settle();
+  expect(world.core.view.archive).toEqual(before);
+});
