@@ -54,7 +54,7 @@ async function updateTree(request: ApiRequest, fields: Fields, base: string): Pr
   if (!request.flag('dryRun')) return change(request, plan);
   const { view } = request.services;
   const planned = plan(view);
-  return isRefusal(planned) ? planned : dryRun(planned.apps, view);
+  return isRefusal(planned) ? planned : (request.authorize(planned) ?? dryRun(planned.apps, view));
 }
 
 /** Whether its apps have to take its role; nothing else can be changed so. */
@@ -125,22 +125,17 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
   return { kind: 'tree', apps, groups };
 }
 
-function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tree): AppsChange | Refusal {
+function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tree): AppsChange {
   const changes: AppChange[] = [];
   for (const [id, spec] of apps) {
     const before = view.apps.get(id);
-    for (const one of [before?.spec, spec]) {
-      const refusal = one && request.refusalFor(one);
-      if (refusal) return refusal;
-    }
     changes.push({ id, spec, basedOn: before?.version ?? null });
   }
   const notes = Array.from(groups, ([id, note]): Omit<Group, 'version'> | { id: string; isGone: true } =>
-    note === null ? { id, isGone: true } : withoutVersion(note),
+    note === null
+      ? { id, isGone: true }
+      : { ...withoutVersion(note), roles: (view.groups.get(id) ?? request.rights.caller).roles },
   );
-  if (notes.length > 0 && !request.rights.seesAll)
-    return new Refusal(403, 'Groups are of all roles, and you may use some only');
-  if (changes.length === 0 && !request.rights.mayChange) return new Refusal(403, 'This takes level operate');
   return { type: 'apps', apps: changes, groups: notes, force: request.flag('force') };
 }
 
