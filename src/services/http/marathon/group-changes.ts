@@ -16,7 +16,10 @@ import { dryRun } from './dry-run.js';
 import { groupAt, groupVersionsOf } from './group-history.js';
 import { appsWithin, isThere, unknownGroup } from './groups.js';
 
-type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }>;
+type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
+  /** The groups as they were at the version that a rollback restores. They keep their roles. */
+  readonly restored?: ReadonlyMap<string, Group>;
+};
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 
 export async function createGroup(request: ApiRequest, base: string): Promise<Reply> {
@@ -122,10 +125,11 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
     const current = view.groups.get(groupId);
     if (current === undefined || !isSame(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);
   }
-  return { kind: 'tree', apps, groups };
+  return { kind: 'tree', apps, groups, restored: past.groups };
 }
 
-function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tree): AppsChange {
+function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChange {
+  const { apps, groups, restored = new Map<string, Group>() } = tree;
   const changes: AppChange[] = [];
   for (const [id, spec] of apps) {
     const before = view.apps.get(id);
@@ -134,7 +138,7 @@ function changeOf(request: ApiRequest, view: ServicesView, { apps, groups }: Tre
   const notes = Array.from(groups, ([id, note]): Omit<Group, 'version'> | { id: string; isGone: true } =>
     note === null
       ? { id, isGone: true }
-      : { ...withoutVersion(note), roles: (view.groups.get(id) ?? request.rights.caller).roles },
+      : { ...withoutVersion(note), roles: (view.groups.get(id) ?? restored.get(id) ?? request.rights.caller).roles },
   );
   return { type: 'apps', apps: changes, groups: notes, force: request.flag('force') };
 }

@@ -71,6 +71,8 @@ function settingsWithin({ services }: ApiRequest, id: string): readonly Group[] 
 function archivedWithin({ rights, services }: ApiRequest, id: string): readonly ArchiveEntry[] {
   return [...services.view.archive.values()].filter((entry) => {
     const [app] = entry.versions;
-    return isWithin(entry.id, id) && (app === undefined || (entry.id !== id && rights.maySee(app.spec)));
+    if (!isWithin(entry.id, id)) return false;
+    if (app !== undefined) return entry.id !== id && rights.maySee(app.spec);
+    return entry.group?.roles?.some((role) => rights.maySee({ role })) ?? true;
   });
 }

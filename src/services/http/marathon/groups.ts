@@ -1,7 +1,4 @@
-/**
- * Reading groups: the tree of apps by the beginnings of their ids. Its history is that of the apps in it: what was deleted is in none, as the
- * history of an app goes with it.
- */
+/** Reading groups: the tree of apps by the beginnings of their ids. Earlier versions come from `group-history.ts`. */
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
@@ -12,6 +9,7 @@ import { json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
 import { type AppTexts, textPart, writeVersion } from './app-texts.js';
 import { readEmbed } from './embed.js';
+import { groupAt, groupVersionsOf, lastArchivedAt } from './group-history.js';
 import { writePodVersion } from './pod-json.js';
 
 type Texts = readonly BodyPart[];
@@ -52,18 +50,21 @@ export async function showGroupApps(request: ApiRequest, texts: AppTexts, id: st
 }
 
 export function listGroupVersions(request: ApiRequest, id: string): Reply {
-  return isThere(request, id) ? json(versionsOf(request, id)) : unknownGroup(id);
+  return isThere(request, id) ? json(groupVersionsOf(request, id)) : unknownGroup(id);
 }
 
 export function showGroupVersion(request: ApiRequest, id: string, version: string): Reply {
   if (!isThere(request, id)) return unknownGroup(id);
-  if (!versionsOf(request, id).includes(version))
+  if (!groupVersionsOf(request, id).includes(version))
     return new Refusal(404, `Group '${id}' does not exist in version ${version}`);
-  const all = appsWithin(request, id)
-    .flatMap((app) => appAt(request, app, version) ?? [])
-    .filter(({ spec }) => request.rights.maySee(spec));
+  const past = groupAt(request, id, version);
+  if (past.incomplete !== undefined)
+    return new Refusal(404, `Version ${version} of group '${id}' is no longer stored in full`);
+  const all = past.apps.filter(({ spec }) => request.rights.maySee(spec));
   const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, writeVersion(app)]));
-  const group = writeGroup(id, apps, visibleGroups(request.services.view, request.rights), version, writePods(all));
+  const visible = visibleGroups(request.services.view, request.rights);
+  const groups = new Map([...past.groups].filter(([groupId]) => request.rights.seesAll || visible.has(groupId)));
+  const group = writeGroup(id, apps, groups, version, writePods(all));
   return group === undefined ? unknownGroup(id) : json(group);
 }
 
@@ -82,22 +83,9 @@ export function isThere(request: ApiRequest, id: string): boolean {
   return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));
 }
 
-/** Newest first. */
-export function versionsOf(request: ApiRequest, id: string): readonly string[] {
-  const { view } = request.services;
-  const versions = appsWithin(request, id).flatMap(({ spec }) =>
-    view.versionsOf(spec.id).map(({ version }) => version),
-  );
-  return [...new Set(versions)].sort().reverse();
-}
-
-/** As it was; undefined: it did not exist. */
-export function appAt({ services }: ApiRequest, { spec }: App, version: string): App | undefined {
-  return services.view.versionsOf(spec.id).find((older) => older.version <= version);
-}
-
-function versionOf({ services }: ApiRequest, apps: readonly App[], id: string): string {
-  let newest = new Date(0).toISOString();
+function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
+  const { services } = request;
+  let newest = lastArchivedAt(request, id) || new Date(0).toISOString();
   for (const { version } of apps) if (version > newest) newest = version;
   for (const group of services.view.groups.values())
     if (isWithin(group.id, id) && group.version > newest) newest = group.version;
