@@ -1,7 +1,7 @@
 /**
  * The names below `mesos`, as mesos-dns has them. A name is taken apart when it is asked for, and its records are made as they are taken. Pure.
  *
- * Invariant: a question costs its answer, `MOST_DRAWN` tasks or agents at most.
+ * Invariant: a question costs its answer, `MAX_DRAWN` tasks or agents at most.
  */
 import type { Random } from '../../base/random.js';
 import type { Endpoint } from '../../net/address.js';
@@ -31,7 +31,7 @@ export interface Masters {
 }
 
 /** About as many addresses as the longest message holds. */
-const MOST_DRAWN = 4_000;
+const MAX_DRAWN = 4_000;
 const PARENT: Finding = { kind: 'parent' };
 const UNTOLD: Finding = { kind: 'untold' };
 const PARENTS = /^(?:_tcp|_udp|(?:_tcp\.|_udp\.)?marathon(?:\.slave)?|slave)$/;
@@ -113,7 +113,7 @@ export class Zone {
 
   *#ofAgents(findingOf: (agent: Endpoint) => Finding): Generator<Finding, void> {
     if (!this.hasAgents) yield UNTOLD;
-    for (const id of this.#agentIds.draw(MOST_DRAWN, this.#random)) {
+    for (const id of this.#agentIds.draw(MAX_DRAWN, this.#random)) {
       const agent = this.#agents.get(id);
       yield agent === undefined ? UNTOLD : findingOf(agent);
     }
@@ -124,7 +124,7 @@ export class Zone {
     const [, portName, taskName, protocol] = SERVICE.exec(name) ?? [];
     // The name of an instance comes first, or an app with that name would receive the clients that an SRV record sends to the instance.
     const single = this.tasks.single(name);
-    const named = single.length > 0 ? single : this.tasks.named(taskName ?? name)?.draw(MOST_DRAWN, this.#random);
+    const named = single.length > 0 ? single : this.tasks.named(taskName ?? name)?.draw(MAX_DRAWN, this.#random);
     for (const task of named ?? []) {
       if (!this.#agents.has(task.agentId)) continue;
       if (protocol === undefined) yield* this.#addressesOf(task, isOfAgent);
