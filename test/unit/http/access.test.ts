@@ -61,6 +61,7 @@ test('every path of a master says who may come', () => {
     '/maintenance/schedule': 'readwrite: by object get_maintenance_schedules update_maintenance_schedules',
     '/maintenance/status': 'readonly: filtered',
     '/quota': 'readwrite: by object get_quotas update_quotas',
+    '/ready': 'open',
     '/redirect': 'open',
     '/registrar(1)/registry': 'readonly: all of view_frameworks view_roles get_quotas get_maintenance_schedules',
     '/reserve': 'readwrite: by object reserve_resources',

@@ -114,6 +114,7 @@ const DOCUMENTS_OF_MASTER = [
     '/leader',
     '/maintenance/schedule',
     '/maintenance/status',
+    '/ready',
   ],
   ...['/quota', '/redirect', '/registrar(1)/registry', '/roles', '/slaves', '/state-summary', '/tasks', '/weights'],
 ];

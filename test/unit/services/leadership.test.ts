@@ -1,5 +1,5 @@
 /** Who has the lease and cannot schedule tries again, ever more rarely. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { Lease } from '../../../src/client/store.js';
 import { Leadership } from '../../../src/services/shell/leadership.js';
@@ -23,4 +23,29 @@ it('terms that fail at once do not begin the back-off anew', async () => {
   }).run();
   expect(pauses[0]).toBeLessThanOrEqual(250);
   expect(pauses[3]).toBeGreaterThanOrEqual(1_000);
+});
+
+it('forgets who schedules when the masters have not confirmed it for five seconds', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const over = new AbortController();
+  const answers = [{ holder: 'm2', value: 'm2:8080' }];
+  const leadership = new Leadership({
+    store: {
+      lease: () => new Promise(() => undefined),
+      holderOf: async () => answers.shift() ?? Promise.reject(new MesoError('NO_LEADER', 'cut off')),
+    },
+    holder: 'm1',
+    address: { host: 'm1', port: 8080 },
+    delayMs: 0,
+    logger: silentLogger,
+    signal: over.signal,
+    lead: () => Promise.resolve(),
+  });
+  void leadership.run();
+  await vi.advanceTimersByTimeAsync(4_000);
+  expect(leadership.holder).toEqual({ host: 'm2', port: 8080 });
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(leadership.holder).toBeUndefined();
+  over.abort();
 });

@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
+import { FakeMaster } from '../../client/fake-master.js';
 import { ask, startPort, type TestPort } from './fixture.js';
 
 async function pair(): Promise<{ leader: TestPort; standby: TestPort }> {
@@ -96,4 +97,38 @@ it('waits for somebody to schedule', async () => {
   const holder = () => (++asked > 3 ? leader.address : undefined);
   const standby = await startPort({ services: () => undefined, holder });
   expect((await ask(`${standby.url}/v2/apps`, 'GET')).status).toBe(200);
+});
+
+it('is ready only while it schedules or knows who does', async () => {
+  const { leader, standby } = await pair();
+  const cutOff = await startPort({ services: () => undefined });
+  const answers = await Promise.all([leader, standby, cutOff].map((port) => port.ask('GET', '/ready')));
+  expect(answers.map(({ status }) => status)).toEqual([200, 200, 503]);
+});
+
+it('stops waiting for a silent scheduler once another is named: it repeats a read, and answers a change with 504', async () => {
+  const next = await startPort();
+  const silent = await FakeMaster.start(() => undefined);
+  onTestFinished(() => silent.close());
+  const holder = () => (silent.seen.length < 2 ? { host: '127.0.0.1', port: silent.port } : next.address);
+  const standby = await startPort({ services: () => undefined, holder });
+  const answers = await Promise.all([
+    standby.ask('GET', '/v2/apps'),
+    standby.ask('POST', '/v2/apps', { id: '/web', cmd: 'true' }),
+  ]);
+  expect(answers).toMatchObject([
+    { status: 200 },
+    { status: 504, json: { message: expect.stringContaining('may or may not take effect') } },
+  ]);
+  expect(next.services.asked).toEqual([]);
+});
+
+it('answers a change with 504 if the connection to the scheduler breaks', async () => {
+  const breaking = await FakeMaster.start((_, response) => void response.destroy());
+  onTestFinished(() => breaking.close());
+  const standby = await startPort({
+    services: () => undefined,
+    holder: () => ({ host: '127.0.0.1', port: breaking.port }),
+  });
+  expect([(await standby.ask('DELETE', '/v2/apps/web')).status, breaking.seen.length]).toEqual([504, 1]);
 });

@@ -1,0 +1,87 @@
+/** When the client of the scheduler repeats a request, and what it reports if it cannot find out the outcome. */
+import type { ServerResponse } from 'node:http';
+import { expect, onTestFinished, test } from 'vitest';
+import { MesoError } from '../../../../src/base/error.js';
+import { ServicesClient } from '../../../../src/services/client/services-client.js';
+import { FakeMaster } from '../../client/fake-master.js';
+
+type Answer = (response: ServerResponse) => void;
+
+const CURRENT = { 'Mesoctl-Idempotency': 'supported' };
+const EARLIER = {};
+const NEVER = new AbortController().signal;
+
+const say =
+  (status: number, message = '', headers = {}): Answer =>
+  (response) =>
+    void response.writeHead(status, headers).end(JSON.stringify({ message, id: 'run-1' }));
+const drop: Answer = (response) => void response.destroy();
+
+/** `release`: the headers with which it answers the client's probe. The last answer is repeated. */
+async function scheduler(release: Record<string, string>, ...answers: readonly Answer[]) {
+  const keys: unknown[] = [];
+  const server = await FakeMaster.start(({ headers, path }, response) => {
+    if (path === '/v2/leader') return say(200, '', release)(response);
+    keys.push(headers['idempotency-key']);
+    return (answers[keys.length - 1] ?? answers.at(-1))?.(response);
+  });
+  onTestFinished(() => server.close());
+  return { address: { host: '127.0.0.1', port: server.port }, keys };
+}
+
+test('repeats a change under one key until it is answered', async () => {
+  const { address, keys } = await scheduler(CURRENT, drop, say(504), say(503), say(201, '', CURRENT));
+  expect(await new ServicesClient({ address }).runJob('pay', {}, NEVER)).toMatchObject({ id: 'run-1' });
+  expect([keys.length, new Set(keys).size, typeof keys[0]]).toEqual([4, 1, 'string']);
+});
+
+test.each([
+  ['a lost connection', drop],
+  ['504', say(504)],
+  ['500', say(500)],
+  ['its 503', say(503, 'another process schedules services now: look at what became of the change, then try again')],
+  ['its 502', say(502, 'The connection to whoever schedules was lost: a change may have been made or not')],
+])('does not repeat a change at a release that ignores keys, and reports %s as unknown', async (_, answer) => {
+  const { address, keys } = await scheduler(EARLIER, answer);
+  const run = new ServicesClient({ address, waitsForTakeover: true }).runJob('pay', {}, NEVER);
+  await expect(run).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN', suggestions: ['mesoctl job list'] });
+  expect(keys.length).toBe(1);
+});
+
+test('does not repeat a change at a successor that ignores keys', async () => {
+  const [old, next] = [await scheduler(CURRENT, say(504)), await scheduler(EARLIER, say(201))];
+  const client = new ServicesClient({ address: old.address, lookAgain: async () => next.address });
+  await expect(client.runJob('pay', {}, NEVER)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  expect(next.keys).toEqual([]);
+});
+
+test.each([
+  ['OUTCOME_UNKNOWN', say(401)],
+  ['REFUSED', say(409, '', CURRENT)],
+])('reports a refusal after an unknown outcome only if the key was looked up: %s', async (code, refusal) => {
+  const { address } = await scheduler(CURRENT, say(504), refusal);
+  await expect(new ServicesClient({ address }).runJob('pay', {}, NEVER)).rejects.toMatchObject({ code });
+});
+
+test.each([
+  ['while the answer is awaited', []],
+  ['during the retries', [say(504), say(503)]],
+])('reports a deadline that passes %s as an unknown outcome', async (_, before) => {
+  const late = new AbortController();
+  const { address } = await scheduler(CURRENT, ...before, () => late.abort(new MesoError('TIMEOUT', 'too late')));
+  const run = new ServicesClient({ address }).runJob('pay', {}, late.signal);
+  await expect(run).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+});
+
+test.each([
+  ['answers 503', say(503)],
+  ['stays silent', () => undefined],
+])('reads from the successor of a scheduler that %s', async (_, answer) => {
+  const [old, next] = [await scheduler(CURRENT, answer), await scheduler(CURRENT, say(200))];
+  const client = new ServicesClient({
+    address: old.address,
+    lookAgain: async () => next.address,
+    waitsForTakeover: true,
+  });
+  expect(await client.job('pay', NEVER)).toMatchObject({ id: 'run-1' });
+});

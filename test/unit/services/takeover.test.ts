@@ -1,0 +1,185 @@
+/** What clients are told when the scheduler is cut off or its store is full. The port, the term and the core are real; the store is in memory. */
+import { randomBytes } from 'node:crypto';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import { systemClock } from '../../../src/base/system/clock.js';
+import { ServicesClient } from '../../../src/services/client/services-client.js';
+import { createParts } from '../../../src/services/parts.js';
+import { runTerm } from '../../../src/services/shell/scheduling-term.js';
+import type { Services } from '../../../src/services/shell/services.js';
+import { FakeMaster } from '../client/fake-master.js';
+import { silentLogger, until } from '../http/fixture.js';
+import { startPort } from './http/fixture.js';
+import { MemoryStore, newLease } from './memory-store.js';
+
+const JOB = { id: 'pay', run: { cmd: 'true', cpus: 0.1, mem: 32 } };
+const APP = { id: '/web', cmd: 'true', instances: 0 };
+const RUNS = '/mesoctl/v1/jobs/pay/runs';
+const KEY = { 'Idempotency-Key': 'k1' };
+
+/** Its masters list no roles and accept no framework, so nothing is ever launched. */
+async function startScheduler(store: MemoryStore) {
+  const master = await FakeMaster.start(({ path }, response) => {
+    response.writeHead(path === '/api/v1' ? 200 : 503).end();
+  });
+  const masters = [{ host: '127.0.0.1', port: master.port }];
+  const common = { access: undefined, hostname: '127.0.0.1', logger: silentLogger, masters, user: 'nobody' };
+  const { createCore } = createParts({ ...common, ip: '127.0.0.1', ownNames: [] });
+  const lease = newLease();
+  let current: Services | undefined;
+  const options = { ...common, store, createCore, cluster: { masters }, clock: systemClock, url: 'http://here' };
+  const term = runTerm({ ...options, signal: new AbortController().signal }, lease, (services) => {
+    current = services;
+  }).catch(() => undefined);
+  const loseLease = () => lease.release().then(() => term);
+  onTestFinished(() => loseLease().then(() => master.close()));
+  await until('the term has begun', () => current !== undefined);
+  const services = present(current, 'the term has begun');
+  let reads = 0;
+  const whenDurable = services.whenDurable.bind(services);
+  services.whenDurable = () => {
+    reads += 1;
+    return whenDurable();
+  };
+  // It keeps answering after its term, as the requests that are already in its handlers do.
+  const port = await startPort({ services: () => services });
+  return { ...port, loseLease, services, heldReplies: () => reads };
+}
+
+/** Sends a request whose write is never answered, and lets another process take over. */
+async function takeOverDuring<T>(
+  store: MemoryStore,
+  old: Awaited<ReturnType<typeof startScheduler>>,
+  request: () => Promise<T>,
+) {
+  await old.services.whenDurable();
+  store.writesLeft = 0;
+  const answer = request();
+  await until('the write hangs', () => store.unanswered > 0);
+  await old.loseLease();
+  store.heal();
+  return { answer, next: await startScheduler(store) };
+}
+
+describe('a change whose write is not confirmed', () => {
+  test.each([
+    ['POST', RUNS, {}, 201],
+    ['POST', '/v1/jobs/pay/runs', {}, 201],
+    ['POST', '/v1/jobs', { ...JOB, id: 'other' }, 201],
+    ['DELETE', '/v1/jobs/pay', undefined, 200],
+    ['POST', '/v2/apps', { ...APP, id: '/other' }, 201],
+    ['PUT', '/v2/apps/other', { ...APP, id: '/other' }, 201],
+    ['DELETE', '/v2/apps/web', undefined, 200],
+    ['POST', '/v2/groups', { id: '/shop', apps: [{ ...APP, id: 'db' }] }, 201],
+  ])('gets 504, and the successor replays its reply: %s %s', async (method, path, body, status) => {
+    const store = new MemoryStore();
+    store.appliesUnanswered = true;
+    const old = await startScheduler(store);
+    await old.ask('POST', '/v1/jobs', JOB);
+    await old.ask('POST', '/v2/apps', APP);
+    const { answer, next } = await takeOverDuring(store, old, () => old.ask(method, path, body, KEY));
+    expect((await answer).status).toBe(504);
+    const again = await next.ask(method, path, body, KEY);
+    expect([again.status, again.headers.get('mesoctl-idempotency')]).toEqual([status, 'replayed']);
+    expect(again.json).toBeTypeOf('object');
+    expect(next.services.jobs.runsOf('pay').length).toBe(path.endsWith('/runs') ? 1 : 0);
+  });
+
+  test.each([true, false])(
+    'is retried by the client and runs the job once (first write stored: %s)',
+    async (stored) => {
+      const store = new MemoryStore();
+      store.appliesUnanswered = stored;
+      const old = await startScheduler(store);
+      await old.ask('POST', '/v1/jobs', JOB);
+      let { address } = old;
+      const client = new ServicesClient({ address, lookAgain: async () => address });
+      const { signal } = new AbortController();
+      const { answer, next } = await takeOverDuring(store, old, () => client.runJob('pay', {}, signal));
+      address = next.address;
+      const { id } = await answer;
+      expect(next.services.jobs.runsOf('pay').map((run) => run.id)).toEqual([id]);
+    },
+  );
+
+  test('is not visible in any answer', async () => {
+    const store = new MemoryStore();
+    const old = await startScheduler(store);
+    await old.ask('POST', '/v2/apps', APP);
+    await old.services.whenDurable();
+    store.writesLeft = 0;
+    const changes = [old.ask('DELETE', '/v2/apps/web'), old.ask('POST', '/v2/apps', { ...APP, id: '/new' })];
+    await until('both are decided', () => old.services.view.apps.has('/new') && !old.services.view.apps.has('/web'));
+    const held = old.heldReplies();
+    const others = [
+      old.ask('DELETE', '/v2/apps/web'),
+      old.ask('POST', '/v2/apps', { ...APP, id: '/new' }),
+      old.ask('GET', '/v2/apps/web'),
+      old.ask('GET', '/mesoctl/v1/apps/new'),
+    ];
+    await until('the replies are held', () => old.heldReplies() >= held + others.length);
+    await old.loseLease();
+    const statuses = (await Promise.all([...changes, ...others])).map(({ status }) => status);
+    expect(statuses).toEqual([504, 504, 503, 503, 503, 503]);
+  });
+});
+
+describe('an idempotency key', () => {
+  test('applies concurrent repetitions once, and belongs to one request', async () => {
+    const { ask, services } = await startScheduler(new MemoryStore());
+    await ask('POST', '/v1/jobs', JOB);
+    const answers = await Promise.all([1, 2, 3].map(() => ask('POST', RUNS, {}, KEY)));
+    expect(new Set(answers.map(({ status, text }) => `${status} ${text}`)).size).toBe(1);
+    expect((await ask('POST', RUNS, { args: ['false'] }, KEY)).status).toBe(422);
+    expect((await ask('POST', RUNS, {}, { 'Idempotency-Key': 'x'.repeat(256) })).status).toBe(400);
+    expect(services.jobs.runsOf('pay').length).toBe(1);
+  });
+
+  test('is not used up by a refusal', async () => {
+    const { ask } = await startScheduler(new MemoryStore());
+    expect((await ask('POST', RUNS, {}, KEY)).status).toBe(404);
+    await ask('POST', '/v1/jobs', JOB);
+    expect((await ask('POST', RUNS, {}, KEY)).status).toBe(201);
+  });
+
+  test("does not return another principal's reply", async () => {
+    const { ask, master, services } = await startScheduler(new MemoryStore());
+    await ask('POST', '/v1/jobs', JOB);
+    for (const principal of ['ann', 'bob']) {
+      master.callers.set(`Bearer ${principal}`, { principal, level: 'OPERATE', security: 'required' });
+      await ask('POST', RUNS, {}, { ...KEY, authorization: `Bearer ${principal}` });
+    }
+    expect(services.jobs.runsOf('pay').length).toBe(2);
+  });
+});
+
+describe('a store of 1 MiB', () => {
+  const FULL = { status: 409, json: { message: expect.stringMatching(/^The store is full, .*--store-limit/) } };
+  const large = (id: string, bytes = 60_000) => ({ ...APP, id, env: { DATA: randomBytes(bytes).toString('base64') } });
+
+  test('refuses a group that does not fit, and creates none of its apps', async () => {
+    const store = new MemoryStore(2 ** 20);
+    const { ask, services } = await startScheduler(store);
+    const apps = Array.from({ length: 30 }, (_, at) => large(`a${at}`));
+    expect(await ask('PUT', '/v2/groups/shop', { id: '/shop', apps })).toMatchObject(FULL);
+    expect([services.view.apps.size, store.bytes < 1_000]).toEqual([0, true]);
+  });
+
+  test('refuses growth when it is full, and still accepts what changes nothing, shrinks or deletes', async () => {
+    const store = new MemoryStore(2 ** 20);
+    const { ask } = await startScheduler(store);
+    const first = { ...large('/first'), instances: 2 };
+    await ask('POST', '/v2/apps', first);
+    let count = 0;
+    while (count < 20 && (await ask('POST', '/v2/apps', large(`/a${count}`))).status === 201) count += 1;
+    expect(store.bytes).toBeLessThan(0.85 * 2 ** 20);
+    const job = { ...JOB, run: { ...JOB.run, env: large('').env } };
+    expect(await ask('POST', '/v2/apps', large('/last'))).toMatchObject(FULL);
+    expect(await ask('PUT', '/v2/apps/a0', large('/a0'))).toMatchObject(FULL);
+    expect(await ask('POST', '/v1/jobs', job)).toMatchObject(FULL);
+    expect((await ask('PUT', '/v2/apps/first?force=true&partialUpdate=false', first)).status).toBe(200);
+    expect((await ask('PUT', '/v2/apps/first?force=true', { instances: 1 })).status).toBe(200);
+    for (const id of ['first', 'a0', 'a1']) expect((await ask('DELETE', `/v2/apps/${id}`)).status).toBe(200);
+    expect((await ask('POST', '/v2/apps', large('/last'))).status).toBe(201);
+  });
+});

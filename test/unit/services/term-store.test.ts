@@ -1,0 +1,124 @@
+/** Steps that need several writes, receipts, and the space of the store. */
+import { randomBytes } from 'node:crypto';
+import { describe, expect, test } from 'vitest';
+import { systemClock } from '../../../src/base/system/clock.js';
+import { TermStore } from '../../../src/services/shell/term-store.js';
+import { KeptRecords } from '../../../src/services/store/kept-records.js';
+import { Receipts } from '../../../src/services/store/receipts.js';
+import { StoreSpace } from '../../../src/services/store/store-space.js';
+import type { KeyChanges } from '../../../src/services/store/value-parts.js';
+import { until } from '../http/fixture.js';
+import { MemoryStore, newLease } from './memory-store.js';
+
+function open(store: MemoryStore) {
+  const onFailure = (error: unknown) => expect.unreachable(String(error));
+  return TermStore.open({ store, lease: newLease(), clock: systemClock, signal: newLease().lost, onFailure });
+}
+
+/** Resolves to false if the store stops answering first. */
+async function finishes(store: MemoryStore, work: Promise<unknown>): Promise<boolean> {
+  let isDone = false;
+  void work.then(() => {
+    isDone = true;
+  });
+  await until('the work ends or hangs', () => isDone || store.unanswered > 0);
+  return isDone;
+}
+
+async function write(store: MemoryStore, changes: KeyChanges): Promise<boolean> {
+  const { writer } = (await open(store)).termStore;
+  writer.write(changes, () => undefined);
+  return finishes(store, writer.whenDurable());
+}
+
+/** Groups as the core would store them, some of them so large that they are kept in parts. */
+function groups(prefix: string, sizes: readonly number[]) {
+  return sizes.map((size, at) => {
+    const dependencies = [randomBytes(size).toString('base64')];
+    const group = { id: `/${prefix}${at}`, dependencies, enforceRole: false, version: 'v' };
+    return { type: 'persist', kind: 'put', record: { kind: 'group', group } } as const;
+  });
+}
+
+/** Reads the store as an earlier release does, which knows nothing of staging. */
+function decodeAsBefore(store: MemoryStore) {
+  const work = new KeptRecords().decode([...store.entries.values()].filter(({ key }) => key !== 'turn'));
+  for (;;) {
+    const { done, value } = work.next();
+    if (done === true) return value;
+  }
+}
+
+describe('a step that needs several writes', () => {
+  const records = new KeptRecords();
+  const old = groups('old', [300_000, ...Array<number>(500).fill(1)]);
+  const before = records.encode(old);
+  const step = records.encode([
+    ...groups('new', [200_000, 300_000, 200_000, 1]),
+    ...old.map(
+      ({ record }) => ({ type: 'persist', kind: 'remove', name: { kind: 'group', id: record.group.id } }) as const,
+    ),
+  ]);
+  const keysOf = (changes: KeyChanges) => [...changes].flatMap(([key, value]) => (value ? key : [])).sort();
+
+  test.each([0, 1])('is all or nothing wherever it stops, also if a successor stops after %i writes', async (more) => {
+    const outcomes: string[] = [];
+    for (let writes = 0, isDone = false; !isDone; writes++) {
+      const store = new MemoryStore();
+      await write(store, before);
+      store.writesLeft = writes;
+      isDone = await write(store, step);
+      store.heal();
+      store.writesLeft = more;
+      await finishes(store, open(store));
+      expect(decodeAsBefore(store).records.every(({ kind }) => kind === 'group')).toBe(true);
+      store.heal();
+      const { entries } = await open(store);
+      const isApplied = store.entries.has('group/new0');
+      const expected = isApplied ? step : before;
+      expect(entries.map(({ key }) => key)).toEqual(keysOf(expected));
+      expect(entries.every(({ key, value }) => expected.get(key) === value)).toBe(true);
+      outcomes.push(isApplied ? 'all' : 'nothing');
+    }
+    expect(outcomes.join(' ')).toMatch(/^(nothing ){3,}all( all)+$/);
+  });
+});
+
+describe('receipts', () => {
+  const receipt = (key: string, body = '{}') => ({ key, fingerprint: 'f', status: 200, body });
+
+  test('expire after ten minutes, and the oldest make way when the budget is used up', () => {
+    const receipts = new Receipts([], 0);
+    for (let at = 0; at < 100; at++) receipts.add(receipt(`k${at}`), 2_000, at);
+    expect([receipts.find('k0'), receipts.find('k99')]).toEqual([undefined, receipt('k99')]);
+    expect(receipts.expire(599_000).size).toBe(0);
+    receipts.expire(600_098);
+    expect([receipts.find('k98'), receipts.find('k99')]).toEqual([undefined, receipt('k99')]);
+  });
+
+  test('drop a large body instead of other receipts', () => {
+    const receipts = new Receipts([], 0);
+    receipts.add(receipt('small'), 2_000, 0);
+    receipts.add(receipt('large', 'x'.repeat(1_900)), 2_000, 0);
+    expect([receipts.find('small')?.body, receipts.find('large')]).toEqual([
+      '{}',
+      { key: 'large', fingerprint: 'f', status: 200 },
+    ]);
+  });
+
+  test('are leftovers to an earlier release, which would fail on an unknown record', async () => {
+    const store = new MemoryStore();
+    await write(store, new Receipts([], 0).add(receipt('k'), 2_000, 0));
+    expect(decodeAsBefore(store)).toMatchObject({ records: [], leftovers: { length: 1 } });
+  });
+});
+
+test('changes that wait for the core count against the free bytes and keys', () => {
+  const space = new StoreSpace();
+  space.capacity = { bytes: 1_000, keys: 10 };
+  const release = space.reserve({ bytes: 500, keys: 5 });
+  expect(space.reserve({ bytes: 500, keys: 0 })).toContain('needs about 500B, and 300B of 800B is free');
+  expect(space.reserve({ bytes: 0, keys: 4 })).toContain('more than 8 records');
+  if (typeof release === 'function') release();
+  expect(space.reserve({ bytes: 800, keys: 8 })).toBeTypeOf('function');
+});
