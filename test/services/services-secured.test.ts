@@ -64,3 +64,15 @@ test('only an authorized client runs an app, and its task survives a kill of the
   await killServices(secured.master);
   expect(await ids()).toEqual(before);
 });
+
+test('the scheduler launches tasks right after the CA of its ticket is retired', async () => {
+  const rotate = (finish: boolean) => secured.administer({ type: 'ROTATE_AUTHORITY', rotate_authority: { finish } });
+  await rotate(false);
+  await until('the rotation is finished', () => rotate(true).catch(() => undefined), API_POLL);
+  const hasOneAuthority = () => secured.authorities.join().split('BEGIN CERTIFICATE').length === 2;
+  await until('the master trusts only the new CA', hasOneAuthority, API_POLL);
+  // The ticket's timer would renew it only after minutes, long after the deadline of these waits.
+  await requestApi('/v2/apps', { ...asOps, body: { ...SLEEP, id: '/rotated' } });
+  const isRunning = async () => (await requestApi('/v2/apps/rotated/tasks', asOps)).text.includes('TASK_RUNNING');
+  await until('its task runs', isRunning, API_POLL);
+});
