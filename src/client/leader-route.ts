@@ -6,9 +6,11 @@
  * masters that cannot be reached are given up within a small, fixed time, so that a wrong address is noticed at once;
  * one that was late with its handshake gets more time when it is asked again.
  */
+
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
 import { systemClock } from '../base/system/clock.js';
+import { sh } from '../base/text/shell-word.js';
 import { type Address, formatAddress, parseLocation } from '../net/address.js';
 import { UntrustedServer } from '../net/trust.js';
 import { type Access, type AccessTo, accessTo } from './access.js';
@@ -190,7 +192,7 @@ function untrusted(address: Address, { authority, fault, message }: UntrustedSer
   const shown = authority === undefined ? '' : ` (SHA-256 ${authority})`;
   return new MesoError('TLS_UNKNOWN_CA', `${name} is not trusted: ${message}${shown}`, {
     details: { address: name, authority },
-    suggestions: [fault === 'clock' ? 'date, there and here' : `mesoctl login ${name}`],
+    suggestions: [fault === 'clock' ? 'date, there and here' : sh`mesoctl login ${name}`],
   });
 }
 

@@ -1,5 +1,7 @@
 /** From what a server answered, or did not, to the closed codes of MesoError. See docs/protocol.md#requests-and-answers. */
+
 import { MesoError, type MesoErrorCode } from '../base/error.js';
+import { sh } from '../base/text/shell-word.js';
 import { formatAddress } from '../net/address.js';
 import { PLAIN_REFUSAL } from '../net/trust.js';
 import type { NodeRole } from '../security/identity.js';
@@ -71,7 +73,7 @@ function errorOfStranger(
   const address = formatAddress(from);
   const options = {
     details: { status, address, call: what, reason },
-    suggestions: role === 'master' ? [`mesoctl login ${address}`] : [],
+    suggestions: role === 'master' ? [sh`mesoctl login ${address}`] : [],
   };
   if (speaksHttps) return new MesoError('TLS_REQUIRED', `${address} speaks HTTPS`, options);
   const [, wrong] = /error_description="([^"]*)"/.exec(challenge ?? '') ?? [];
