@@ -7,6 +7,7 @@
 import type { Deployment, Instance } from '../core/model.js';
 import type { RecordName, ServicesEffect, StoredRecord } from '../core/protocol.js';
 import { nameOf } from '../core/record-name.js';
+import { lastHealthyOf } from '../core/releases.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { type InstancePage, InstancePages, type KeptInstance } from './instance-pages.js';
 import { type KeptRuns, keptRunsOf, runsOfKept } from './kept-runs.js';
@@ -112,7 +113,7 @@ export class KeptRecords {
       case 'versions':
         out.set(
           keyOf(nameOf(record)),
-          encodeWhatFits(record.versions, (versions) => ({ ...record, versions })),
+          encodeWhatFits(record.versions, (versions) => ({ ...record, versions }), lastHealthyOf(record.versions)),
         );
         return;
       case 'runs':
@@ -173,13 +174,11 @@ function instanceOf(kept: KeptInstance): Instance {
   return { ...kept, health: [], isReady: kept.isReady === true };
 }
 
-/** Histories begin with the newest: what is too much for a value is lost at the other end. */
-function encodeWhatFits<T>(items: readonly T[], recordOf: (items: readonly T[]) => unknown): Uint8Array {
-  let kept = items;
-  for (;;) {
-    const bytes = encodeValue(recordOf(kept));
-    if (bytes.length <= MAX_VALUE_BYTES || kept.length <= 1) return bytes;
-    kept = kept.slice(0, Math.floor(kept.length * LEAST_KEPT));
+/** Histories begin with the newest item. If one is too large for a value, its oldest items are dropped, except for `needed`. */
+function encodeWhatFits<T>(items: readonly T[], recordOf: (items: readonly T[]) => unknown, needed?: T): Uint8Array {
+  for (let count = items.length; ; count = Math.floor(count * LEAST_KEPT)) {
+    const bytes = encodeValue(recordOf(items.filter((item, at) => at < count || item === needed)));
+    if (bytes.length <= MAX_VALUE_BYTES || count <= 1) return bytes;
   }
 }
 

@@ -87,6 +87,18 @@ describe('what is too much for one value', () => {
     expect(takeOver(write(new Map(), put(new KeptRecords(), records))).records).toEqual(records);
   });
 
+  it('is trimmed if it is a history, which keeps the last healthy version', () => {
+    const versions = [true, true, true, false, false].map(
+      (isUnproven, at) =>
+        ({ version: `v${at}`, isUnproven, spec: { cmd: randomBytes(150_000).toString('base64') } }) as App,
+    );
+    const { records } = takeOver(
+      write(new Map(), put(new KeptRecords(), [{ kind: 'versions', appId: '/web', versions }])),
+    );
+    const kept = records.flatMap((record) => (record.kind === 'versions' ? record.versions : []));
+    expect(kept.map(({ version }) => version)).toEqual(['v0', 'v3']);
+  });
+
   it.each([
     ['a large one', 550_000, 300_000],
     ['a small one', 300_000, 1],
