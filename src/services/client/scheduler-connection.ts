@@ -13,7 +13,7 @@ import {
 import { type Address, formatAddress } from '../../net/address.js';
 import { MESSAGE_HEADER, writeMessage } from '../http/change-message.js';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from '../http/idempotency-headers.js';
-import { isTimeout, withRetries } from './retries.js';
+import { type Attempts, isTimeout, withRetries } from './retries.js';
 import { errorOfServices, isOutcomeUnknown } from './services-error.js';
 
 export interface SchedulerConnectionOptions {
@@ -64,18 +64,40 @@ export class SchedulerConnection {
   /** Resolves with the JSON of a successful answer. Rejects with OUTCOME_UNKNOWN if a change may have been applied. */
   ask(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
     const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY]: randomUuid() } };
+    const honoursKeys = isChange(request) ? () => this.#probe(signal) : undefined;
+    return this.#withRetries({ send: () => this.#askOnce(keyed, signal), honoursKeys, signal });
+  }
+
+  /** Resolves with the open stream of events. */
+  openEvents(signal: AbortSignal): Promise<HttpResponse> {
+    return this.#withRetries({ send: () => this.#openEventsOnce(signal), signal });
+  }
+
+  #withRetries<T>(attempts: Pick<Attempts<T>, 'honoursKeys' | 'send' | 'signal'>): Promise<T> {
     return withRetries({
-      send: () => this.#askOnce(keyed, signal),
-      honoursKeys: isChange(request) ? () => this.#probe(signal) : undefined,
+      ...attempts,
       isFinal: (error) => this.#finalErrors.has(error),
       unreachableMs: this.#options.waitsForTakeover === true ? TAKEOVER_MS : 0,
       unknownMs: TAKEOVER_MS,
-      signal,
     });
   }
 
+  /** A process that does not schedule redirects to the one that does. */
+  async #openEventsOnce(signal: AbortSignal): Promise<HttpResponse> {
+    const request = { path: '/mesoctl/v1/events', headers: { Accept: 'text/event-stream' } };
+    let response = await this.#send(request, signal);
+    const target = response.status === 302 ? addressOf(response.headers.location) : undefined;
+    if (target !== undefined) {
+      response.body.destroy();
+      response = await this.#send(request, signal, target);
+    }
+    if (response.status === 200) return response;
+    if (response.status >= 500) this.#lose();
+    throw await errorOfServices(response, 'the stream of events');
+  }
+
   /** Makes one attempt, and resolves with the head of the answer whatever its status. */
-  async send(request: SchedulerRequest, signal: AbortSignal, target?: Address): Promise<HttpResponse> {
+  async #send(request: SchedulerRequest, signal: AbortSignal, target?: Address): Promise<HttpResponse> {
     const address = target ?? (await this.#currentAddress(signal));
     const abandon = new AbortController();
     // `sendRequest` reports whether a change had left when this kind of error aborts it.
@@ -99,7 +121,7 @@ export class SchedulerConnection {
   }
 
   async #askOnce(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
-    const response = await this.send(request, signal);
+    const response = await this.#send(request, signal);
     this.#note(response);
     if (response.status >= 300) throw await this.#refusalOf(response, request);
     const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: ANSWER_MS }).catch((error: unknown) => {
@@ -119,7 +141,7 @@ export class SchedulerConnection {
   async #probe(signal: AbortSignal): Promise<boolean> {
     if (this.#honoursKeys !== undefined) return this.#honoursKeys;
     const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY]: randomUuid() } };
-    const response = await this.send(request, signal);
+    const response = await this.#send(request, signal);
     this.#note(response);
     if (response.status >= 500) throw await this.#refusalOf(response, request);
     response.body.resume();
@@ -209,6 +231,13 @@ export class SchedulerConnection {
 
 function isChange({ json, method }: SchedulerRequest): boolean {
   return json !== undefined || method !== undefined;
+}
+
+function addressOf(location: string | undefined): Address | undefined {
+  if (location === undefined || !URL.canParse(location)) return undefined;
+  const { hostname, port, protocol } = new URL(location);
+  const usual = protocol === 'https:' ? 443 : 80;
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
 }
 
 function outcomeUnknown(message: string, { path }: SchedulerRequest, cause?: unknown): MesoError {

@@ -3,13 +3,10 @@
  * says what to do.
  */
 import { MesoError } from '../../base/error.js';
-import type { HttpResponse } from '../../client/http-request.js';
-import type { Address } from '../../net/address.js';
 import type { AppHistory, AppReport, FirstApps, JobReport, ProblemsReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { GroupNote } from '../spec/read-group.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
-import { errorOfServices } from './services-error.js';
 
 export interface Deployed {
   readonly deploymentId: string;
@@ -188,7 +185,7 @@ export class ServicesClient {
 
   /** From now on, until `signal`, or until the stream breaks, which is no error: whoever listens looks again and asks for another one. */
   async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
-    const response = await this.#openEvents(signal);
+    const response = await this.#connection.openEvents(signal);
     onOpen();
     const stop = () => response.body.destroy();
     signal.addEventListener('abort', stop, { once: true });
@@ -214,19 +211,6 @@ export class ServicesClient {
       signal.removeEventListener('abort', stop);
       response.body.destroy();
     }
-  }
-
-  /** The process that does not schedule names the one that does. */
-  async #openEvents(signal: AbortSignal): Promise<HttpResponse> {
-    const request = { path: '/mesoctl/v1/events', headers: { Accept: 'text/event-stream' } };
-    const first = await this.#connection.send(request, signal);
-    if (first.status === 200) return first;
-    const target = first.status === 302 ? addressOf(first.headers.location) : undefined;
-    if (target === undefined) throw await errorOfServices(first, 'the stream of events');
-    first.body.destroy();
-    const second = await this.#connection.send(request, signal, target);
-    if (second.status === 200) return second;
-    throw await errorOfServices(second, 'the stream of events');
   }
 
   async #change(request: SchedulerRequest, signal: AbortSignal): Promise<Deployed> {
@@ -264,13 +248,6 @@ function pathOf(id: string): string {
 
 function pathOfJob(id: string): string {
   return `/mesoctl/v1/jobs/${encodeURIComponent(id)}`;
-}
-
-function addressOf(location: string | undefined): Address | undefined {
-  if (location === undefined || !URL.canParse(location)) return undefined;
-  const { hostname, port, protocol } = new URL(location);
-  const usual = protocol === 'https:' ? 443 : 80;
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
 }
 
 function eventOf(text: string): ServicesEvent | undefined {

@@ -85,3 +85,14 @@ test.each([
   });
   expect(await client.job('pay', NEVER)).toMatchObject({ id: 'run-1' });
 });
+
+test('opens the stream of events at the successor of a scheduler that is cut off', async () => {
+  const events: Answer = (response) => void response.end('event: deployment_info\ndata: {}\n\n');
+  const [old, next] = [await scheduler(CURRENT, say(503)), await scheduler(CURRENT, events)];
+  const client = new ServicesClient({
+    address: old.address,
+    lookAgain: async () => next.address,
+    waitsForTakeover: true,
+  });
+  expect((await client.events(NEVER, () => undefined).next()).value).toEqual({ type: 'deployment_info', body: {} });
+});
