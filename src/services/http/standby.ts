@@ -57,7 +57,7 @@ export interface StandbyOptions {
 }
 
 /**
- * `answered`: or on its way to be. `ours`: we schedule by now, and nothing of the request is read yet.
+ * `answered`: or on its way to be. `ours`: this process schedules by now, and the caller handles the request.
  */
 export async function passOn(exchange: Exchange, options: StandbyOptions): Promise<'answered' | 'ours'> {
   const self = options.self();
@@ -79,7 +79,7 @@ export async function passOn(exchange: Exchange, options: StandbyOptions): Promi
         Connection: 'close',
       },
     });
-  else await forward(exchange, holder, options, untilMs);
+  else return forward(exchange, holder, options, untilMs);
   return 'answered';
 }
 
@@ -112,26 +112,34 @@ async function findHolder(
 }
 
 /** Tries the next scheduler if the request only reads, or if this one cannot have seen it. */
-async function forward(exchange: Exchange, first: Address, options: StandbyOptions, untilMs: number): Promise<void> {
+async function forward(
+  exchange: Exchange,
+  first: Address,
+  options: StandbyOptions,
+  untilMs: number,
+): Promise<'answered' | 'ours'> {
   const body = await exchange.readBody();
   if (isRejection(body)) {
     exchange.reject(body);
-    return;
+    return 'answered';
   }
   let current: ClientRequest | undefined;
   exchange.onAbandoned(() => current?.destroy());
-  for (let holder: Address | undefined = first; holder !== undefined; ) {
+  for (let holder: Address | undefined = first; holder !== undefined && !options.isScheduling(); ) {
     current = requestTo(holder, exchange, options, body.length);
-    if ((await send(exchange, current, { ...options, target: holder }, body)) === 'answered') return;
+    if ((await send(exchange, current, { ...options, target: holder }, body)) === 'answered') return 'answered';
     await sleep(LOOK_MS);
     holder = await findHolder(options, options.self(), exchange, untilMs);
-    // Once the body is read, the request cannot be answered here any more.
-    if (options.isScheduling() || options.holder() === undefined) {
-      exchange.sendMessage(503, NOBODY_SCHEDULES, SOON);
-      return;
-    }
   }
-  exchange.sendMessage(502, 'Connection to leader refused.', SOON);
+  // A change cannot be handled here any more, because its body has been read.
+  if (options.isScheduling() && isRead(exchange)) return 'ours';
+  if (options.holder() === undefined) exchange.sendMessage(503, NOBODY_SCHEDULES, SOON);
+  else exchange.sendMessage(502, 'Connection to leader refused.', SOON);
+  return 'answered';
+}
+
+function isRead({ method }: Exchange): boolean {
+  return method === 'GET' || method === 'HEAD';
 }
 
 function requestTo(
@@ -179,11 +187,10 @@ function send(
     });
     call.on('error', ({ message }) => {
       stopTimers();
-      const isRead = exchange.method === 'GET' || exchange.method === 'HEAD';
       if (exchange.isAnswered) resolve('answered');
-      else if (!isConnected || (isRead && message !== 'timeout')) resolve('retry');
+      else if (!isConnected || (isRead(exchange) && message !== 'timeout')) resolve('retry');
       else {
-        exchange.sendMessage(504, isRead ? 'Connection to leader timed out.' : OUTCOME_UNKNOWN);
+        exchange.sendMessage(504, isRead(exchange) ? 'Connection to leader timed out.' : OUTCOME_UNKNOWN);
         resolve('answered');
       }
     });

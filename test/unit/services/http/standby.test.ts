@@ -132,3 +132,14 @@ it('answers a change with 504 if the connection to the scheduler breaks', async 
   });
   expect([(await standby.ask('DELETE', '/v2/apps/web')).status, breaking.seen.length]).toEqual([504, 1]);
 });
+
+it('answers a forwarded read itself if it takes over from the silent scheduler', async () => {
+  const { services } = await startPort();
+  const silent = await FakeMaster.start(() => undefined);
+  onTestFinished(() => silent.close());
+  const standby = await startPort({
+    services: () => (silent.seen.length > 0 ? services : undefined),
+    holder: () => (silent.seen.length > 0 ? undefined : { host: '127.0.0.1', port: silent.port }),
+  });
+  expect(await standby.ask('GET', '/v2/apps')).toMatchObject({ status: 200, json: { apps: [] } });
+});
