@@ -184,7 +184,7 @@ export class SchedulerConnection {
       : new MesoError('NO_LEADER', `services do not answer at ${address}: ${reason}`, { cause: error });
   }
 
-  /** Who takes over has another address, and the old one may never answer again. */
+  /** A successor has another address, and the old one may never answer again. */
   async #currentAddress(signal: AbortSignal): Promise<Address> {
     // The masters may be electing a leader: the request fails once more, and the next one asks again.
     const found = this.#isLost ? await this.#options.lookAgain?.(signal).catch(() => undefined) : undefined;

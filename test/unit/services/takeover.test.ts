@@ -1,4 +1,4 @@
-/** What clients are told when the scheduler is cut off or its store is full. The port, the term and the core are real; the store is in memory. */
+/** The answers that clients get when the scheduler is cut off or its store is full. The port, the term and the core are real; the store is in memory. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
