@@ -9,7 +9,7 @@ import type { Access } from '../client/access.js';
 import type { Store } from '../client/store.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { Leadership } from './shell/leadership.js';
-import { runTerm, type ServicesMachine } from './shell/scheduling-term.js';
+import { runTerm, type TermOptions } from './shell/scheduling-term.js';
 import type { Services } from './shell/services.js';
 
 /** What answers HTTP. */
@@ -27,7 +27,7 @@ interface WhoSchedules {
 
 export interface ServicesParts {
   readonly store: Store;
-  readonly createCore: () => ServicesMachine;
+  readonly createCore: TermOptions['createCore'];
   /** Rejects with PORT_IN_USE. */
   readonly openDoor: (door: WhoSchedules & { readonly port: number }) => Promise<Door>;
   /** `address`: of the door. undefined: it answers no DNS. */

@@ -33,7 +33,8 @@ export interface ServicesMachine {
 export interface TermOptions {
   readonly store: TermStoreOptions['store'];
   readonly cluster: Pick<SchedulerClientOptions, 'access' | 'masters'>;
-  readonly createCore: () => ServicesMachine;
+  /** `storeBytes`: the current capacity of the store. */
+  readonly createCore: (storeBytes: () => number) => ServicesMachine;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly user: string;
@@ -67,7 +68,7 @@ export async function runTerm(
   signal.throwIfAborted();
   logger.info({ records: kept.length }, 'this process schedules services');
 
-  const machine = createCore();
+  const machine = createCore(() => termStore.space.capacity.bytes);
   const { writer } = termStore;
   const operator = new OperatorClient(cluster);
   const post = (event: ServicesEvent) => loop.post(event);
