@@ -2,10 +2,24 @@
 import type { Run } from './protocol.js';
 
 const KEPT = { succeeded: 50, failed: 50, unmade: 20 } as const;
+/** Above this many ended runs of all jobs together, histories are shortened. A run takes about 1 kB of memory. */
+const MAX_TOTAL_RUNS = 30_000;
+/** No history is shortened to fewer runs of each kind. */
+const MIN_KEPT = 3;
 
-export function addToHistory(runs: readonly Run[], run: Run): readonly Run[] {
-  const left: Record<keyof typeof KEPT, number> = { ...KEPT };
-  return [run, ...runs].filter((one) => left[kindOf(one)]-- > 0);
+/** `totals` counts all jobs, and the ended runs that they keep. */
+export function addToHistory(
+  runs: readonly Run[],
+  run: Run,
+  totals: { readonly jobs: number; readonly runs: number },
+): readonly Run[] {
+  const share = Math.max(MIN_KEPT, Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(KEPT).length));
+  const limit = totals.runs < MAX_TOTAL_RUNS ? Number.POSITIVE_INFINITY : share;
+  const counts = { succeeded: 0, failed: 0, unmade: 0 };
+  return [run, ...runs].filter((one) => {
+    const kind = kindOf(one);
+    return ++counts[kind] <= Math.min(KEPT[kind], limit);
+  });
 }
 
 function kindOf({ state }: Run): keyof typeof KEPT {

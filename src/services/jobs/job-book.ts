@@ -12,6 +12,7 @@ export class JobBook implements JobsView {
   /** By job, in the order in which they began. */
   readonly #live = new Map<string, Map<string, Run>>();
   readonly #ended = new Map<string, readonly Run[]>();
+  #endedCount = 0;
   readonly #jobOfRun = new Map<string, string>();
   /** The number of jobs with each DNS label. Jobs that an earlier version created may share one. */
   readonly #dnsLabels = new Map<string, number>();
@@ -19,7 +20,7 @@ export class JobBook implements JobsView {
   load(records: readonly JobRecord[], host: JobsHost): void {
     for (const record of records) {
       if (record.kind === 'job') this.#setJob(record.job);
-      else if (record.kind === 'runs') this.#ended.set(record.jobId, record.runs);
+      else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
       else this.#keep(record.run);
     }
     // Its end was too much for one write.
@@ -71,7 +72,8 @@ export class JobBook implements JobsView {
       this.#keep(run);
       host.put({ kind: 'run', run });
     } else {
-      this.#putHistory(jobId, addToHistory(this.#ended.get(jobId) ?? [], run), host);
+      const totals = { jobs: this.jobs.size, runs: this.#endedCount };
+      this.#putHistory(jobId, addToHistory(this.#ended.get(jobId) ?? [], run, totals), host);
       if (this.run(id) !== undefined) host.remove({ kind: 'run', jobId, id });
       this.#forget(run);
     }
@@ -93,6 +95,7 @@ export class JobBook implements JobsView {
       host.remove({ kind: 'run', jobId, id: run.id });
       tellRun({ ...run, state: 'stopped' }, host);
     }
+    this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
     this.#countDnsLabel(this.jobs.get(jobId), -1);
     this.jobs.delete(jobId);
@@ -113,8 +116,13 @@ export class JobBook implements JobsView {
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobsHost): void {
-    this.#ended.set(jobId, runs);
+    this.#setHistory(jobId, runs);
     host.put({ kind: 'runs', jobId, runs });
+  }
+
+  #setHistory(jobId: string, runs: readonly Run[]): void {
+    this.#endedCount += runs.length - (this.#ended.get(jobId)?.length ?? 0);
+    this.#ended.set(jobId, runs);
   }
 
   #keep(run: Run): void {
