@@ -1,9 +1,10 @@
 /** No task runs as the user who owns the keys of a master on the agent's machine. See src/daemon/agent/access/key-keepers.ts. */
-import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
-import type { Cluster } from '../harness/cluster.mjs';
+import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { until } from '../harness/process.mjs';
 
 const NOBODY = 65_534;
 
@@ -25,16 +26,31 @@ describe('the keys of an agent', () => {
   });
 });
 
-describe('a user who keeps the keys of a master', () => {
+describe('an agent on the machine of a master', () => {
   let cluster: Cluster;
+  let framework: Framework;
 
   beforeAll(async () => {
     cluster = await startAgentCluster();
+    framework = await Framework.subscribe(cluster);
   });
   afterAll(() => cluster?.stop());
 
-  it('runs no tasks here, by name or by number; others do', async () => {
-    const framework = await Framework.subscribe(cluster);
+  it('hides the directory of a master that root starts later from root tasks, wherever it is', async () => {
+    const secured = await startCluster({ agents: 0, master: { args: ['--security', 'required'] } });
+    try {
+      const { workDir } = secured.master;
+      expect(readdirSync(join(workDir, 'security'))).toEqual(expect.arrayContaining(['ca.key', 'admin.sock']));
+      const list = async () => (await framework.run({ value: `ls -A ${workDir} | wc -l`, user: 'root' })).task.stdout;
+      await until('a root task sees an empty directory', async () => (await list()) === '0\n');
+    } finally {
+      await secured.stop();
+    }
+    // The agent may still have the deleted directory in its cache.
+    expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
+  });
+
+  it('runs no tasks as the owner of the keys, by name or by number, but runs those of other users', async () => {
     const run = async (user: string) => (await framework.start({ value: 'id -u', user })).ended();
     expect(await run('nobody')).toMatchObject({ state: 'TASK_FINISHED' });
     const keys = join(dirname(agentOf(cluster).workDir), 'master', 'security');
