@@ -60,6 +60,24 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     expect(waits).toEqual([]);
   });
 
+  it.each([16, 1])(
+    'commits if the disk fills up right after the first start, with %i MB free before',
+    async (freeMb) => {
+      await store.close();
+      rmSync(join(dir, 'checkpoint'), { recursive: true });
+      appendFileSync(filler(), Buffer.alloc((32 - freeMb) * 1024 * 1024));
+      await open();
+      await put('first');
+      fill();
+      let isDone = false;
+      void putMany('a').then(() => {
+        isDone = true;
+      });
+      await until('it has committed or waits', () => isDone || waits.length > 0);
+      expect(waits).toEqual([]);
+    },
+  );
+
   it('waits when that is used up, and goes on when there is room', async () => {
     fill();
     let written = 0;

@@ -64,6 +64,23 @@ describe.skipIf(missing !== undefined)('an agent on a machine that is full', { t
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
   });
 
+  it('shows FULL and recovers by itself when even the reserve of its checkpoint is exhausted', async () => {
+    const workDir = disks.tmpfs('small', 4);
+    await start({ workDir });
+    // An exit rewrites the task's record, which is larger than the reserve on this disk.
+    const variables = ['A', 'B', 'C'].map((name) => ({ name, value: 'x'.repeat(100_000) }));
+    const stop = join(cluster.scratchDir, 'stop');
+    const value = `until [ -e ${stop} ]; do sleep 0.1; done; cat /dev/zero > fill; exit 7`;
+    const tasks = await framework.startAll([0, 1].map(() => ({ value, environment: { variables } })));
+    await Promise.all(tasks.map((task) => task.reaches('TASK_RUNNING')));
+    writeFileSync(stop, '');
+    await isFull();
+    for (const task of tasks)
+      expect(await task.ended(60_000)).toMatchObject({ message: 'Command exited with status 7' });
+    await hasRoom();
+    expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
+  });
+
   it('fails a task whose files the disk has no room for, and goes on with the others', async () => {
     await start({ workDir: disks.ext4('files', 64) });
     const server = createServer((_request, response) => response.end(Buffer.alloc(100 * 1024 * 1024)));

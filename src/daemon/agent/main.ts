@@ -171,7 +171,12 @@ class RunningAgent implements AgentHandle {
     this.#lifecycle.defer('list of masters', () => this.#masters.flush());
     this.#store = new SqliteCheckpointStore(checkpointDirectory(config.workDir), (error) => {
       if (error === undefined) logger.info({}, 'the checkpoint has room again');
-      else logger.error({ reason: error.message }, 'what happens to tasks is told when there is room to write it down');
+      else
+        logger.error(
+          { reason: error.message },
+          'cannot write checkpoint: disk full; status updates are delayed until space is freed',
+        );
+      this.#shell?.setCheckpointBlocked(error !== undefined);
     });
     this.#lifecycle.defer('checkpoint', () => this.#store.close(), CHECKPOINT_DEADLINE_MS);
     this.#collector = new SandboxCollector({

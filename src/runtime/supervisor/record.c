@@ -17,6 +17,7 @@
 #include "streams.h"
 
 #define RECORD_FORMAT "mesoctl 1"
+#define STATUS_BYTES 2048
 
 int record_create(const char *path) {
   if (mkdir(path, 0700) < 0) return -1;
@@ -28,14 +29,24 @@ int record_create(const char *path) {
 }
 
 static int replace_file(int dir, const char *temporary, const char *name, const char *text, bool durable) {
-  int fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  int fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return -1;
-  int failed = write_all(fd, text, strlen(text)) < 0 || (durable && fsync(fd) < 0);
+  /* Truncating first would give up the block that reserve_status has allocated. */
+  size_t length = strlen(text);
+  int failed = write_all(fd, text, length) < 0 || ftruncate(fd, (off_t)length) < 0 || (durable && fsync(fd) < 0);
   int error = errno;
   close(fd);
   errno = error;
   if (failed || renameat(dir, temporary, dir, name) < 0) return -1;
   return durable ? fsync(dir) : 0;
+}
+
+/* Allocates the inode and the block of the status now, because the task may fill the disk. Without them its exit is only delayed. */
+static void reserve_status(int dir) {
+  static const char zeros[STATUS_BYTES];
+  int fd = openat(dir, "status.tmp", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd >= 0) write_all(fd, zeros, sizeof zeros);
+  close_quietly(fd);
 }
 
 int record_write_container(int dir, const struct container_record *record) {
@@ -51,7 +62,9 @@ int record_write_container(int dir, const struct container_record *record) {
     errno = ENAMETOOLONG;
     return -1;
   }
-  return replace_file(dir, "container.tmp", "container", text, false);
+  if (replace_file(dir, "container.tmp", "container", text, false) < 0) return -1;
+  reserve_status(dir);
+  return 0;
 }
 
 int record_write_privileges(int dir, const struct privileges *privileges) {
@@ -62,7 +75,7 @@ int record_write_privileges(int dir, const struct privileges *privileges) {
 }
 
 int record_write_status(int dir, const struct status_record *record) {
-  char text[2048];
+  char text[STATUS_BYTES];
   const struct memory_facts *memory = &record->memory;
   int length = snprintf(text, sizeof text,
                         RECORD_FORMAT "\nlaunched %d\nwait_status %d\nstarted_ms %lld\nfinished_ms %lld\ncpu_us %lld\n"

@@ -32,9 +32,15 @@ describe('a full disk', () => {
     }
   });
 
-  it('keeps an exit status until there is room for it', async () => {
+  it('does not delay the exit of the task that has filled it', async () => {
+    const { termination } = await agent.run('cat /dev/zero > big; exit 5', { sandboxDir: join(dir, 'sandbox') });
+    expect([termination.waitStatus, statfsSync(dir).bavail]).toEqual([5 << 8, 0]);
+  });
+
+  it('keeps an exit status until there is room for it, if no space was reserved', async () => {
     mkdirSync(join(agent.dir, 'go'));
     const launched = await agent.shell(`while [ -e ${agent.dir}/go ]; do sleep 0.02; done; exit 5`);
+    rmSync(join(launched.checkpoint.runtimeDir, 'status.tmp'));
     const filler = join(dir, 'filler');
     expect(() => {
       for (;;) appendFileSync(filler, Buffer.alloc(4096));

@@ -62,6 +62,25 @@ describe('an agent on a full machine', () => {
     expect(agent.drain().map(({ state }) => state)).toEqual(['TASK_STARTING', 'TASK_RUNNING']);
   });
 
+  test('reports that it is full without waiting for a blocked checkpoint', () => {
+    const agent = new CoreHarness();
+    agent.effects = [];
+    agent.post({ kind: 'machine-full', full: FULL, isCheckpointBlocked: true });
+    const immediate = agent.take('send').filter(({ type }) => type === 'now');
+    expect(immediate).toMatchObject([{ frame: { update_agent: { full: FULL } } }]);
+  });
+
+  test('gives up the sandbox of an ended task before its exit is acknowledged', () => {
+    const agent = new CoreHarness();
+    const ended = agent.start('t1');
+    agent.start('t2');
+    agent.post({ kind: 'machine-full', full: FULL });
+    agent.terminate(ended, { waitStatus: 0 });
+    expect(agent.take('retire-sandbox')).toEqual([]);
+    agent.post({ kind: 'machine-full', full: FULL });
+    expect(agent.take('retire-sandbox')).toMatchObject([{ type: 'now', executorId: 't1' }]);
+  });
+
   test('answers pings whatever the disk does', () => {
     const agent = new CoreHarness();
     agent.effects = [];

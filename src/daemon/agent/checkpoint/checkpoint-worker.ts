@@ -12,7 +12,7 @@ import { isDiskFull } from '../../../base/system/disk-full.js';
 import { checkpointError } from './checkpoint-error.js';
 import { openCheckpointFile } from './checkpoint-file.js';
 import { checkpointFile } from './location.js';
-import { makeRoom, putJournalAside } from './own-room.js';
+import { makeRoom, putJournalAside, rewindJournal } from './own-room.js';
 import { CheckpointTables } from './tables.js';
 import type { CheckpointReply, CheckpointRequest, CheckpointWorkerData } from './worker-messages.js';
 
@@ -22,7 +22,9 @@ const file = checkpointFile(directory);
 let database: Database | undefined;
 let tables: CheckpointTables | undefined;
 
-/** After the busy first moments of an agent, and then as records grow. */
+/** Reserved before the first commit, because the first task can fill the disk at once. It holds the exits of some hundred tasks. */
+const INITIAL_ROOM_BYTES = 256 * 1024;
+/** The full reserve follows after the agent's busy start, and is topped up as records grow. */
 const FIRST_ROOM_MS = 1_000;
 const ROOM_INTERVAL_MS = 60_000;
 let roomTimer: NodeJS.Timeout | undefined;
@@ -37,11 +39,29 @@ function answer(request: CheckpointRequest): CheckpointReply {
       seeToRoomAfter(FIRST_ROOM_MS);
       return { kind: 'loaded', records: tables.readAll() };
     case 'commit':
-      present(tables, 'the checkpoint is open').commit(request.changes, request.durability);
+      commit(request);
       return { kind: 'committed' };
     case 'close':
       close();
       return { kind: 'closed' };
+  }
+}
+
+function commit({ changes, durability }: Extract<CheckpointRequest, { readonly kind: 'commit' }>): void {
+  const write = () => present(tables, 'the checkpoint is open').commit(changes, durability);
+  try {
+    write();
+  } catch (error) {
+    if (!isDiskFull(directory, error) || !rewindJournal(present(database, 'the checkpoint is open'))) throw error;
+    write();
+  }
+}
+
+function reserveInitialRoom(): void {
+  try {
+    Array.from(makeRoom(present(database, 'the checkpoint is open'), file, INITIAL_ROOM_BYTES));
+  } catch {
+    // It is tried again later. A broken disk fails the next request.
   }
 }
 
@@ -87,5 +107,6 @@ port.on('message', (request: CheckpointRequest) => {
     reply = { kind, error: flattenError(checkpointError(file, error)) };
   }
   port.postMessage(reply);
+  if (reply.kind === 'loaded') reserveInitialRoom();
   if (request.kind === 'close') port.close();
 });

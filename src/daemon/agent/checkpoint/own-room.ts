@@ -27,8 +27,8 @@ const JOURNAL_BYTES = 6 * 1024 * 1024;
 const FREE_BYTES = 4 * 1024 * 1024;
 /** A small file system gives this part of itself to each of the two. */
 const SMALL_PART = 32;
-/** Room is made only where so many times as much is free. */
-const PLENTY = 4;
+/** Each of the two takes at most this fraction of the free space. */
+const MAX_SHARE_OF_FREE = 1 / 8;
 const SLICE_BYTES = 256 * 1024;
 const AUTOCHECKPOINT_PAGES = 1_000;
 const WAL_HEADER_BYTES = 32;
@@ -65,20 +65,35 @@ export function putJournalAside(database: Database, file: string): void {
 }
 
 /**
- * Makes what is missing, a little at each step: others of this thread get their turn in between. Stops where the disk is too full
- * for it. Throws what SQLite and the file system throw.
+ * Reserves the space that is missing, in small steps so that commits can run in between. It reserves less on a disk that is nearly
+ * full, and at most `maxBytes` each for the log and the database. Throws what SQLite and the file system throw.
  */
-export function* makeRoom(database: Database, file: string): Generator<void, void> {
+export function* makeRoom(
+  database: Database,
+  file: string,
+  maxBytes = Number.POSITIVE_INFINITY,
+): Generator<void, void> {
   const { blocks, bavail, bsize } = statfsSync(dirname(file));
   const sizeOf = (bytes: number) => Math.min(bytes, Math.floor((blocks * bsize) / SMALL_PART));
   const [journalBytes, freeBytes] = [sizeOf(JOURNAL_BYTES), sizeOf(FREE_BYTES)];
   const pageBytes = database.pragma('page_size', { simple: true }) as number;
   const pages = Math.floor((journalBytes / pageBytes) * (2 / 3));
   database.pragma(`wal_autocheckpoint = ${Math.max(1, Math.min(AUTOCHECKPOINT_PAGES, pages))}`);
-  if (bavail * bsize < PLENTY * (journalBytes + freeBytes)) return;
-  yield* extendJournal(journalOf(file), journalBytes);
+  const limit = Math.min(maxBytes, Math.floor(bavail * bsize * MAX_SHARE_OF_FREE));
+  yield* extendJournal(journalOf(file), Math.min(journalBytes, limit));
   const free = (database.pragma('freelist_count', { simple: true }) as number) * pageBytes;
-  if (free < freeBytes / 2) yield* freePages(database, freeBytes);
+  const wanted = Math.min(freeBytes, limit);
+  if (free < wanted / 2) yield* freePages(database, wanted);
+}
+
+/** Moves the log into the database, so that the next commit overwrites the log instead of extending it. Returns false if that fails. */
+export function rewindJournal(database: Database): boolean {
+  try {
+    database.pragma('wal_checkpoint(RESTART)');
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Nothing behind the last frame of a log is read. */

@@ -156,7 +156,7 @@ class AgentSteps implements AgentCore {
         context.operations.onVolumesChanged(event.uuid, event.failure);
         break;
       case 'machine-full':
-        settleRoom(context, event.full);
+        settleRoom(context, event);
         break;
       case 'lending':
         settleLending(context, Resources.of(event.resources));

@@ -152,8 +152,15 @@ export type AgentEvent =
   | { readonly kind: 'container-resized'; readonly containerId: string; readonly failure: string | undefined }
   /** Answers `resize-task`. `failure`: why nothing has changed. */
   | { readonly kind: 'task-resized'; readonly uuid: Uint8Array; readonly failure: string | undefined }
-  /** What the machine has run out of, in words; undefined: it has what a new task needs. */
-  | { readonly kind: 'machine-full'; readonly full: string | undefined }
+  /**
+   * What the machine has run out of, in words; undefined: it has what a new task needs. Repeated at each check while the machine is full.
+   * `isCheckpointBlocked`: commits are waiting for disk space.
+   */
+  | {
+      readonly kind: 'machine-full';
+      readonly full: string | undefined;
+      readonly isCheckpointBlocked?: boolean | undefined;
+    }
   /** What the agent lends on top of what it has: all of it, revocable. */
   | { readonly kind: 'lending'; readonly resources: readonly mesos.Resource[] }
   /** Others need what this executor was lent. Ignored if it has another container by now. `message`: for its scheduler. */
@@ -211,8 +218,8 @@ export type AgentEffect =
     }
   /** Goes nowhere when the link is down: what matters is sent again after re-registration. */
   | { readonly type: 'afterPersist'; readonly kind: 'send'; readonly frame: AgentMessage }
-  /** What means nothing but that the agent is there: a disk that is full or slow does not hold it up. */
-  | { readonly type: 'now'; readonly kind: 'send'; readonly frame: { readonly pong: link.Pong } }
+  /** A pong, or the report that the agent is full. Neither may wait for a disk that is full or slow. */
+  | { readonly type: 'now'; readonly kind: 'send'; readonly frame: Pick<AgentMessage, 'pong' | 'update_agent'> }
   /** The task's first instruction may run. */
   | { readonly type: 'afterPersist'; readonly kind: 'release-launch'; readonly containerId: string }
   /** SIGTERM. */

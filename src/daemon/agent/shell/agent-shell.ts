@@ -167,7 +167,7 @@ export class AgentShell {
       clock,
       places: [config.workDir, join(config.workDir, 'runtime')],
       intervalMs: LOOK_INTERVAL_MS,
-      onChange: (full) => this.#driver.post({ kind: 'machine-full', full }),
+      onResult: (full, isCheckpointBlocked) => this.#driver.post({ kind: 'machine-full', full, isCheckpointBlocked }),
       onFull: () => {
         options.fetcher.makeRoom();
         options.images.makeRoom();
@@ -230,6 +230,11 @@ export class AgentShell {
     this.#oversubscription.start();
     this.usage.start();
     this.#link.start();
+  }
+
+  /** Commits have begun to wait for disk space, or have stopped waiting. */
+  setCheckpointBlocked(isBlocked: boolean): void {
+    if (this.#recovered) this.#watch.setCheckpointBlocked(isBlocked);
   }
 
   unregister(): void {

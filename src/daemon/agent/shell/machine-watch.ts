@@ -18,14 +18,15 @@ const ENOUGH = 2;
 const LEAST_FILES = 16;
 /** Launches come faster than the interval, and use up what there is. */
 const LAUNCH_INTERVAL_MS = 500;
+const CHECKPOINT_BLOCKED = 'the agent cannot write its checkpoint: the disk is full or a quota is exhausted';
 
 export interface MachineWatchOptions {
   readonly clock: Clock;
   /** Directories in which a launch makes something. */
   readonly places: readonly string[];
   readonly intervalMs: number;
-  /** Something begins to lack, another thing does, or, undefined, nothing does any more. */
-  onChange(full: string | undefined): void;
+  /** Called at each check while the machine is full, and once with undefined when it no longer is. */
+  onResult(full: string | undefined, isCheckpointBlocked: boolean): void;
   /** Something lacks, still or again: frees what can be had. */
   onFull(): void;
 }
@@ -35,6 +36,7 @@ export class MachineWatch {
   #full: string | undefined;
   #looking: Promise<void> | undefined;
   #lookedAtMs = 0;
+  #isCheckpointBlocked = false;
 
   constructor(private readonly options: MachineWatchOptions) {
     this.#timer = setInterval(() => void this.look(), options.intervalMs);
@@ -44,6 +46,12 @@ export class MachineWatch {
   /** A launch begins: looks, unless somebody just did. */
   onLaunch(): void {
     if (this.options.clock.now().monotonicMs - this.#lookedAtMs >= LAUNCH_INTERVAL_MS) void this.look();
+  }
+
+  /** A blocked checkpoint makes the agent full even if the disk is not, as with an exhausted quota. */
+  setCheckpointBlocked(isBlocked: boolean): void {
+    this.#isCheckpointBlocked = isBlocked;
+    void this.look();
   }
 
   /** Looks now; whoever asks while somebody looks gets the same answer. Never rejects. */
@@ -60,11 +68,12 @@ export class MachineWatch {
 
   async #look(): Promise<void> {
     this.#lookedAtMs = this.options.clock.now().monotonicMs;
-    const full = await findLack(this.options.places, this.#full);
+    const lack = await findLack(this.options.places, this.#full);
+    const full = lack ?? (this.#isCheckpointBlocked ? CHECKPOINT_BLOCKED : undefined);
+    if (full === undefined && this.#full === undefined) return;
     if (full !== undefined) this.options.onFull();
-    if (full === this.#full) return;
     this.#full = full;
-    this.options.onChange(full);
+    this.options.onResult(full, this.#isCheckpointBlocked);
   }
 }
 

@@ -3,12 +3,40 @@
  * its master, who offers nothing of it meanwhile. Told on the link only: the next process looks for itself.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type { AgentEvent } from '../protocol.js';
 import { type Context, sendWhenDurable } from '../step/context.js';
 
-/** `full`: what lacks; undefined: nothing any more. */
-export function settleRoom(context: Context, full: string | undefined): void {
+export function settleRoom(context: Context, event: Extract<AgentEvent, { readonly kind: 'machine-full' }>): void {
   const { out, state } = context;
-  if (state.full === full) return;
+  const isRepeat = state.full === event.full;
+  if (!isRepeat) setFull(context, event.full);
+  if (event.full === undefined) return;
+  if (isRepeat) retireEndedSandboxes(context);
+  // Other messages wait for the blocked commit. This one also carries the total resources, which an operation may have changed without being durable.
+  if (event.isCheckpointBlocked === true && state.registered && state.operations.size === 0)
+    out.emit({ type: 'now', kind: 'send', frame: { update_agent: describeRoom(context) } });
+}
+
+/**
+ * Normally a sandbox can be collected once its task's exit is acknowledged. An agent that stays full cannot wait for that: the scheduler may be away, and
+ * reporting the exit may need the very space that the sandbox takes.
+ */
+function retireEndedSandboxes({ out, state }: Context): void {
+  for (const { executors } of state.frameworks.values())
+    for (const { container, executorId, frameworkId } of executors.values())
+      if (container.phase === 'over')
+        out.emit({
+          type: 'now',
+          kind: 'retire-sandbox',
+          frameworkId,
+          executorId,
+          containerId: container.id,
+          over: 'run',
+        });
+}
+
+function setFull(context: Context, full: string | undefined): void {
+  const { out, state } = context;
   state.full = full;
   if (full === undefined) out.log('info', 'the machine has room again, taking tasks', {});
   else out.log('warn', 'the machine is full, taking no tasks until there is room', { reason: full });
