@@ -20,6 +20,7 @@ export interface WantedApp {
   readonly appId: string;
   readonly spec: AppSpec | null;
   readonly restarts: boolean;
+  readonly restores: string | undefined;
   readonly version: string;
   readonly by: ChangeNote;
   readonly deploymentId: string;
@@ -67,7 +68,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   const { appId, version, by, deploymentId, previous } = wanted;
   const { app: before } = book;
   const unfinished = previous?.state === 'returned' ? undefined : previous;
-  const configuration = wanted.restarts ? version : configurationOf(book, spec, version);
+  const configuration = wanted.restarts ? version : configurationOf(book, spec, wanted);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
   const healthy = lastHealthyOf([before, ...book.older])?.lastConfigChangeAt;
   const after: App = {
@@ -106,8 +107,8 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
 }
 
 /** That of tasks which run and are just what is asked for; else a new one. So who goes back gets the tasks that are still there. */
-function configurationOf(book: AppBook, spec: AppSpec, version: string): string {
-  const known = [book.app.lastConfigChangeAt, ...book.census.versions()];
+function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: WantedApp): string {
+  const known = [restores ?? book.app.lastConfigChangeAt, book.app.lastConfigChangeAt, ...book.census.versions()];
   const isIt = (candidate: string): boolean => {
     const app = book.appOf(candidate);
     return app !== undefined && !needsNewTasks(app.spec, spec);

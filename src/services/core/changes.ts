@@ -101,11 +101,11 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
   putGroups(context, groups, version);
   const original: Record<string, App | null> = {};
   const outcomes: AppOutcome[] = [];
-  for (const { id: appId, restarts = false } of change.apps) {
+  for (const { id: appId, restarts = false, restores } of change.apps) {
     const before = context.books.apps.get(appId);
     const spec = specs.get(appId) ?? null;
     const previous = rollouts.get(appId);
-    const outcome = changeApp(context, { appId, spec, restarts, version, by, deploymentId: id, previous });
+    const outcome = changeApp(context, { appId, spec, restarts, restores, version, by, deploymentId: id, previous });
     if (outcome === undefined) continue;
     original[appId] = before ?? null;
     outcomes.push(outcome);

@@ -129,6 +129,8 @@ export interface AppChange {
   readonly basedOn: string | null;
   /** New tasks although nothing else changes. */
   readonly restarts?: boolean | undefined;
+  /** The configuration that this change goes back to. After a restart, `spec` alone matches two of them. */
+  readonly restores?: string | undefined;
 }
 
 export type Change =

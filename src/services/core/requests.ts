@@ -75,7 +75,7 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
   }
   const apps = Object.entries(deployment.original).map(([id, before]) => {
     const spec = before === null || before.isDeleting ? null : before.spec;
-    return { id, spec, basedOn: books.apps.get(id)?.version ?? null };
+    return { id, spec, basedOn: books.apps.get(id)?.version ?? null, restores: before?.lastConfigChangeAt };
   });
   // Its first instances may have been at work for long.
   const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isKept));
@@ -124,7 +124,12 @@ function redeploy(context: Context, { app, older }: AppBook, action: 'resume' | 
   const { id, instances } = app.spec;
   const target = action === 'resume' ? app : lastHealthyOf([app, ...older]);
   if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
-  const change = { id, spec: withInstances(target.spec, instances), basedOn: app.version };
+  const change = {
+    id,
+    spec: withInstances(target.spec, instances),
+    basedOn: app.version,
+    restores: target.lastConfigChangeAt,
+  };
   return changeApps(context, { type: 'apps', apps: [change], force: false }, by);
 }
 
