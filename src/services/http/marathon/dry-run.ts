@@ -1,4 +1,5 @@
 /** What a change of a tree would do, step by step, as its deployment would say it. Nothing happens. */
+import { isRejection } from '../../../base/rejection.js';
 import type { AppOutcome } from '../../core/change-app.js';
 import { isSame, needsNewTasks } from '../../core/configuration.js';
 import { Dependencies } from '../../core/dependencies.js';
@@ -6,6 +7,7 @@ import { stepsOf } from '../../core/deployments.js';
 import { isPodIn, writeStep } from '../../core/pod-actions.js';
 import type { AppChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
+import { giveServicePorts } from '../../placement/service-ports.js';
 import { json, Refusal, type Reply } from '../reply.js';
 
 export function dryRun(changes: readonly AppChange[], view: ServicesView): Reply {
@@ -31,8 +33,11 @@ function outcomeOf({ id, spec }: AppChange, view: ServicesView): AppOutcome | un
   const before = app?.isDeleting === true ? undefined : app?.spec;
   if (spec === null) return before && { appId: id, isNew: false, action: 'StopApplication' };
   if (before === undefined) return { appId: id, isNew: true, action: 'ScaleApplication' };
-  if (isSame(before, spec)) return undefined;
-  if (needsNewTasks(before, spec) && spec.instances > 0)
+  // A service port that the request leaves open keeps its number. Which number a new one gets does not matter here.
+  const given = giveServicePorts(spec, before, new Set(), { next: () => 0 });
+  const after = isRejection(given) ? spec : given;
+  if (isSame(before, after)) return undefined;
+  if (needsNewTasks(before, after) && spec.instances > 0)
     return { appId: id, isNew: false, action: 'RestartApplication' };
   return { appId: id, isNew: false, action: before.instances === spec.instances ? undefined : 'ScaleApplication' };
 }
