@@ -53,9 +53,10 @@ export class ProbedTasks {
         this.#nextTrialAtMs = 0;
       }
     }
-    this.#failing[outcome === 'passed' ? 'delete' : 'add'](id);
-    this.#unanswered[outcome === 'unanswered' ? 'add' : 'delete'](id);
-    if (outcome !== 'unanswered') this.#neverReached.delete(id);
+    if (outcome === 'passed') this.#failing.delete(id);
+    else this.#failing.add(id);
+    if (outcome === 'unanswered') this.#unanswered.add(id);
+    else for (const set of [this.#unanswered, this.#neverReached]) set.delete(id);
     this.#resetIfRecovered();
   }
 
