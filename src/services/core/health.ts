@@ -47,7 +47,7 @@ export interface Finding {
   readonly check: number;
   readonly isGood: boolean;
   readonly cause?: string | undefined;
-  /** Set if the scheduler ran the check. An agent applies the grace period and kills the task by itself. */
+  /** Set if the scheduler ran the check. Otherwise the agent applies the grace period and kills the task. */
   readonly probe?: ProbeResult | undefined;
 }
 

@@ -21,7 +21,7 @@ export function hasEnded({ state }: Rollout): boolean {
   return LAST.has(state);
 }
 
-/** True if the rollout stopped short of its goal and will not continue by itself. A blocked one has a reason when its deployment failed. */
+/** True if the rollout stopped short of its goal and needs an operator to continue. A blocked one has a reason when its deployment failed. */
 export function isHalted({ state, reason }: Rollout): boolean {
   return state === 'failed' || state === 'cancelled' || (state === 'blocked' && reason !== undefined);
 }

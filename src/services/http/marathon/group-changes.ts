@@ -108,7 +108,7 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
   if (past.incomplete !== undefined)
     return new Refusal(
       409,
-      `what ${past.incomplete} was then is not kept any more: choose a later version, or take each app back by itself`,
+      `Cannot roll back ${id}: the state of ${past.incomplete} at that version is no longer stored. Choose a later version, or roll back each app separately`,
     );
   const apps = new Map<string, AppSpec | null>(appsWithin(request, id).map(({ spec }) => [spec.id, null]));
   for (const { spec } of past.apps) apps.set(spec.id, spec);
@@ -116,7 +116,7 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
     if (spec === null && view.reservationsOf(appId).some(isKept))
       return new Refusal(
         409,
-        `going back would delete ${appId} with the data in its persistent volumes: delete it first, or take each app back by itself`,
+        `Cannot roll back ${id}: that would delete ${appId} with the data in its persistent volumes. Delete that app first, or roll back each app separately`,
       );
   const groups = new Map<string, GroupNote | null>();
   for (const groupId of view.groups.keys())

@@ -29,7 +29,8 @@ export function groupVersionsOf(request: ApiRequest, id: string): readonly strin
 
 /** The version of the last deletion or replacement in the group; an empty string if there was none. */
 export function lastArchivedAt(request: ApiRequest, id: string): string {
-  return archivedWithin(request, id).reduce((last, { until }) => (until > last ? until : last), '');
+  const versions = archivedWithin(request, id).map(({ until }) => until);
+  return versions.sort().at(-1) ?? '';
 }
 
 export function groupAt(request: ApiRequest, id: string, version: string): PastGroup {

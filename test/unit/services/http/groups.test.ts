@@ -67,7 +67,7 @@ it('does not take an app whose old versions are forgotten for one that was creat
   for (let i = 0; i <= MAX_OLDER; i++) port.services.run({ id: '/shop/busy', cmd: 'x', instances: i });
   port.services.versions.get('/shop/busy')?.pop();
   const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
-  expect([status, json.message]).toEqual([409, expect.stringContaining('what /shop/busy was then is not kept')]);
+  expect([status, json.message]).toEqual([409, expect.stringContaining('the state of /shop/busy at that version')]);
   expect(port.services.asked).toEqual([]);
 });
 
@@ -77,7 +77,7 @@ it('refuses to go back to a version from which a deleted app was evicted', async
   const other = port.services.run({ id: '/other/web', cmd: 'x' });
   port.services.archive.set('gap', { id: '/shop', until: port.services.nextVersion(), versions: [] });
   const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
-  expect([status, json.message]).toEqual([409, expect.stringContaining('what /shop was then is not kept')]);
+  expect([status, json.message]).toEqual([409, expect.stringContaining('the state of /shop at that version')]);
   expect((await port.ask('PUT', '/v2/groups/other', { version: other.version })).status).toBe(200);
 });
 
