@@ -7,6 +7,8 @@ import { spawnSync } from 'node:child_process';
 export type Cut = 'both' | 'in' | 'out';
 
 const SUBNET = '10.99.7';
+/** Frames sent to this address are lost silently. A blackhole route would report an error to the sender. */
+const UNUSED_MAC = '02:00:00:00:00:ff';
 /** The node of the test process itself, in a network made by `Network.createAroundTest`. */
 export const CLIENTS = 'clients';
 
@@ -89,6 +91,23 @@ export class Network {
 
   heal(name: string, cut: Cut): void {
     this.#setLoss('del', name, cut);
+  }
+
+  /** Drops all packets between `name` and each of `others`. Every other node still reaches both sides. */
+  partition(name: string, others: readonly string[]): void {
+    this.#setNeighbors(name, others, (ip) => ['replace', ip, 'lladdr', UNUSED_MAC, 'nud', 'permanent']);
+  }
+
+  /** Undoes `partition`. */
+  rejoin(name: string, others: readonly string[]): void {
+    this.#setNeighbors(name, others, (ip) => ['flush', 'to', ip, 'nud', 'permanent']);
+  }
+
+  #setNeighbors(name: string, others: readonly string[], command: (ip: string) => readonly string[]): void {
+    for (const other of others) {
+      this.#in(this.#namespaceOf(name), 'neigh', ...command(this.ipOf(other)), 'dev', 'eth0');
+      this.#in(this.#namespaceOf(other), 'neigh', ...command(this.ipOf(name)), 'dev', 'eth0');
+    }
   }
 
   remove(): void {

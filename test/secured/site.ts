@@ -1,6 +1,6 @@
 /**
- * A secured cluster in a network of its own: three masters and five agents, each at an address that others reach, set up by the commands that
- * docs/security.md gives. All its processes, this one included, have the clock of clock.cjs.
+ * A secured cluster in a network of its own: masters and agents, each at an address that others reach, set up by the commands that
+ * docs/security.md gives. With a clock file, all its processes have the clock of clock.cjs.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -28,7 +28,7 @@ const COMMAND_MS = 90_000;
  */
 const HIGH_PRIORITY = ['nice', '-n', '-15'];
 
-function adminSocketOf({ workDir }: Daemon): string {
+export function adminSocketOf({ workDir }: Daemon): string {
   return join(workDir, 'security/admin.sock');
 }
 
@@ -37,11 +37,14 @@ export class Site {
   readonly network: Network;
   readonly masters = new Map<string, Daemon>();
   readonly agents = new Map<string, Daemon>();
-  readonly #clockFile: string;
+  readonly #clockFile: string | undefined;
+  readonly #nodeArgs: readonly string[];
 
-  constructor(network: Network, clockFile: string) {
+  /** Without `clockFile`, the daemons use the real clock. */
+  constructor(network: Network, clockFile?: string) {
     this.network = network;
     this.#clockFile = clockFile;
+    this.#nodeArgs = clockFile === undefined ? [] : CLOCK_ARGS;
   }
 
   /** Of the APIs of all masters. */
@@ -55,7 +58,7 @@ export class Site {
 
   /** For everybody, at the same moment or a tenth of a second later. */
   setClock(aheadMs: number): void {
-    writeFileSync(this.#clockFile, String(aheadMs));
+    writeFileSync(present(this.#clockFile, 'the site has a clock file'), String(aheadMs));
   }
 
   /** `mesoctl ARGS`, typed on the machine of that master as root. Returns what it prints. */
@@ -63,7 +66,7 @@ export class Site {
     const daemon = this.masters.get(master);
     const socket = daemon && { MESOCTL_ADMIN_SOCKET: adminSocketOf(daemon) };
     const [program = '', ...launcher] = this.network.launcherOf(master);
-    const all = [...launcher, process.execPath, ...CLOCK_ARGS, mesoctlPath, ...args];
+    const all = [...launcher, process.execPath, ...this.#nodeArgs, mesoctlPath, ...args];
     const env = cleanEnvironment({ ...socket, XDG_CONFIG_HOME: this.scratchDir });
     return new Promise((resolve, reject) => {
       execFile(program, all, { env, timeout: COMMAND_MS }, (error, stdout, stderr) => {
@@ -94,7 +97,7 @@ export class Site {
       scratchDir: this.scratchDir,
       port: PORT,
       launcher: [...HIGH_PRIORITY, ...this.network.launcherOf(name)],
-      nodeArgs: CLOCK_ARGS,
+      nodeArgs: this.#nodeArgs,
       args: ['--ip', this.network.ipOf(name), '--name', name, ...args],
     });
     this.masters.set(name, daemon);
@@ -107,7 +110,7 @@ export class Site {
       scratchDir: this.scratchDir,
       port: 5051,
       launcher: this.network.launcherOf(name),
-      nodeArgs: CLOCK_ARGS,
+      nodeArgs: this.#nodeArgs,
       resources: 'cpus:2;mem:1024;disk:1024',
       args,
     });
