@@ -9,7 +9,7 @@ import type { OnAccepted, Services } from '../shell/services.js';
 import { auditLineOf } from './audit-line.js';
 import { appIdsOf, jobIdOf, whyNotChangeApps, whyNotChangeJob } from './authorize-change.js';
 import { MESSAGE_HEADER, readMessage } from './change-message.js';
-import type { Permissions, Workload } from './permissions.js';
+import type { Permissions } from './permissions.js';
 import { isRefusal, notAnObject, Refusal } from './reply.js';
 
 /** A JSON object, as somebody sent it. */
@@ -66,11 +66,6 @@ export class ApiRequest {
     const ids = appIdsOf(view, change);
     const groups = change.type === 'apps' ? (change.groups ?? []) : [];
     return this.#decide([...ids, ...groups.map(({ id }) => id)], whyNotChangeApps(this.rights, view, change));
-  }
-
-  refusalFor(wanted: Workload): Refusal | undefined {
-    const why = this.rights.whyNotRun(wanted);
-    return why === undefined ? undefined : new Refusal(403, why);
   }
 
   authorizeJob(change: JobChange): Refusal | undefined {

@@ -60,10 +60,6 @@ export class Permissions {
     );
   }
 
-  get mayChange(): boolean {
-    return this.#may('change_apps');
-  }
-
   get mayUseAllRoles(): boolean {
     return this.#approver.approvesAll(this.caller, 'register_frameworks');
   }
