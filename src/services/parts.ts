@@ -38,18 +38,22 @@ export interface PartsOptions {
   readonly logger: Logger;
 }
 
+/** The share of the store that definitions of deleted apps may take, so that a deletion frees space in a small store too. */
+const ARCHIVE_SHARE = 1 / 64;
+
 export function createParts(options: PartsOptions): ServicesParts {
   const { access, dns, hostname, ip, logger, masters, ownNames, secure, user } = options;
   const keys = secure?.keys;
   return {
     store: new Store({ access, masters, namespace: SERVICES_NAMESPACE }),
-    createCore() {
+    createCore(storeBytes) {
       const random = createBufferedRandom();
       const core = new ServicesCore({
         random,
         uuid: randomUuid,
         match: matchInSlices,
         giveServicePorts,
+        archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
         launchTimeoutMs: options.launchTimeoutMs,
         jobs: new Jobs({ random, nextDue }),
       });
