@@ -93,7 +93,7 @@ test('a run continues after the command is interrupted', async () => {
 test('a schedule prints when it comes next, and keeps what is not said', async () => {
   const first = await job('schedule', 'report', '--cron', '0 2 * * *', '--timezone', 'Asia/Tokyo', '--', './report');
   expect(first).toMatchObject({ status: 0, stderr: 'report runs by itself, next at:\n' });
-  expect(first.stdout).toMatch(/^(\d{4}-\d\d-\d\d 17:00:00 \+00:00\n){3}$/);
+  expect(first.stdout).toMatch(/^(\d{4}-\d\d-\d\d 02:00:00 \+09:00\n){3}$/);
   const second = await job('schedule', 'report', '--cron', '0 3 * * *', '--json');
   expect(schemaErrors('job-schedule', JSON.parse(second.stdout))).toEqual([]);
   const list = JSON.parse((await job('list', '--json')).stdout);

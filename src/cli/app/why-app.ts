@@ -84,7 +84,7 @@ export function explainState(report: AppReport): WhyAnswer {
   return toAnswer(`${again}, because its tasks keep ending${cause}.`, READ_LOG, sh`mesoctl app logs ${name}`);
 }
 
-/** Explains a deployment that goes no further by itself. Undefined if there is none. */
+/** Explains a deployment that is paused, blocked, failed or unfinished. Undefined if there is none. */
 function explainRollout(report: AppReport): WhyAnswer | undefined {
   const { id, problem, ready, rollout, wanted } = report;
   const name = nameOfApp(id);

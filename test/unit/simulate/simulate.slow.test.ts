@@ -122,7 +122,9 @@ describe('simulate', () => {
   });
 
   it('says what is wrong with aliases and with an empty recording', async () => {
-    expect(await complaintAbout('agents: *none\n')).toContain('test.yaml: ');
+    expect(await complaintAbout('agents: *none\n')).toBe(
+      'test.yaml line 1, column 9: nothing before it is called &none',
+    );
     const tens = (of: string) => `[${Array.from({ length: 10 }, () => of).join(', ')}]`;
     const bomb = `a: &a ${tens('x')}\nb: &b ${tens('*a')}\nc: &c ${tens('*b')}\nagents: ${tens('*c')}\n`;
     expect(await complaintAbout(bomb)).toMatch(/^test.yaml: .*alias/);

@@ -1,0 +1,88 @@
+/** The commands that mesoctl suggests: they are safe to paste, and they fit what the user meant. */
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { sh } from '../../../src/base/text/shell-word.js';
+import type { Interfaces } from '../../../src/cli/oclif.js';
+import { unknownCommand } from '../../../src/cli/unknown-command.js';
+import { translateUsualNames } from '../../../src/cli/usual-names.js';
+import { adminCommand } from '../../../src/daemon/config/work-dir.js';
+import { projectRoot } from '../../harness/process.mjs';
+import { findUnquotedCommands } from '../../harness/suggested-commands.js';
+
+const SOURCES = readdirSync(join(projectRoot, 'src'), { recursive: true, encoding: 'utf8' }).filter((name) =>
+  /\.tsx?$/.test(name),
+);
+const COMMANDS = SOURCES.filter((name) => name.startsWith('commands/')).map((name) =>
+  name.slice(0, -3).split('/').slice(1),
+);
+
+describe('quoting', () => {
+  const firstWords = new Set(COMMANDS.map(([first = '']) => first));
+
+  test('a shell reads every interpolated value as one unchanged word', () => {
+    const values = ['x;$(echo y)', "it's `a`", '*', '', 'a\nb', '\u001b[2J\u009b\u061ca'];
+    const script = sh`printf '%s|' ${values[0] ?? ''} ${values.slice(1)}`;
+    expect(script).toMatch(/^[ -~]*$/);
+    const output = execFileSync('bash', ['-c', script], { encoding: 'utf8', env: { LC_ALL: 'C.UTF-8' } });
+    expect(output).toBe(values.map((value) => `${value}|`).join(''));
+  });
+
+  test('the scan finds a value that is not quoted', () => {
+    const text = ['`See: mesoctl task show #{a}. #{b}`', 'sh`mesoctl task show #{c}`', '<b>mesoctl agent join {d}</b>'];
+    const found = findUnquotedCommands(text.join(';').replaceAll('#', '$'), 'x.tsx', firstWords);
+    expect(found.map(({ value }) => value)).toEqual(['a', 'd']);
+  });
+
+  test('every suggested command in the sources uses the sh tag', () => {
+    const found = SOURCES.flatMap((name) => {
+      const text = readFileSync(join(projectRoot, 'src', name), 'utf8');
+      if (!/mesoctl [a-z-].*\{/.test(text)) return [];
+      return findUnquotedCommands(text, name, firstWords).map(({ value }) => `${name}: ${value}`);
+    });
+    // This one is the name of a framework, not a suggestion.
+    expect(found).toEqual(['cli/launch/task-run.ts: launch.name']);
+  });
+});
+
+describe('unknown commands', () => {
+  const config = { commands: COMMANDS.map((words) => ({ id: words.join(':') })) } as unknown as Interfaces.Config;
+  const suggestionsFor = (typed: string) => unknownCommand(typed.split(' '), config).suggestions;
+
+  test.each([
+    ['app status web', 'app show web'],
+    ['job status report', 'job show report'],
+    ['app status --json', 'app list --json'],
+    ['apps', 'app list'],
+    ['get jobs', 'job list'],
+    ['describe app web', 'app show web'],
+    ['job ls', 'job list'],
+  ])('%s runs %s', (typed, ours) => {
+    expect(translateUsualNames(typed.split(' '))).toEqual(ours.split(' '));
+  });
+
+  test.each([
+    ['app update web', 'mesoctl app set APP'],
+    ['apply', 'mesoctl app deploy FILE'],
+    ['job pause report', 'mesoctl job suspend JOB'],
+    ['restart web', 'mesoctl app restart APP'],
+    ['app scal web', 'mesoctl app scale --help'],
+  ])('%s points to %s', (typed, ours) => {
+    expect(suggestionsFor(typed)?.[0]).toBe(ours);
+  });
+
+  test.each(['app select', 'job step', 'task fill', 'agent done', 'user update', 'ap update', 'app wide'])(
+    '%s is not taken for a destructive command',
+    (typed) => {
+      expect(suggestionsFor(typed)?.join()).not.toMatch(/delete|stop|kill|gone|wipe/);
+    },
+  );
+});
+
+test('the hint of a master names its admin socket unless commands find it by themselves', () => {
+  expect(adminCommand('/var/lib/mesoctl/master', false)).toBe('sudo mesoctl');
+  expect(adminCommand('/srv/my master', true)).toBe(
+    "sudo MESOCTL_ADMIN_SOCKET='/srv/my master/security/admin.sock' mesoctl",
+  );
+});
