@@ -25,7 +25,7 @@ describe('quoting', () => {
     const values = ['x;$(echo y)', "it's `a`", '*', '', 'a\nb', '\u001b[2J\u009b\u061ca'];
     const script = sh`printf '%s|' ${values[0] ?? ''} ${values.slice(1)}`;
     expect(script).toMatch(/^[ -~]*$/);
-    const output = execFileSync('bash', ['-c', script], { encoding: 'utf8', env: { LC_ALL: 'C.UTF-8' } });
+    const output = execFileSync('bash', ['--norc', '-c', script], { encoding: 'utf8', env: { LC_ALL: 'C.UTF-8' } });
     expect(output).toBe(values.map((value) => `${value}|`).join(''));
   });
 
