@@ -11,7 +11,8 @@ export type When = Pick<Schedule, 'cron' | 'timezone'>;
 
 /** Parsed patterns by zone and text, least recently used first. Each takes about 100 kB, so jobs must not have one each. */
 const patterns = new Map<string, Cron>();
-const MAX_PATTERNS = 100;
+/** Few enough that evicted patterns are still in V8's young generation, where they are freed at once. */
+const MAX_PATTERNS = 16;
 /** Names of time zones that exist; asking takes as long as a due time. */
 const zones = new Set<string>();
 const MOST_ZONES = 1_000;
