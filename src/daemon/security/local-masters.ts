@@ -33,7 +33,7 @@ export async function findLocalMasters(agentWorkDir: string): Promise<readonly s
     ...links.map((name) => join(LINKS_DIR, name)),
   ];
   const found = await Promise.all(
-    candidates.map((path) => (existsSync(securityDirectory(path)) ? realpath(path).catch(() => []) : [])),
+    candidates.map(async (path) => (existsSync(securityDirectory(path)) ? realpath(path).catch(() => []) : [])),
   );
   return [...new Set(found.flat())];
 }

@@ -1,8 +1,8 @@
 /**
  * Watches the images and files that launches wait for, and reports to the core while they make progress.
  *
- * A download can wait for another one: for a free slot, a shared layer or a cached file. All waiting launches are therefore reported while any of
- * them advances. A download that has stalled fails by its own stall timeout.
+ * An image pull, or a fetch that has not begun, can wait for another download: for a free slot, a shared layer or a cached file. These are therefore
+ * reported while any download advances. One that has stalled fails by its own stall timeout.
  */
 import type { FetchProgress } from '../../../runtime/fetcher/messages.js';
 import { type DownloadProgress, downloadMessage, IMAGE_SCHEME } from '../../../wire/download-progress.js';
@@ -58,15 +58,17 @@ export class DownloadWatch {
   }
 
   #poll(): void {
-    let hasAdvanced = false;
+    const advanced = new Set<string>();
     for (const [containerId, last] of this.#last) {
       const sample = this.#sample(containerId);
-      hasAdvanced ||= sample !== last;
+      if (sample !== last) advanced.add(containerId);
       this.#last.set(containerId, sample);
     }
-    if (!hasAdvanced) return;
+    if (advanced.size === 0) return;
     for (const containerId of this.#last.keys()) {
       const [download] = downloadsOf(this.#sources, containerId);
+      const mayBeWaiting = download === undefined || download.uri.startsWith(IMAGE_SCHEME);
+      if (!mayBeWaiting && !advanced.has(containerId)) continue;
       this.#post({ kind: 'download-progress', containerId, message: downloadMessage(download) });
     }
   }
