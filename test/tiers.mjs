@@ -145,6 +145,14 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
+    name: 'multihost',
+    summary: 'two teams run apps and jobs on a secured cluster of six hosts, with DNS and partitions',
+    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base'],
+    sources: ['src/services/', 'src/security/', 'src/runtime/network/', 'src/daemon/link/', 'src/cli/context/'],
+    seconds: 45,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'services',
     summary: 'rolling updates and scheduled jobs while their scheduler is killed',
     sources: ['src/services/'],

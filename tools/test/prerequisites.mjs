@@ -14,6 +14,7 @@ const PACKAGES = {
   cpio: 'cpio',
   curl: 'curl',
   'default-jdk-headless': 'javac',
+  'dnsmasq-base': 'dnsmasq',
   'docker-registry': 'docker-registry',
   'docker.io': 'dockerd',
   e2fsprogs: 'mkfs.ext4',
