@@ -12,7 +12,7 @@ import type { Context } from './context.js';
 import { Dependencies } from './dependencies.js';
 import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
 import { findIdClash } from './id-clashes.js';
-import type { App, ChangeNote, Deployment, Group, Rollout } from './model.js';
+import type { App, ChangeNote, Deployment, Group, OriginalGroup, Rollout } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
 import { reservationClash } from './residents.js';
 import { tell } from './tell.js';
@@ -98,7 +98,7 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
   const { specs, groups, depths, running, rollouts } = plan;
   const version = context.newVersion();
   const id = context.options.uuid();
-  putGroups(context, groups, version);
+  const originalGroups = putGroups(context, groups, version);
   const original: Record<string, App | null> = {};
   const outcomes: AppOutcome[] = [];
   for (const { id: appId, restarts = false, restores } of change.apps) {
@@ -118,7 +118,7 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
   const affectedApps = outcomes.map(({ appId }) => appId);
   const groupId = groupOf(affectedApps);
   tell(context, 'group_change_success', { groupId, version });
-  beginDeployment(context, { id, version, affectedApps, steps, step: 0, original });
+  beginDeployment(context, { id, version, affectedApps, steps, step: 0, original, originalGroups });
   return { type: 'deployed', deploymentId: id, version };
 }
 
@@ -141,13 +141,20 @@ function changedGroups({ books }: Context, change: AppsChange): ReadonlyMap<stri
   );
 }
 
-function putGroups(context: Context, groups: ReadonlyMap<string, Group | null>, version: string): void {
+/** Returns what it replaced. */
+function putGroups(
+  context: Context,
+  groups: ReadonlyMap<string, Group | null>,
+  version: string,
+): Deployment['originalGroups'] {
   const { books, outbox } = context;
+  const replaced: Record<string, OriginalGroup> = {};
   for (const [id, wanted] of groups) {
     const before = books.groups.get(id);
     const group = wanted && { ...wanted, version, createdAt: before === undefined ? version : before.createdAt };
     if (before !== undefined && isSame(group, { ...before, version })) continue;
     if (before !== undefined) archiveGroup(context, before, version);
+    if (before !== undefined || group !== null) replaced[id] = { before, isDeleted: group === null };
     if (group === null) {
       books.groups.delete(id);
       outbox.remove({ kind: 'group', id });
@@ -156,6 +163,7 @@ function putGroups(context: Context, groups: ReadonlyMap<string, Group | null>, 
       outbox.put({ kind: 'group', group });
     }
   }
+  return Object.keys(replaced).length > 0 ? replaced : undefined;
 }
 
 /** By app; or what is wrong. */

@@ -192,6 +192,8 @@ export interface ReadinessResult {
   readonly status?: number | undefined;
   readonly contentType?: string | undefined;
   readonly body?: string | undefined;
+  /** Why the last check failed. Undefined before the first result, and after the check has passed. */
+  readonly cause?: string | undefined;
 }
 
 export interface TaskFailure {
@@ -247,6 +249,14 @@ export interface Deployment {
   readonly step: number;
   /** To go back to: the apps as they were; null: there was none. */
   readonly original: Readonly<Record<string, App | null>>;
+  /** The groups whose settings the request changed, by id. Undefined if there are none. */
+  readonly originalGroups?: Readonly<Record<string, OriginalGroup>> | undefined;
+}
+
+export interface OriginalGroup {
+  /** Undefined if the request created the group. */
+  readonly before?: Group | undefined;
+  readonly isDeleted: boolean;
 }
 
 type Named = Pick<Instance, 'id' | 'incarnation' | 'place' | 'ends'>;

@@ -133,14 +133,14 @@ export interface AppChange {
   readonly restores?: string | undefined;
 }
 
+export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
+
 export type Change =
   /** One deployment. */
   | {
       readonly type: 'apps';
       readonly apps: readonly AppChange[];
-      readonly groups?:
-        | readonly (Omit<Group, 'version'> | { readonly id: string; readonly isGone: true })[]
-        | undefined;
+      readonly groups?: readonly GroupChange[] | undefined;
       /** Ends deployments that are in the way. */
       readonly force: boolean;
     }

@@ -11,6 +11,7 @@ import type { Answer, AppChange, Change } from './protocol.js';
 import { lastHealthyOf, withInstances } from './releases.js';
 import { isKept } from './reservation-book.js';
 import { release } from './reservations.js';
+import { revertedAppsOf, revertedGroupsOf } from './revert.js';
 import { isHalted, setRollout, turnBack } from './rollouts.js';
 
 export function answerTo(context: Context, change: Change, by: ChangeNote): Answer {
@@ -73,17 +74,15 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
     cancelDeployment(context, deployment);
     return { type: 'done' };
   }
-  const apps = Object.entries(deployment.original).map(([id, before]) => {
-    const spec = before === null || before.isDeleting ? null : before.spec;
-    return { id, spec, basedOn: books.apps.get(id)?.version ?? null, restores: before?.lastConfigChangeAt };
-  });
+  const apps = revertedAppsOf(books, deployment);
   // Its first instances may have been at work for long.
   const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isKept));
   if (withData !== undefined) {
     const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;
     return { type: 'refused', status: 409, message };
   }
-  return changeApps(context, { type: 'apps', apps, force: true }, by, deploymentId);
+  const groups = revertedGroupsOf(books, deployment);
+  return changeApps(context, { type: 'apps', apps, groups, force: true }, by, deploymentId);
 }
 
 function resetDelay(context: Context, appId: string): Answer {

@@ -5,9 +5,10 @@
 import { isSame } from '../core/configuration.js';
 import { appIdOf } from '../core/instance-id.js';
 import type { App, Deployment } from '../core/model.js';
-import type { AppChange, Change } from '../core/protocol.js';
+import type { AppChange, Change, GroupChange } from '../core/protocol.js';
 import { lastHealthyOf } from '../core/releases.js';
 import { isKept } from '../core/reservation-book.js';
+import { revertedGroupsOf } from '../core/revert.js';
 import { isHalted } from '../core/rollouts.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
@@ -16,7 +17,6 @@ import { findGroupRoles, type GroupRoles } from './group-roles.js';
 import type { Permissions } from './permissions.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
-type GroupChange = NonNullable<AppsChange['groups']>[number];
 /** The result of each check: the reason for a refusal, or undefined. */
 type Checks = Iterable<string | undefined>;
 
@@ -105,6 +105,8 @@ class AppChecks {
   *#revert(deployment: Deployment | undefined): Checks {
     for (const [id, app] of Object.entries(deployment?.original ?? {}))
       yield app === null ? this.#destroyVolumes(id) : this.permissions.whyNotRun(app.spec);
+    if (deployment === undefined || this.permissions.mayUseAllRoles) return;
+    for (const group of revertedGroupsOf(this.view, deployment)) yield this.#defineGroup(group);
   }
 
   /** A forced change cancels the deployments in its way, including their work on other apps. */

@@ -201,3 +201,16 @@ it("refuses a forced change that would cancel a deployment of another role's app
   services.deployments.set('d', { id: 'd', affectedApps: ['/mine', '/theirs'], original: {} } as unknown as Deployment);
   expect(await as('ann')('PUT', '/v2/apps/mine?force=true', { instances: 2 })).toBe(403);
 });
+
+it('refuses to take back a deployment that changed the settings of a group with other roles', async () => {
+  const { as, services } = await start();
+  const { version } = services.run({ id: '/shared/mine', cmd: 'true', role: 'a' });
+  services.run({ id: '/shared/theirs', cmd: 'true', role: 'b' });
+  const before = { id: '/shared', dependencies: [], enforceRole: false, version: '' };
+  services.groups.set('/shared', { ...before, dependencies: ['/db'], version });
+  const originalGroups = { '/shared': { before, isDeleted: false } };
+  const deployment = { id: 'd', version, affectedApps: ['/shared/mine'], steps: [], step: 0, original: {} };
+  services.deployments.set('d', { ...deployment, originalGroups });
+  expect(await as('ann')('DELETE', '/v2/deployments/d')).toBe(403);
+  expect(await as('ops')('DELETE', '/v2/deployments/d')).toBe(202);
+});
