@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { Rollout } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { sentence } from '../services/plain-cause.js';
@@ -137,8 +138,7 @@ function failedTaskOf({ instances = [], lastFailure }: AppReport, changedAt: num
   const unready = instances.find(
     ({ isReady, phase, place }) => phase === 'running' && !isReady && (place?.launchedAt ?? 0) >= changedAt,
   );
-  const cause = unready?.health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
-  return unready && { taskId: unready.taskId, message: cause ?? '' };
+  return unready && { taskId: unready.taskId, message: failedCheckCauseOf(unready) ?? '' };
 }
 
 /** The error for a wait that has reached `--timeout`. */

@@ -2,6 +2,7 @@
 
 import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { outdatedText, rolloutText } from '../../views/facts/app.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -135,7 +136,7 @@ function explainUnready(report: AppReport): WhyAnswer {
     const summary = `${name} starts: ${ready} of ${wanted} ready.${text || lastFailureText(report)}`;
     return toAnswer(summary, firstStep, sh`mesoctl app show ${name}`);
   }
-  const cause = bad.health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
+  const cause = failedCheckCauseOf(bad);
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;
   const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
   // An instance has no results during its grace period, so the failure of its predecessor says more.

@@ -12,6 +12,7 @@ import type { App, ArchiveEntry, Group } from './model.js';
 const MAX_ENTRIES = 1_000;
 const DEFAULT_MAX_BYTES = 2 * 1024 * 1024;
 const MAX_VERSIONS = 10;
+const START_KEY = '/@start';
 
 const sizes = new WeakMap<ArchiveEntry, number>();
 
@@ -32,6 +33,25 @@ export function archiveApp(context: Context, history: readonly App[], until: str
 /** `until`: the version of the request that replaces or deletes these settings. */
 export function archiveGroup(context: Context, group: Group, until: string): void {
   put(context, `${group.id}@group-${until}`, { id: group.id, until, versions: [], group });
+}
+
+export function loadArchiveEntry(context: Context, key: string, entry: ArchiveEntry): void {
+  if (key === START_KEY) context.books.archiveStart = entry.until;
+  else context.books.archive.set(key, entry);
+  context.sawVersion(entry.until);
+}
+
+/** Earlier releases archived nothing. After loading records of such a release, this stores the version at which the archive begins. */
+export function markArchiveStart(context: Context): void {
+  const { books, newestLegacyVersion, outbox } = context;
+  const isNeeded =
+    books.archiveStart === undefined
+      ? newestLegacyVersion !== '' || [...books.groups.values()].some(({ createdAt }) => createdAt === undefined)
+      : newestLegacyVersion >= books.archiveStart;
+  if (!isNeeded) return;
+  const until = context.newVersion();
+  books.archiveStart = until;
+  outbox.put({ kind: 'versions', appId: START_KEY, versions: [], archived: { id: '/', until } });
 }
 
 /** Evicts the oldest entries that exceed the limits. Call it once per request. */

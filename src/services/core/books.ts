@@ -18,6 +18,7 @@ export class Books implements ServicesView {
   readonly apps = new Map<string, App>();
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
+  archiveStart: string | undefined;
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
   readonly reservations = new ReservationBook();

@@ -59,6 +59,8 @@ export class Context {
   readonly leavingAgents = new Set<string>();
   /** Until all is loaded: jobs get theirs at once. */
   readonly jobRecords: JobRecord[] = [];
+  /** The newest version among the loaded apps that an earlier release stored; '' if there is none. */
+  newestLegacyVersion = '';
   asksAgain: TimerHandle | undefined;
   /** The reconciliation that follows when agents return to a new leader. */
   lateReconciliation: TimerHandle | undefined;

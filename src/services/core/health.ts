@@ -37,7 +37,8 @@ export function handleProbe(context: Context, result: ProbeResult): void {
 function handleReadiness(context: Context, book: AppBook, instance: Instance, result: ProbeResult): void {
   if (instance.readiness === undefined) return;
   const { status, contentType, body, isGood } = result;
-  const readiness = { name: instance.readiness.name, isReady: isGood, status, contentType, body };
+  const cause = isGood ? undefined : (result.cause ?? `status ${status}`);
+  const readiness = { name: instance.readiness.name, isReady: isGood, status, contentType, body, cause };
   const next = put(context, book, { ...instance, readiness });
   if (isGood) beginProbes(context, book, next);
   judge(context, book, next);
@@ -66,13 +67,16 @@ export function handleHealth(
   const ageMs = monotonicMs - (book.runningSinceMs.get(instance.id) ?? monotonicMs);
   const isEarly = before.firstSuccessAt === undefined && ageMs < how.gracePeriodSeconds * 1000;
   // One that a predecessor found good is seen to be bad all the same.
-  if (finding.probe !== undefined && !finding.isGood && isEarly && !before.isAlive) return;
+  const outcome = finding.probe && outcomeOf(finding.probe);
+  if (outcome !== undefined && !finding.isGood && isEarly && !before.isAlive) {
+    if (instance.hasBeenReady === true) context.books.probed.record(instance, outcome);
+    return;
+  }
   const after = resultAfter(before, finding, at);
   const health = spec.healthChecks.map((_, i) => (i === finding.check ? after : (instance.health[i] ?? NO_RESULT)));
   const isHealthy = health.every(({ isAlive }) => isAlive);
   const next = put(context, book, { ...instance, health, isHealthy });
   if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);
-  const outcome = finding.probe && outcomeOf(finding.probe);
   // The success of one check does not clear the failure of another.
   const isMixed = finding.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
   if (outcome !== undefined && !isMixed) context.books.probed.record(next, outcome);
@@ -80,7 +84,7 @@ export function handleHealth(
   else if (context.books.probed.allowKill(next.id, outcome, monotonicMs))
     stopUnhealthy(context, book, next, finding.cause);
   else {
-    warnOfProber(context);
+    if (context.books.probed.isCutOff) warnOfProber(context);
     judge(context, book, next);
   }
 }

@@ -4,6 +4,8 @@
  *
  * In a large cluster every failure counts. In a small one only probes without an HTTP response count, because a response proves that the task
  * is reachable. The tasks may really be hung, so the guard lets one of them restart as a trial, and the next one when a new task has passed.
+ *
+ * After a takeover the first results come from the apps with the shortest intervals. A kill waits while the missing results could trip the guard.
  */
 import { appIdOf } from './instance-id.js';
 import type { Instance } from './model.js';
@@ -13,22 +15,34 @@ const LARGE_APPS = 3;
 const FIRST_TRIAL_AFTER_MS = 5 * 60_000;
 /** The app of the trial may be broken or deleted, so that no new task ever passes. */
 const NEXT_TRIAL_AFTER_MS = 30 * 60_000;
+/** Enough for agents to re-register and for a first probe to time out. */
+const MAX_WAIT_FOR_RESULTS_MS = 60_000;
 
 export type ProbeOutcome = 'passed' | 'failed' | 'unanswered';
 
 export class ProbedTasks {
   readonly #probed = new Set<string>();
-  /** Probed instances that are or were healthy. The next three sets are subsets of it. */
+  /** Probed instances that are or were healthy. The next four sets are subsets of it. */
   readonly #wasGood = new Set<string>();
   readonly #failing = new Set<string>();
   readonly #unanswered = new Set<string>();
   /** Instances that were ready before a takeover and have never answered this process. */
   readonly #neverReached = new Set<string>();
+  /** Instances that were ready before a takeover and have no result yet. */
+  readonly #pending = new Set<string>();
+  #waitUntilMs: number | undefined;
   /** The size of `#wasGood`, by app. */
   readonly #apps = new Map<string, number>();
   #nextTrialAtMs: number | undefined;
   /** The app whose restarted instance has not passed yet. */
   #trialAppId: string | undefined;
+
+  /** Counts an instance that was ready before a takeover, before its first probe. */
+  inherit(instanceId: string): void {
+    this.#wasGood.add(instanceId);
+    this.#pending.add(instanceId);
+    this.#count(appIdOf(instanceId), 1);
+  }
 
   begin(instanceId: string): void {
     this.#probed.add(instanceId);
@@ -36,13 +50,14 @@ export class ProbedTasks {
 
   /** Returns whether it was probed. */
   end(instanceId: string): boolean {
-    for (const set of [this.#failing, this.#unanswered, this.#neverReached]) set.delete(instanceId);
+    for (const set of [this.#failing, this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
     if (this.#wasGood.delete(instanceId)) this.#count(appIdOf(instanceId), -1);
     this.#resetIfRecovered();
     return this.#probed.delete(instanceId);
   }
 
   record({ id, hasBeenReady }: Instance, outcome: ProbeOutcome): void {
+    if (this.#pending.delete(id)) this.#neverReached.add(id);
     if (!this.#wasGood.has(id)) {
       if (outcome !== 'passed' && hasBeenReady !== true) return;
       this.#wasGood.add(id);
@@ -61,7 +76,7 @@ export class ProbedTasks {
   }
 
   get isCutOff(): boolean {
-    const passing = this.#wasGood.size - this.#failing.size;
+    const passing = this.#passing;
     if (this.#isLarge) return this.#failing.size > passing;
     if (this.#unanswered.size <= passing) return false;
     // A single task that stops answering is an ordinary failure.
@@ -70,7 +85,8 @@ export class ProbedTasks {
 
   /** Decides whether an instance that has failed too often may be killed. A true result may begin a trial. `nowMs` is monotonic. */
   allowKill(instanceId: string, outcome: ProbeOutcome, nowMs: number): boolean {
-    if (!this.isCutOff || (outcome === 'failed' && !this.#isLarge)) return true;
+    if (outcome === 'failed' && !this.#isLarge) return true;
+    if (!this.isCutOff) return !this.#awaitsResults(nowMs);
     const appId = appIdOf(instanceId);
     if (!this.#wasGood.has(instanceId)) return appId === this.#trialAppId;
     this.#nextTrialAtMs ??= nowMs + FIRST_TRIAL_AFTER_MS;
@@ -78,6 +94,17 @@ export class ProbedTasks {
     this.#trialAppId = appId;
     this.#nextTrialAtMs = nowMs + NEXT_TRIAL_AFTER_MS;
     return true;
+  }
+
+  #awaitsResults(nowMs: number): boolean {
+    const failing = this.#isLarge ? this.#failing : this.#unanswered;
+    if (this.#pending.size === 0 || failing.size + this.#pending.size <= this.#passing) return false;
+    this.#waitUntilMs ??= nowMs + MAX_WAIT_FOR_RESULTS_MS;
+    return nowMs < this.#waitUntilMs;
+  }
+
+  get #passing(): number {
+    return this.#wasGood.size - this.#failing.size - this.#pending.size;
   }
 
   get #isLarge(): boolean {

@@ -6,6 +6,7 @@ import { formatCounted } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import { isOver } from '../jobs/run.js';
 import { whyWaiting } from '../jobs/why-waiting.js';
+import { failedCheckOf } from './failed-check.js';
 import type { App, Instance, Rollout } from './model.js';
 import { hasEnded } from './rollouts.js';
 import type { SeenReservation, ServicesView, Wait } from './view.js';
@@ -182,8 +183,8 @@ function placementText({ offers }: Wait): string {
 
 function failedCheckText(live: readonly Instance[]): string | undefined {
   const unready = live.filter(({ isReady, phase }) => phase === 'running' && !isReady);
-  const failed = unready.flatMap(({ health }) => health).find((one) => !one.isAlive && one.lastFailureCause);
-  return failed && `a health check fails: ${failed.lastFailureCause}`;
+  const failed = unready.map(failedCheckOf).find((one) => one !== undefined);
+  return failed && `a ${failed.kind} check fails: ${failed.cause}`;
 }
 
 function lastFailureText({ app, view }: AppSnapshot): string | undefined {

@@ -4,8 +4,9 @@
  *
  * A rollout that returns never turns again: what fails then has failed.
  */
+import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
-import { countLive } from './census.js';
+import { countLive, type Standings } from './census.js';
 import type { Context } from './context.js';
 import { markHealthy, putApp, storeApp } from './history.js';
 import type { App, Rollout, RolloutState } from './model.js';
@@ -16,6 +17,8 @@ import { tellRollout } from './tell.js';
 const LAST: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
 /** A command that cannot even start has shown it by then. */
 const HOPELESS_LAUNCHES = 3;
+/** Without a deadline, a new instance has this long to pass a check that never kills it. Kubernetes has the same default. */
+const CHECK_DEADLINE_SECONDS = 600;
 
 export function hasEnded({ state }: Rollout): boolean {
   return LAST.has(state);
@@ -102,16 +105,33 @@ function watchDeadline(context: Context, book: AppBook): void {
     fail(context, book, rollout, `${failures} tasks were started and none ever ran`);
     return;
   }
-  if (deadlineSeconds === undefined) {
-    const count = failures + unhealthy;
-    if (count >= HOPELESS_LAUNCHES && book.census.of(rollout.to).ready.size === 0)
-      fail(context, book, rollout, `${count} tasks failed and none is ready`);
+  const young = book.census.of(rollout.to);
+  const count = failures + unhealthy;
+  if (deadlineSeconds === undefined && count >= HOPELESS_LAUNCHES && young.ready.size === 0) {
+    fail(context, book, rollout, `${count} tasks failed and none is ready`);
     return;
   }
-  const isRunning = context.books.framework.isConnected && isWaitingForNewInstances(book, rollout);
-  const leftMs = Math.floor(deadlineSeconds * 1000 - book.progress.update(context.now.monotonicMs, isRunning));
-  if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${deadlineSeconds}s`);
+  const seconds = deadlineSeconds ?? checkDeadlineOf(app.spec);
+  if (seconds === undefined) return;
+  const isWaiting = deadlineSeconds === undefined ? young.up.size > 0 : isWaitingForNewInstances(book, rollout);
+  const isRunning = context.books.framework.isConnected && isWaiting;
+  const leftMs = Math.floor(seconds * 1000 - book.progress.update(context.now.monotonicMs, isRunning));
+  if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${seconds}s${readinessText(young)}`);
   else if (isRunning) context.lookAgain(book, leftMs);
+}
+
+/** A check that kills no task causes no failures to count, so only time can fail its rollout. Undefined if the app has no such check. */
+function checkDeadlineOf({ healthChecks, readinessChecks, rollout }: AppSpec): number | undefined {
+  if (readinessChecks.length === 0 && healthChecks.every(({ maxConsecutiveFailures }) => maxConsecutiveFailures > 0))
+    return undefined;
+  const graceSeconds = Math.max(0, ...healthChecks.map(({ gracePeriodSeconds }) => gracePeriodSeconds));
+  return CHECK_DEADLINE_SECONDS + graceSeconds + (rollout?.minHealthySeconds ?? 0);
+}
+
+/** A rollback removes the instances that show this cause, so the rollout's reason keeps it. */
+function readinessText({ up }: Standings): string {
+  const cause = [...up.values()].find(({ readiness }) => readiness?.cause !== undefined)?.readiness?.cause;
+  return cause === undefined ? '' : `: the readiness check fails (${cause})`;
 }
 
 /** False if all new instances are ready, or if the next one may be waiting only for an old task to end or for news after a takeover. */
@@ -143,7 +163,7 @@ export function turnBack(context: Context, book: AppBook, rollout: Rollout, reas
   const version = context.newVersion();
   const spec = withInstances(before.spec, book.app.spec.instances);
   const by = { message: `back from ${book.app.version}: ${reason}` };
-  const app: App = { ...book.app, spec, version, lastConfigChangeAt: from, isUnproven: before.isUnproven, by };
+  const app: App = { ...book.app, spec, version, lastConfigChangeAt: from, isUnproven: before.isUnproven === true, by };
   const progressAt = context.now.unixMs;
   book.delays.reset();
   const { pausedFrom: _, isPromoted: __, ...rest } = rollout;

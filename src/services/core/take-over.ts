@@ -5,7 +5,9 @@
  * counts as running.
  */
 
+import { loadArchiveEntry, markArchiveStart } from './archive.js';
 import { askAgainMs } from './ask-again.js';
+import { hasSchedulerProtocol } from './check-targets.js';
 import type { Context } from './context.js';
 import { drainMsOf, killLater } from './instances.js';
 import { type HealthResult, type Instance, type Rollout, taskIdsOf } from './model.js';
@@ -51,6 +53,7 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
     }
   }
   if (hasMore) return;
+  markArchiveStart(context);
   beginOrphans(context);
   context.options.jobs?.load(jobRecords.splice(0), context.jobsHost);
   books.isLoaded = true;
@@ -59,6 +62,8 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
 function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
   const { app, endedTasks = [], lastFailure, rollout } = record;
   const book = context.books.setApp({ ...app, isUnproven: app.isUnproven ?? isUnfinishedUpdate(rollout) });
+  if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
+    context.newestLegacyVersion = app.version;
   book.endedTasks = endedTasks;
   book.lastFailure = lastFailure;
   if (!app.isDeleting) context.books.servicePorts.add(app.spec);
@@ -88,9 +93,7 @@ function loadVersions(
 ): void {
   const book = context.books.book(appId);
   if (book !== undefined) book.older = versions;
-  if (archived === undefined) return;
-  context.books.archive.set(appId, { ...archived, versions });
-  context.sawVersion(archived.until);
+  if (archived !== undefined) loadArchiveEntry(context, appId, { ...archived, versions });
 }
 
 /** One with a task counts as running until somebody has said how it is; what was ready is, until a check fails. */
@@ -103,6 +106,9 @@ function loadInstance(context: Context, stored: Instance): void {
     return;
   }
   const isResting = phase === 'waiting' || phase === 'stopping';
+  const checks = book.appOf(version)?.spec.healthChecks ?? [];
+  const hasBeenReady = isReady || stored.hasBeenReady;
+  if (!isResting && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
   book.replace({
     id,
     appId,
@@ -115,9 +121,9 @@ function loadInstance(context: Context, stored: Instance): void {
     notBefore,
     isReplacement,
     isRetired: stored.isRetired,
-    health: isReady ? (book.appOf(version)?.spec.healthChecks ?? []).map(() => GOOD) : [],
+    health: isReady ? checks.map(() => GOOD) : [],
     isHealthy: isReady || undefined,
-    hasBeenReady: isReady || stored.hasBeenReady,
+    hasBeenReady,
     isReady,
   });
   context.changed.add(appId);

@@ -14,6 +14,8 @@ export interface ServicesView {
   readonly groups: ReadonlyMap<string, Group>;
   /** Deleted apps and earlier settings of groups, by their keys in the store. */
   readonly archive: ReadonlyMap<string, ArchiveEntry>;
+  /** The archive knows nothing of the changes before this version, because an earlier release made them. Undefined if it knows all. */
+  readonly archiveStart?: string | undefined;
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** By instance id, in the order in which they were made. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;

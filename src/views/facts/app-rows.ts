@@ -1,6 +1,7 @@
 /** Apps, jobs and what runs of them as the web UI and `top` show them. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
 import { hostAndPort } from '../../net/address.js';
+import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { hasPersistentData, noteOfApp, rolloutText, severityOfApp } from './app.js';
 import { rankOf } from './health.js';
@@ -115,7 +116,7 @@ function isServing({ isReady, phase }: Instance): boolean {
 }
 
 function standingOf(instance: Instance): Pick<InstanceRow, 'severity' | 'state' | 'note'> {
-  const { health, isHealthy, notBefore, phase, task } = instance;
+  const { isHealthy, notBefore, phase, task } = instance;
   const message = task?.message ?? '';
   switch (phase) {
     case 'waiting':
@@ -135,7 +136,7 @@ function standingOf(instance: Instance): Pick<InstanceRow, 'severity' | 'state' 
       return { severity: 'waiting', state: 'Stopping', note: '' };
     case 'running': {
       if (isServing(instance)) return { severity: 'normal', state: 'Ready', note: '' };
-      const cause = health.find(({ lastFailureCause }) => lastFailureCause !== undefined)?.lastFailureCause;
+      const cause = failedCheckCauseOf(instance);
       if (isHealthy === false) return { severity: 'bad', state: 'Unhealthy', note: cause ?? 'its checks fail' };
       return { severity: 'waiting', state: 'Not ready', note: cause ?? 'it has not passed its checks yet' };
     }

@@ -18,7 +18,8 @@
  *   definition /w   failure /w              its release and instance count; its last task failure
  *   rollback /w [force]                     what `app rollback` sends
  *   error i1 [times]                        its HTTP check gets status 500; "bad" gets no response
- *   ready i1                                its readiness check passes
+ *   ready i1 | unready i1                   its readiness check passes, or gets status 404
+ *   problem /w                              its entry in the problem list
  *   agent-kills i1                          its agent finds it unhealthy and kills it
  *   slow-stops                              from now on a killed task runs until "status i1 KILLED"
  *   disconnect   connect   clock 400s       the master goes away and returns; the wall clock steps forward
@@ -31,6 +32,7 @@ import { parseDuration } from '../../../src/base/text/duration.js';
 import { conditionOf } from '../../../src/services/core/condition.js';
 import { parseTaskId } from '../../../src/services/core/instance-id.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
+import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
   Answer,
   AppChange,
@@ -58,6 +60,7 @@ const PROBES = {
   bad: { check: 0, isGood: false },
   error: { check: 0, isGood: false, status: 500, cause: 'status 500' },
   ready: { check: 'readiness', isGood: true },
+  unready: { check: 'readiness', isGood: false, status: 404 },
 } as const;
 
 const COMMAND_CHECK = httpCheck({ protocol: 'COMMAND', path: undefined, command: { value: 'cat ok' } });
@@ -130,6 +133,7 @@ export class ServicesScript implements GoldenScript {
       case 'bad':
       case 'error':
       case 'ready':
+      case 'unready':
         this.#probe(PROBES[verb], words);
         return undefined;
       case 'wait':
@@ -163,6 +167,10 @@ export class ServicesScript implements GoldenScript {
       world.settle();
       const { env, instances } = present(world.core.view.apps.get(first), first).spec;
       this.#trace.push(`${first} version=${env.VERSION} instances=${instances}`);
+    } else if (verb === 'problem') {
+      world.settle();
+      const { problem } = appStatusOf(world.core.view, present(world.core.view.apps.get(first), first), world.unixMs);
+      this.#trace.push(problem === undefined ? 'no problem' : `${problem.summary} (${problem.cause})`);
     } else if (verb === 'agent-kills') {
       const [taskId = ''] = this.#tasks([first]);
       const message = 'Health check failed (3 of 3): its command exited with status 1: no such file';
@@ -380,6 +388,7 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (key === 'spread') spec.constraints = [[value, 'GROUP_BY']] satisfies Constraint[];
     else if (key === 'http') spec.healthChecks = [httpCheck(value === '' ? {} : { gracePeriodSeconds: Number(value) })];
     else if (key === 'checks') spec.healthChecks = checksOf(value);
+    else if (key === 'harmless') spec.healthChecks = [httpCheck({ gracePeriodSeconds: 60, maxConsecutiveFailures: 0 })];
     else if (key === 'readiness')
       spec.readinessChecks = [{ name: 'ready', portName: 'http', path: value.replace(/^/, '/') }];
     else if (key === 'min-healthy') spec.rollout = { ...rollout, minHealthySeconds: Number(value) };

@@ -110,6 +110,11 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
       409,
       `Cannot roll back ${id}: the state of ${past.incomplete} at that version is no longer stored. Choose a later version, or roll back each app separately`,
     );
+  if (version < (view.archiveStart ?? '') && !request.flag('allowIncomplete'))
+    return new Refusal(
+      409,
+      `Cannot roll back ${id}: that version is from an earlier release of mesoctl, which did not keep deleted apps or earlier group settings. Add ?allowIncomplete=true to restore only what is still stored, or roll back each app separately`,
+    );
   const apps = new Map<string, AppSpec | null>(appsWithin(request, id).map(({ spec }) => [spec.id, null]));
   for (const { spec } of past.apps) apps.set(spec.id, spec);
   for (const [appId, spec] of apps)

@@ -41,6 +41,7 @@ export class FakeServices implements Services {
   readonly listeners = new Set<(event: Told) => void>();
   isLoaded = true;
   isProberCutOff = false;
+  archiveStart: string | undefined;
   #changes = 0;
 
   readonly view: ServicesView;
@@ -53,6 +54,9 @@ export class FakeServices implements Services {
       },
       get isProberCutOff() {
         return services.isProberCutOff;
+      },
+      get archiveStart() {
+        return services.archiveStart;
       },
       framework: { id: 'f-0001', isConnected: true },
       apps: this.apps,

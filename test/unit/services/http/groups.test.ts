@@ -81,6 +81,17 @@ it('refuses to go back to a version from which a deleted app was evicted', async
   expect((await port.ask('PUT', '/v2/groups/other', { version: other.version })).status).toBe(200);
 });
 
+it('refuses to go back to a version from before the archive began, unless an incomplete result is allowed', async () => {
+  const port = await startPort();
+  const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
+  port.services.archiveStart = port.services.nextVersion();
+  const later = port.services.run({ id: '/shop/api', cmd: 'x' });
+  const { json, status } = await port.ask('PUT', '/v2/groups/shop?force=true', { version });
+  expect([status, json.message]).toEqual([409, expect.stringContaining('?allowIncomplete=true')]);
+  expect((await port.ask('PUT', '/v2/groups/shop', { version: later.version })).status).toBe(200);
+  expect((await port.ask('PUT', '/v2/groups/shop?allowIncomplete=true', { version })).status).toBe(200);
+});
+
 it('says what a change would do, and does nothing', async () => {
   const port = await startPort();
   port.services.run({ id: '/shop/old', cmd: 'x' });
