@@ -237,6 +237,8 @@ export interface ProbeTarget {
     readonly check: number | 'readiness';
     readonly host: string;
     readonly port: number;
+    /** Set if `host` identifies the task only on its agent's machine. */
+    readonly isAgentLocal?: true | undefined;
     readonly how: HealthCheck | ReadinessCheck;
   }[];
 }
