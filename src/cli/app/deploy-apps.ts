@@ -1,17 +1,14 @@
 /** `app deploy`: makes the cluster be as files say, all of it in one deployment; says what that restarts, and waits. */
 
-import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { readAppOrPod } from '../../services/spec/read-pod.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { nameOfApp } from './app-name.js';
 import { appRecord } from './app-rows.js';
-import { type FoundDefinition, readDefinitionFiles } from './definition-files.js';
-import { describeChange } from './describe-change.js';
+import { readDefinitionFiles } from './definition-files.js';
+import { type Plan, planOf } from './deploy-plan.js';
 import { restingText } from './resting-change.js';
 import { RolloutWait } from './rollout-wait.js';
 
@@ -20,14 +17,6 @@ export interface AppDeployFlags extends ServicesSessionFlags {
   readonly force: boolean;
   readonly 'dry-run': boolean;
   readonly json: boolean;
-}
-
-interface Plan {
-  readonly id: string;
-  readonly json: object;
-  readonly before: AppReport | undefined;
-  readonly text: string;
-  readonly isAny: boolean;
 }
 
 /** Returns the exit status. */
@@ -59,24 +48,6 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
 
 function underWay(report: AppReport | undefined): string | undefined {
   return report?.deployments.at(-1);
-}
-
-/** Throws BAD_INPUT for what only shows beside the app as it is. */
-function planOf({ definition, file }: FoundDefinition, reports: ReadonlyMap<string, AppReport>): Plan {
-  const { id, json } = definition;
-  const report = reports.get(id);
-  const before = report?.state === 'deleting' ? undefined : report;
-  // How many there are is often said by hand, or by a machine that follows the load.
-  const wished =
-    before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
-  const whole =
-    before?.spec.rollout !== undefined && json.rollout === undefined ? { ...wished, rollout: null } : wished;
-  const spec = readAppOrPod(whole, { existing: before?.spec, isPartial: false });
-  if (isSpecErrors(spec)) {
-    const why = spec.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`).join('\n');
-    throw new MesoError('BAD_INPUT', `${file}: ${nameOfApp(id)}: ${why}`);
-  }
-  return { id, json: whole, before, ...describeChange(before, spec) };
 }
 
 interface DeployOptions extends AppDeployFlags {

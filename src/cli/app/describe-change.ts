@@ -39,6 +39,10 @@ export function describeChange(report: AppReport | undefined, after: AppSpec): D
   return { text: `${words}. ${needsNewTasks(before, wanted) ? restartText(report, wanted) : ''}`.trim(), isAny: true };
 }
 
+export function keepsTasks(before: AppSpec, after: AppSpec): boolean {
+  return !needsNewTasks(before, withPortsOf(before, after));
+}
+
 /** Sending the same definition again finishes a deployment that was interrupted. */
 function describeUnchanged(report: AppReport): DescribedChange {
   const outdated = outdatedText(report);

@@ -15,6 +15,17 @@ export interface Expanded {
   readonly origins: ReadonlyMap<string, string>;
 }
 
+/** With these labels a command can listen on $PORT_NAME with or without an image. The object's identity distinguishes it from labels that a user wrote. */
+const SHORT_PORT_LABELS = { [PORT_VARIABLES_LABEL]: 'container' };
+
+/** Returns an expanded app as earlier releases expanded it, without the labels of short-form ports. Undefined if it has no such ports. */
+export function withoutShortPortLabels(json: Json): Json | undefined {
+  const container = json.container as { readonly portMappings?: readonly Json[] } | undefined;
+  if (container?.portMappings?.[0]?.labels !== SHORT_PORT_LABELS) return undefined;
+  const portMappings = container.portMappings.map(({ labels: _, ...mapping }) => mapping);
+  return { ...json, container: { ...container, portMappings } };
+}
+
 export function expandApp(app: AppInFile): Expanded {
   const { health, image, ports, rollout, spread, unique, volumes, where, ...long } = app;
   const faults: Fault[] = [];
@@ -92,9 +103,7 @@ function nameThePorts(
     return;
   }
   const container = json.container as Json;
-  // A command can then listen on $PORT_NAME with or without an image.
-  const labels = { [PORT_VARIABLES_LABEL]: 'container' };
-  const mappings = named.map(([name, containerPort]) => ({ name, containerPort, labels }));
+  const mappings = named.map(([name, containerPort]) => ({ name, containerPort, labels: SHORT_PORT_LABELS }));
   if (container.portMappings === undefined) json.container = { ...container, portMappings: mappings };
   else set('container', mappings, 'ports');
   json.networks ??= [{ mode: 'container/bridge' }];

@@ -1,0 +1,41 @@
+/** Decides what `app deploy` sends for one app of a file, given the app as it is now. Pure. */
+import { MesoError } from '../../base/error.js';
+import type { AppReport } from '../../services/http/reports.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { readAppOrPod } from '../../services/spec/read-pod.js';
+import { withoutShortPortLabels } from '../../services/spec/short-forms.js';
+import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { nameOfApp } from './app-name.js';
+import type { FoundDefinition } from './definition-files.js';
+import { describeChange, keepsTasks } from './describe-change.js';
+
+export interface Plan {
+  readonly id: string;
+  readonly json: object;
+  readonly before: AppReport | undefined;
+  readonly text: string;
+  readonly isAny: boolean;
+}
+
+/** Throws BAD_INPUT if the definition is invalid as an update of the existing app. */
+export function planOf({ definition, file }: FoundDefinition, reports: ReadonlyMap<string, AppReport>): Plan {
+  const { id, json } = definition;
+  const report = reports.get(id);
+  const before = report?.state === 'deleting' ? undefined : report;
+  // The instance count is often set by hand or by an autoscaler.
+  const wished =
+    before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
+  const whole =
+    before?.spec.rollout !== undefined && json.rollout === undefined ? { ...wished, rollout: null } : wished;
+  const read = (fields: typeof json): AppSpec => {
+    const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false });
+    if (!isSpecErrors(spec)) return spec;
+    const why = spec.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`).join('\n');
+    throw new MesoError('BAD_INPUT', `${file}: ${nameOfApp(id)}: ${why}`);
+  };
+  // An app that an earlier release deployed gets the labels of its ports only with a change that replaces its tasks anyway.
+  const unlabelled = withoutShortPortLabels(whole);
+  const staysUnlabelled = before !== undefined && unlabelled !== undefined && keepsTasks(before.spec, read(unlabelled));
+  const sent = staysUnlabelled ? unlabelled : whole;
+  return { id, json: sent, before, ...describeChange(before, read(sent)) };
+}
