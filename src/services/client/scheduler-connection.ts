@@ -40,6 +40,9 @@ const MAX_BYTES = 256 * 2 ** 20;
 const TAKEOVER_MS = 25_000;
 /** While an answer is late, the masters are asked this often whether another process has taken over. */
 const LOOK_AGAIN_MS = 2_000;
+/** A stream of events sends a keep-alive every 5 to 6 s. After the first silence the masters are asked, and after the second the stream is closed. */
+const LATE_STREAM_MS = 6_000;
+const DEAD_STREAM_MS = 20_000;
 const TAKEN_OVER = 'another process has taken over';
 const STATUS_HEADER = IDEMPOTENCY_STATUS.toLowerCase();
 
@@ -71,6 +74,33 @@ export class SchedulerConnection {
   /** Resolves with the open stream of events. */
   openEvents(signal: AbortSignal): Promise<HttpResponse> {
     return this.#withRetries({ send: () => this.#openEventsOnce(signal), signal });
+  }
+
+  /** Destroys a silent stream of events as soon as the masters name another scheduler. Returns the function to call whenever data arrives. */
+  watchStream({ address, body }: HttpResponse): () => void {
+    const closed = new AbortController();
+    let silentMs = 0;
+    let isAsking = false;
+    const check = async () => {
+      silentMs += LOOK_AGAIN_MS;
+      if (silentMs <= DEAD_STREAM_MS) {
+        if (silentMs <= LATE_STREAM_MS || isAsking) return;
+        isAsking = true;
+        const isReplaced = await this.#isReplaced(address, closed.signal);
+        isAsking = false;
+        if (!isReplaced) return;
+      }
+      this.#lose();
+      body.destroy();
+    };
+    const timer = setInterval(() => void check(), LOOK_AGAIN_MS).unref();
+    body.once('close', () => {
+      clearInterval(timer);
+      closed.abort();
+    });
+    return () => {
+      silentMs = 0;
+    };
   }
 
   #withRetries<T>(attempts: Pick<Attempts<T>, 'honoursKeys' | 'send' | 'signal'>): Promise<T> {
@@ -196,14 +226,15 @@ export class SchedulerConnection {
 
   /** A scheduler that is cut off may accept a connection and then stay silent. */
   async #abandonOnTakeover(address: Address, abandon: AbortController): Promise<void> {
-    const { lookAgain } = this.#options;
     const { signal } = abandon;
-    if (lookAgain === undefined) return;
-    for (await pause(LOOK_AGAIN_MS, signal); !signal.aborted; await pause(LOOK_AGAIN_MS, signal)) {
-      const found = await lookAgain(signal).catch(() => undefined);
-      if (found !== undefined && formatAddress(found) !== formatAddress(address))
-        abandon.abort(new MesoError('TIMEOUT', TAKEN_OVER));
-    }
+    if (this.#options.lookAgain === undefined) return;
+    for (await pause(LOOK_AGAIN_MS, signal); !signal.aborted; await pause(LOOK_AGAIN_MS, signal))
+      if (await this.#isReplaced(address, signal)) abandon.abort(new MesoError('TIMEOUT', TAKEN_OVER));
+  }
+
+  async #isReplaced(address: Address, signal: AbortSignal): Promise<boolean> {
+    const found = await this.#options.lookAgain?.(signal).catch(() => undefined);
+    return found !== undefined && formatAddress(found) !== formatAddress(address);
   }
 
   #httpRequestOf(request: SchedulerRequest): Omit<HttpRequest, 'address'> {

@@ -33,8 +33,6 @@ export interface ChangeAppOptions {
   readonly keepInstances?: boolean | undefined;
 }
 
-/** The stream says something each five seconds. */
-const SILENCE_MS = 20_000;
 /** An event is a line; none of them is longer. */
 const MAX_EVENT_CHARS = 2 ** 24;
 
@@ -189,13 +187,12 @@ export class ServicesClient {
     onOpen();
     const stop = () => response.body.destroy();
     signal.addEventListener('abort', stop, { once: true });
-    let silence = setTimeout(stop, SILENCE_MS);
+    const onData = this.#connection.watchStream(response);
     let rest = '';
     try {
       response.body.setEncoding('utf8');
       for await (const text of response.body as AsyncIterable<string>) {
-        clearTimeout(silence);
-        silence = setTimeout(stop, SILENCE_MS);
+        onData();
         const parts = `${rest}${text}`.replaceAll('\r\n', '\n').split('\n\n');
         rest = parts.pop() ?? '';
         if (rest.length > MAX_EVENT_CHARS) return;
@@ -207,7 +204,6 @@ export class ServicesClient {
     } catch {
       // It broke.
     } finally {
-      clearTimeout(silence);
       signal.removeEventListener('abort', stop);
       response.body.destroy();
     }

@@ -1,6 +1,6 @@
 /** When the client of the scheduler repeats a request, and what it reports if it cannot find out the outcome. */
 import type { ServerResponse } from 'node:http';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { ServicesClient } from '../../../../src/services/client/services-client.js';
 import { FakeMaster } from '../../client/fake-master.js';
@@ -95,4 +95,26 @@ test('opens the stream of events at the successor of a scheduler that is cut off
     waitsForTakeover: true,
   });
   expect((await client.events(NEVER, () => undefined).next()).value).toEqual({ type: 'deployment_info', body: {} });
+});
+
+test('closes a silent stream of events once the masters name a successor, and opens the next one there', async () => {
+  const events =
+    (type: string): Answer =>
+    (response) =>
+      void response.write(`event: ${type}\ndata: {}\n\n`);
+  const [old, next] = [await scheduler(CURRENT, events('old')), await scheduler(CURRENT, events('next'))];
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const lookAgain = vi.fn(async () => next.address);
+  const client = new ServicesClient({ address: old.address, lookAgain });
+  const stream = client.events(NEVER, () => undefined);
+  expect((await stream.next()).value?.type).toBe('old');
+  lookAgain.mockClear();
+  vi.advanceTimersByTime(6_000);
+  expect(lookAgain).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(2_000);
+  expect((await stream.next()).done).toBe(true);
+  const reopened = client.events(NEVER, () => undefined);
+  expect((await reopened.next()).value?.type).toBe('next');
+  await reopened.return();
 });
