@@ -16,7 +16,11 @@ export interface PendingExchange {
   readonly purpose:
     | { readonly kind: 'call' | 'operator-stream' | 'watch-stream' }
     | { readonly kind: 'scheduler-stream'; readonly streamId: string };
-  /** True for an operator's change, which the registry may keep although this master never answers it. */
+  /**
+   * True for an operator's change, which the registry may keep although this master never answers it. A scheduler's call never sets it, because the
+   * Mesos scheduler library treats 504 as fatal. Such calls are answered in the step that executes them, except for SUBSCRIBE and UPDATE_FRAMEWORK,
+   * which are safe to repeat.
+   */
   readonly isChange?: boolean | undefined;
 }
 
