@@ -41,7 +41,11 @@ export function checkTargetOf(
   };
   if (port === undefined) return viaHostPort(portIndex, mappings[portIndex]?.containerPort ?? 0);
   if (isOnHostNetwork(spec)) return { on: 'agent', port };
-  if (!isAgentLocal) return { on: 'task', port };
+  if (!isAgentLocal) {
+    // Earlier releases probed the agent, so their apps may name a host port that leads to another port of the task.
+    const taskPorts = mappings.map(({ containerPort }, i) => containerPort || hostPorts[i]);
+    return { on: hostPorts.includes(port) && !taskPorts.includes(port) ? 'agent' : 'task', port };
+  }
   const index = mappings.findIndex(
     ({ containerPort, protocol }, i) => containerPort === port && protocol !== 'udp' && hostPorts[i] !== null,
   );
