@@ -5,7 +5,7 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Deployed, RolloutStep } from '../../services/client/services-client.js';
 import { refuseLocked } from '../../services/client/services-error.js';
-import { previousReleaseOf } from '../../services/core/releases.js';
+import { previousReleaseOf, withInferredHealth } from '../../services/core/releases.js';
 import type { AppHistory, AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -66,8 +66,9 @@ export function steerChange(name: string, step: RolloutStep, flags: SteerFlags):
   return changeOne(name, flags, send, { isReturning: step === 'abort' });
 }
 
-function previousVersionOf({ id }: AppReport, { versions }: AppHistory): string {
-  const previous = previousReleaseOf(versions);
+function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory): string {
+  // A scheduler of an earlier release does not report which versions were healthy.
+  const previous = previousReleaseOf(withInferredHealth(versions, rollout));
   if (previous !== undefined) return previous.version;
   const name = nameOfApp(id);
   const message =

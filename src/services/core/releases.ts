@@ -2,7 +2,23 @@
 import { faultsOfApp } from '../spec/app-rules.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isSame } from './configuration.js';
-import type { App } from './model.js';
+import type { App, Rollout } from './model.js';
+
+/**
+ * Sets `isUnproven` in the versions that an earlier release stored. A configuration is unproven if it is newer than the one that the rollout replaces,
+ * or if the app later returned to an older configuration, which was possible only while the update was incomplete.
+ */
+export function withInferredHealth(versions: readonly App[], rollout: Rollout | undefined): readonly App[] {
+  // Configurations are named by their time. Without a rollout, the current one is the newest that can have been healthy.
+  let limit = rollout === undefined ? undefined : (rollout.from ?? '');
+  const unproven = new Set<string>();
+  for (const { lastConfigChangeAt } of versions)
+    if (limit !== undefined && lastConfigChangeAt > limit) unproven.add(lastConfigChangeAt);
+    else limit = lastConfigChangeAt;
+  return versions.map((app) =>
+    app.isUnproven === undefined ? { ...app, isUnproven: unproven.has(app.lastConfigChangeAt) } : app,
+  );
+}
 
 export function lastHealthyOf(versions: readonly App[]): App | undefined {
   return versions.find(({ isUnproven }) => isUnproven !== true);
