@@ -62,8 +62,8 @@ export async function runTerm(
   failed.catch(() => undefined);
   const fail = (error: unknown) => over.abort(error);
 
-  const records = new KeptRecords();
   const { entries, termStore } = await TermStore.open({ store, lease, clock, signal, onFailure: fail });
+  const records = new KeptRecords(() => termStore.space.isOverCapacity);
   const { leftovers, records: kept } = await inTurns(records.decode(entries));
   signal.throwIfAborted();
   logger.info({ records: kept.length }, 'this process schedules services');

@@ -33,6 +33,8 @@ interface KeptOriginals {
 /** What a deployment changed is written once, its progress with each step: apps of one value. */
 const ORIGINALS_PER_VALUE = 50;
 const LEAST_KEPT = 0.75;
+/** The limit of an app's history while the store is over its capacity. Scaling and restarting are never refused, and each adds a version. */
+const SHORT_HISTORY_BYTES = 8 * 1024;
 /** Versions, times, who changed it. */
 const BESIDE_DEFINITION_BYTES = 4 * 1024;
 
@@ -50,6 +52,11 @@ export class KeptRecords {
   readonly #parts = new ValueParts();
   /** By deployment. */
   readonly #originals = new Map<string, Originals>();
+  readonly #isOverCapacity: () => boolean;
+
+  constructor(isOverCapacity = () => false) {
+    this.#isOverCapacity = isOverCapacity;
+  }
 
   /** In the order in which the keys are first touched. */
   encode(changes: readonly RecordChange[]): KeyChanges {
@@ -111,10 +118,7 @@ export class KeptRecords {
         out.set(keyOf(nameOf(record)), encodeValue(record));
         return;
       case 'versions':
-        out.set(
-          keyOf(nameOf(record)),
-          encodeWhatFits(record.versions, (versions) => ({ ...record, versions }), lastHealthyOf(record.versions)),
-        );
+        out.set(keyOf(nameOf(record)), this.#encodeVersions(record));
         return;
       case 'runs':
         out.set(
@@ -128,6 +132,13 @@ export class KeptRecords {
       case 'deployment':
         this.#putDeployment(record.deployment, out);
     }
+  }
+
+  /** The archive has its own limit. */
+  #encodeVersions(record: Extract<StoredRecord, { readonly kind: 'versions' }>): Uint8Array {
+    const maxBytes = record.archived === undefined && this.#isOverCapacity() ? SHORT_HISTORY_BYTES : MAX_VALUE_BYTES;
+    const needed = lastHealthyOf(record.versions);
+    return encodeWhatFits(record.versions, (versions) => ({ ...record, versions }), { needed, maxBytes });
   }
 
   #putDeployment({ original, ...head }: Deployment, out: Map<string, Uint8Array | undefined>): void {
@@ -174,11 +185,15 @@ function instanceOf(kept: KeptInstance): Instance {
   return { ...kept, health: [], isReady: kept.isReady === true };
 }
 
-/** Histories begin with the newest item. If one is too large for a value, its oldest items are dropped, except for `needed`. */
-function encodeWhatFits<T>(items: readonly T[], recordOf: (items: readonly T[]) => unknown, needed?: T): Uint8Array {
+/** Histories begin with the newest item. If one exceeds `maxBytes`, its oldest items are dropped, except for `needed`. */
+function encodeWhatFits<T>(
+  items: readonly T[],
+  recordOf: (items: readonly T[]) => unknown,
+  { needed, maxBytes = MAX_VALUE_BYTES }: { readonly needed?: T | undefined; readonly maxBytes?: number } = {},
+): Uint8Array {
   for (let count = items.length; ; count = Math.floor(count * LEAST_KEPT)) {
     const bytes = encodeValue(recordOf(items.filter((item, at) => at < count || item === needed)));
-    if (bytes.length <= MAX_VALUE_BYTES || count <= 1) return bytes;
+    if (bytes.length <= maxBytes || count <= 1) return bytes;
   }
 }
 

@@ -29,6 +29,10 @@ export class StoreSpace {
     return Math.max(MIN_RECEIPTS_BYTES, this.capacity.bytes * RECEIPTS_SHARE);
   }
 
+  get isOverCapacity(): boolean {
+    return this.#bytes > this.capacity.bytes;
+  }
+
   record(changes: KeyChanges): void {
     for (const [key, value] of changes) {
       const size = value === undefined ? 0 : Buffer.byteLength(key) + value.length;

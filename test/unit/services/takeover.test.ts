@@ -153,7 +153,7 @@ describe('an idempotency key', () => {
   });
 });
 
-describe('a store of 1 MiB', () => {
+describe('a small store', () => {
   const FULL = { status: 409, json: { message: expect.stringMatching(/^The store is full, .*--store-limit/) } };
   const large = (id: string, bytes = 60_000) => ({ ...APP, id, env: { DATA: randomBytes(bytes).toString('base64') } });
 
@@ -163,6 +163,17 @@ describe('a store of 1 MiB', () => {
     const apps = Array.from({ length: 30 }, (_, at) => large(`a${at}`));
     expect(await ask('PUT', '/v2/groups/shop', { id: '/shop', apps })).toMatchObject(FULL);
     expect([services.view.apps.size, store.bytes < 1_000]).toEqual([0, true]);
+  });
+
+  test('keeps histories from exhausting the overdraft when large apps are scaled repeatedly', async () => {
+    const store = new MemoryStore(2 ** 18);
+    const { ask } = await startScheduler(store);
+    let count = 0;
+    while ((await ask('POST', '/v2/apps', { ...large(`/a${count}`, 30_000), instances: 9 })).status === 201) count += 1;
+    for (let instances = 8; instances > 0; instances--)
+      for (let at = 0; at < count; at++)
+        expect((await ask('PUT', `/v2/apps/a${at}?force=true`, { instances })).status).toBe(200);
+    expect(store.bytes).toBeLessThan(4 * store.limitBytes);
   });
 
   test('refuses growth when it is full, and still accepts what changes nothing, shrinks or deletes', async () => {
