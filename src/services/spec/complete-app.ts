@@ -30,9 +30,10 @@ export interface Surroundings {
   readonly base: string;
   /** Of an app that names none. */
   readonly role: string;
+  readonly isPod?: boolean | undefined;
 }
 
-export function completeApp(app: AppJson, { id, base, role }: Surroundings): AppSpec {
+export function completeApp(app: AppJson, { id, base, role, isPod = false }: Surroundings): AppSpec {
   const { networks: given = [] } = app;
   const networks: readonly AppNetwork[] = given.length > 0 ? given : HOST;
   const isHost = isOnHostNetwork({ networks });
@@ -77,7 +78,7 @@ export function completeApp(app: AppJson, { id, base, role }: Surroundings): App
     killSelection: app.killSelection ?? 'YOUNGEST_FIRST',
     unreachableStrategy:
       app.unreachableStrategy ??
-      (isResident || isSingle ? 'disabled' : { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 }),
+      (isResident || (isSingle && !isPod) ? 'disabled' : { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 }),
     tty: app.tty,
   };
 }

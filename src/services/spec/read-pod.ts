@@ -28,7 +28,7 @@ export function readPod(
   const id = absoluteId(pod.id);
   const keys = appKeysOf(pod, existing);
   const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident: keys.container !== undefined });
-  const app = completeApp(keys, { id, base: '/', role });
+  const app = completeApp(keys, { id, base: '/', role, isPod: true });
   const { executorResources, legacySharedCgroups } = pod;
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>
     persistent === undefined ? volume : { ...volume, persistent: persistentOf(persistent) },

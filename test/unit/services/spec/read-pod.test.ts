@@ -23,6 +23,11 @@ const podOf = (pod: object, ...containers: object[]) => ({
   ...pod,
 });
 
+it('replaces an unreachable pod although it has the label of a single-instance app', () => {
+  const { unreachableStrategy } = valid(readPod(podOf({ labels: { MARATHON_SINGLE_INSTANCE_APP: 'true' } })));
+  expect(unreachableStrategy).toEqual({ inactiveAfterSeconds: 0, expungeAfterSeconds: 0 });
+});
+
 describe('a pod', () => {
   const whole = podOf(
     {
