@@ -82,3 +82,20 @@ test('logs and outcomes of ended tasks outlast a restart of the master and of th
   ])
     expect((await mesoctl(...command, taskId)).stdout).toContain('exit 3');
 });
+
+test('the task of a deleted job is found on its agent after a restart of the master', async () => {
+  api = await waitForScheduler(cluster.master);
+  expect(await mesoctl('job', 'run', 'gone', '--', 'echo bye; exit 4')).toMatchObject({ status: 4 });
+  const { taskId } = (await send('GET', '/mesoctl/v1/jobs/gone')).runs[0];
+  expect(await mesoctl('job', 'delete', 'gone', '--yes')).toMatchObject({ status: 0 });
+  const hasLogs = async () => (await mesoctl('task', 'logs', taskId)).stdout === 'bye\n';
+
+  await cluster.master.restart();
+  await until('task logs prints the output', hasLogs, API_POLL);
+  expect((await mesoctl('task', 'show', taskId)).stdout).toContain('exit 4');
+
+  await agentOf(cluster).restart();
+  await until('task logs prints the output again', hasLogs, API_POLL);
+  expect(await mesoctl('task', 'logs', '-f', taskId)).toMatchObject({ status: 0, stdout: 'bye\n' });
+  expect(await mesoctl('task', 'show', taskId)).toMatchObject({ status: 0 });
+});

@@ -1,6 +1,7 @@
 /**
  * Finds a task for the commands that read its logs, files or outcome. Masters keep ended tasks in memory only, and only the newest. If the master
- * does not know the id of an app's or a job's task, the scheduler's own records supply its agent and outcome.
+ * does not know the id of an app's or a job's task, the scheduler's own records supply its agent and outcome. If the scheduler has
+ * none either, the agents are searched for its sandbox.
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -15,9 +16,10 @@ import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
 import { type FindOptions, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
 import type { Session } from '../cluster/session.js';
+import { searchAgents } from './search-agents.js';
 
 export interface TaskSource extends Pick<Session, 'access'> {
-  readonly client: Pick<OperatorClient, 'find'> & Partial<Pick<OperatorClient, 'callExtension'>>;
+  readonly client: Pick<OperatorClient, 'find'> & Partial<Pick<OperatorClient, 'accessToAgent' | 'callExtension'>>;
   /** The scheduler, if the command is already connected to it. */
   readonly services?: ServicesRecords | undefined;
 }
@@ -39,7 +41,7 @@ export async function findTask(source: TaskSource, reference: string, options: F
     const isOfServices = parseTaskId(reference) !== undefined || runIdOf(reference) !== undefined;
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || !isOfServices) throw error;
     // The master's answer stands if the scheduler is unavailable or refuses the caller.
-    const task = await askScheduler(source, reference, options).catch(() => undefined);
+    const task = await findForgotten(source, reference, options).catch(() => undefined);
     if (task === undefined) throw error;
     const request = { kind: 'AGENTS', reference: task.agent_id?.value ?? '', limit: 1 } as const;
     const { matches = [] } = await source.client.find(request, { signal: options.signal });
@@ -47,26 +49,28 @@ export async function findTask(source: TaskSource, reference: string, options: F
   }
 }
 
-async function askScheduler(source: TaskSource, taskId: string, options: FindOptions): Promise<Task | undefined> {
+async function findForgotten(source: TaskSource, taskId: string, options: FindOptions): Promise<Task | undefined> {
   const { signal } = options;
   const services = source.services ?? (await connect(source, signal));
-  const ended = services && (await endedTasksLike(services, taskId, signal)).find((task) => task.taskId === taskId);
-  const frameworkId = ended && (await services?.frameworkId(signal));
-  if (ended === undefined || frameworkId === undefined || (options.frameworkId ?? frameworkId) !== frameworkId)
+  const frameworkId = await services?.frameworkId(signal);
+  if (services === undefined || frameworkId === undefined || (options.frameworkId ?? frameworkId) !== frameworkId)
     return undefined;
-  const { agentId, at, message, reason, state } = ended;
   const name = parseTaskId(taskId);
-  return {
+  const task: Task = {
     framework_id: { value: frameworkId },
     task_id: { value: taskId },
-    agent_id: { value: agentId },
     place: 'COMPLETED',
-    state,
-    reason,
-    message,
-    since: at / 1000,
+    state: 'TASK_UNKNOWN',
     ...(name?.container === undefined ? {} : { executor_id: { value: executorIdOf(name) }, in_group: true }),
   };
+  const ended = (await endedTasksLike(services, taskId, signal)).find((one) => one.taskId === taskId);
+  if (ended !== undefined) {
+    const { agentId, at, message, reason, state } = ended;
+    return { ...task, agent_id: { value: agentId }, state, reason, message, since: at / 1000 };
+  }
+  const { client } = source;
+  const accessToAgent = client.accessToAgent?.bind(client);
+  return accessToAgent && searchAgents({ accessToAgent, find: client.find.bind(client) }, task, signal);
 }
 
 async function connect({ access, client }: TaskSource, signal: AbortSignal): Promise<ServicesRecords | undefined> {

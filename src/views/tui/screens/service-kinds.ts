@@ -79,6 +79,9 @@ export function showCommandOf<R extends AnyRow>({ argumentOf, noun }: ServiceKin
 /** `key`: of a task's row; '': there is none, and `otherwise` is said. */
 export function openTask({ model }: ScreenWorld, key: string, tab: 'Facts' | 'Log', otherwise: string): Effect {
   if (key === '') return { kind: 'say', text: otherwise };
-  if (model.tables.tasks.get(key) === undefined) return { kind: 'say', text: 'The master does not know its task now.' };
+  if (model.tables.tasks.get(key) === undefined) {
+    const command = shellCommand(['mesoctl', 'task', 'logs', key.slice(key.indexOf('/') + 1)]);
+    return { kind: 'say', text: `The master does not know its task now. Try: ${command}` };
+  }
   return { kind: 'open', subject: { table: 'tasks', key }, tab };
 }

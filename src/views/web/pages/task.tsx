@@ -39,7 +39,9 @@ function NoTask({ id }: { readonly id: string }) {
   return (
     <Page title="There is no such task" command="mesoctl task list" crumbs={<Link to="/tasks">Tasks</Link>}>
       <Say title="No task has this id">
-        The master does not know <code>{id}</code>. Of tasks that have ended it remembers the newest only.
+        The master does not know <code>{id}</code>. Of tasks that have ended it remembers the newest only, and none from
+        before a leader change. If the task belonged to an app or a job,{' '}
+        <code>{shellCommand(['mesoctl', 'task', 'logs', id])}</code> reads its logs as long as its sandbox exists.
       </Say>
     </Page>
   );

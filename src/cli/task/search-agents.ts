@@ -1,0 +1,54 @@
+/**
+ * The last resort for an ended task that neither the master nor the scheduler has a record of: asks the agents which of them has its sandbox.
+ * That agent also knows the outcome, unless it has restarted or has run many tasks since.
+ */
+import { openAgent } from '../../client/agent-place.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { sandboxOf } from '../../views/facts/task-detail.js';
+import type { Agent, Task } from '../../wire/gen/mesoctl-api.js';
+
+type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
+
+/** The most that one FIND returns. */
+const MAX_AGENTS = 100;
+const AGENT_TIMEOUT_MS = 3_000;
+const AWAY: ReadonlySet<Agent['state']> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED'] as const);
+const NO_OUTCOME = 'The task has ended, and only its sandbox is left. Its outcome is no longer recorded.';
+
+/** Returns `task` with its agent and outcome, or undefined if no agent shows the caller its sandbox. */
+export async function searchAgents(client: Client, task: Task, signal: AbortSignal): Promise<Task | undefined> {
+  const request = { kind: 'AGENTS', reference: '', complete: true, limit: MAX_AGENTS } as const;
+  const { matches = [] } = await client.find(request, { signal });
+  const finished = new AbortController();
+  const either = AbortSignal.any([signal, finished.signal]);
+  const agents = matches.flatMap(({ agent }) => (agent === undefined || AWAY.has(agent.state) ? [] : [agent]));
+  try {
+    return await Promise.any(agents.map((agent) => askAgent(client, agent, task, either)));
+  } catch {
+    return undefined;
+  } finally {
+    finished.abort();
+  }
+}
+
+/** Rejects unless the agent has the sandbox. */
+async function askAgent(client: Client, agent: Agent, task: Task, signal: AbortSignal): Promise<Task | undefined> {
+  const { agent_id, ip: host, port } = agent;
+  const path = sandboxOf({ task: { ...task, agent_id } });
+  if (host === undefined || port === undefined || path === undefined) throw new Error('the agent has no address');
+  const connection = openAgent(client, { agentId: agent_id.value, host, port }, { timeoutMs: AGENT_TIMEOUT_MS });
+  try {
+    await connection.listFiles(path, signal);
+    const { get_tasks: known = {} } = await connection.call({ type: 'GET_TASKS' }, signal);
+    const isIt = ({ framework_id, task_id }: Pick<Task, 'framework_id' | 'task_id'>): boolean =>
+      task_id.value === task.task_id.value && framework_id.value === task.framework_id.value;
+    // The master is about to learn of a task that still runs.
+    if (known.launched_tasks?.some(isIt) === true) return undefined;
+    const ended = [...(known.completed_tasks ?? []), ...(known.terminated_tasks ?? [])].findLast(isIt);
+    if (ended === undefined) return { ...task, agent_id, message: NO_OUTCOME };
+    const { message, reason, timestamp: since } = ended.statuses?.at(-1) ?? {};
+    return { ...task, agent_id, state: ended.state, message, reason, since };
+  } finally {
+    connection.close();
+  }
+}
