@@ -26,12 +26,20 @@ describe('the program of an image', () => {
     [[], [], ['C', 'c'], ['C', 'c']],
     [['x'], [], ['C', 'c'], ['C', 'x']],
     [['x'], ['E'], [], ['E', 'x']],
+    [['echo', 'hi'], [], [], ['echo', 'hi']],
+    [['echo', 'hi'], [], ['/bin/sh'], ['echo', 'hi']],
+    [['/bin/echo', 'hi'], [], ['bash'], ['/bin/echo', 'hi']],
+    [['python3', '-V'], [], ['python3'], ['python3', '-V']],
+    [['run.sh'], [], ['sh'], ['sh', 'run.sh']],
+    [['-c', 'true'], [], ['sh'], ['sh', '-c', 'true']],
+    [['echo'], ['sh'], [], ['sh', 'echo']],
   ])('with arguments %j, entry point %j and command %j is %j', (given, entrypoint, cmd, argv) => {
     expect(programOfImage(given, { entrypoint, cmd, environment: {} })).toEqual({ argv });
   });
 
   it('is missed where nobody names one', () => {
-    expect(() => programOfImage(['x'], { environment: {} })).toThrow('the image names no program');
+    for (const given of [[], ['-x']])
+      expect(() => programOfImage(given, { environment: {} })).toThrow('the image names no program');
   });
 });
 
