@@ -14,6 +14,7 @@ import { rejectText } from '../../views/facts/app.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { describeWhy } from '../launch/no-fit.js';
 import type { ServicesSession } from '../services/services-session.js';
+import { askWhyUnplaced } from '../why/ask-why.js';
 import { taskQuestion } from '../why/why-request.js';
 import { explainVolumes } from './app-volumes.js';
 
@@ -22,7 +23,8 @@ export async function askForApp(
   { spec, wait }: AppReport,
   signal: AbortSignal,
 ): Promise<extension.Response_Why> {
-  return withOwnRules(await cluster.client.why(questionOf(spec), { signal }), { spec, wait });
+  const answer = await askWhyUnplaced(cluster.client, questionOf(spec), rejectText(wait), signal);
+  return withOwnRules(answer, { spec, wait });
 }
 
 /** Where an agent has room and the scheduler has declined it. */

@@ -8,6 +8,7 @@ import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
+import { askWhyUnplaced } from '../why/ask-why.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags, taskQuestion } from '../why/why-request.js';
 import { findJob } from './job-name.js';
@@ -41,7 +42,7 @@ async function askForJob(
   if (run?.state !== 'waiting' || (run.notBefore ?? 0) > nowMs()) return undefined;
   const { cpus, disk, gpus, mem, role } = spec.run;
   const question = taskQuestion({ cpus: String(cpus), mem: String(mem), disk: String(disk), gpus: String(gpus), role });
-  const answer = await cluster.client.why(question, { signal });
+  const answer = await askWhyUnplaced(cluster.client, question, undefined, signal);
   return { ...answer, summary: `${spec.id} waits for an agent. ${answer.summary}` };
 }
 

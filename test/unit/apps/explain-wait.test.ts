@@ -1,6 +1,7 @@
 /** Why an app waits, where the master only knows that its scheduler has declined an offer. */
 import { expect, test } from 'vitest';
-import { withOwnRules } from '../../../src/cli/app/explain-wait.js';
+import { MesoError } from '../../../src/base/error.js';
+import { askForApp, withOwnRules } from '../../../src/cli/app/explain-wait.js';
 import type { Reject } from '../../../src/services/core/view.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { appSpec } from '../../sim/services/specs.js';
@@ -29,4 +30,12 @@ test('what the master knows of other agents is told, too', () => {
 
 test('where no agent has room the master has the word', () => {
   expect(explain('AgentMaintenance', IN_USE).summary).toBe('of the master');
+});
+
+test("an account that the master refuses gets the scheduler's count of declined offers", async () => {
+  const session = { cluster: { client: { why: () => Promise.reject(new MesoError('NOT_ALLOWED', 'refused WHY')) } } };
+  const offers = { processed: 3, unused: 3, rejects: [{ reason: 'InsufficientCpus', declined: 3, processed: 3 }] };
+  const report = { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } };
+  const { summary } = await askForApp(session as never, report as never, new AbortController().signal);
+  expect(summary).toMatch(/^Of 3 offers 3 .* cpus\. Only an account/);
 });
