@@ -34,7 +34,7 @@ function explain(error: unknown): unknown {
   if (error.code === 'NO_MASTER' && !process.env.MESOCTL_ADMIN_SOCKET) {
     const suggestions = [
       ...error.suggestions,
-      'on a master with its own --work-dir DIR: MESOCTL_ADMIN_SOCKET=DIR/security/admin.sock',
+      'on a master with its own --work-dir DIR, replace "mesoctl" by: sudo MESOCTL_ADMIN_SOCKET=DIR/security/admin.sock mesoctl',
     ];
     return new MesoError(error.code, error.message, { cause: error, details, suggestions });
   }

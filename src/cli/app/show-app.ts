@@ -154,6 +154,8 @@ function instanceLines(instances: readonly Instance[], now: number): readonly st
 function nextOf(report: AppReport): string | undefined {
   const { id, rollout, state } = report;
   const name = nameOfApp(id);
+  if (rollout?.state === 'awaiting') return sh`mesoctl app promote ${name}   or   mesoctl app abort ${name}`;
+  if (rollout?.state === 'paused') return sh`mesoctl app resume ${name}   or   mesoctl app abort ${name}`;
   if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
   if (isOutdated(report)) return nextCommandOf({ kind: 'app', id, code: 'outdated' });
   if (awaitedOf(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;

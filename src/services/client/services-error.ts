@@ -42,7 +42,11 @@ export async function errorOfServices(response: HttpResponse, what: string): Pro
   if (status === 409 && deployment !== undefined)
     return new MesoError('REFUSED', `${UNNAMED} is being changed already, by deployment ${deployment.id}`, {
       details,
-      suggestions: ['wait for it: mesoctl app list', '--force to end that change'],
+      suggestions: [
+        'wait for it: mesoctl app list',
+        'if it waits for you: mesoctl app promote, resume or abort',
+        '--force to replace that deployment',
+      ],
     });
   if (status === 412)
     return new MesoError('REFUSED', 'somebody else changed it at the same time: nothing was done', {
