@@ -42,7 +42,11 @@ export function changeOfInstance(view: ServicesView, instance: Instance): TaskCh
   const { appId, id: key, phase, place, task: facts, version } = instance;
   if (phase !== 'running' || place === undefined) return { key };
   const isGuess = facts === undefined || undefined;
-  if (!isServing(view, instance)) return { key, isGuess };
+  if (!isServing(view, instance)) {
+    // A failed probe is first-hand knowledge, even before any status update.
+    const hasFailed = instance.health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
+    return hasFailed ? { key } : { key, isGuess };
+  }
   const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === version)?.spec;
   if (spec === undefined || (facts !== undefined && facts.state !== 'TASK_RUNNING')) return { key };
   const addresses = routableAddressesOf(spec, facts);
