@@ -9,12 +9,14 @@ import { loadArchiveEntry, markArchiveStart } from './archive.js';
 import { askAgainMs } from './ask-again.js';
 import { hasSchedulerProtocol } from './check-targets.js';
 import type { Context } from './context.js';
+import { inferHealth } from './inferred-health.js';
 import { drainMsOf, killLater } from './instances.js';
-import { type HealthResult, type Instance, type Rollout, taskIdsOf } from './model.js';
+import { type HealthResult, type Instance, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
 import { loadReservation } from './reservations.js';
 import { beginRollout } from './rollouts.js';
 import { tell } from './tell.js';
+import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
 /** In one call, and in one step. */
 const TASKS_OF_A_CALL = 1000;
@@ -54,6 +56,7 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
   }
   if (hasMore) return;
   markArchiveStart(context);
+  inferHealth(context);
   beginOrphans(context);
   context.options.jobs?.load(jobRecords.splice(0), context.jobsHost);
   books.isLoaded = true;
@@ -61,7 +64,7 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
 
 function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
   const { app, endedTasks = [], lastFailure, rollout } = record;
-  const book = context.books.setApp({ ...app, isUnproven: app.isUnproven ?? isUnfinishedUpdate(rollout) });
+  const book = context.books.setApp(app);
   if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
     context.newestLegacyVersion = app.version;
   book.endedTasks = endedTasks;
@@ -70,11 +73,6 @@ function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind
   context.sawVersion(app.version);
   book.rollout = rollout && { ...rollout, progressAt: context.now.unixMs };
   context.changed.add(app.spec.id);
-}
-
-/** Earlier releases did not store whether a version was healthy, so it is inferred from its rollout. */
-function isUnfinishedUpdate(rollout: Rollout | undefined): boolean {
-  return rollout !== undefined && rollout.from !== rollout.to && !['returning', 'returned'].includes(rollout.state);
 }
 
 /** A request too large for one write may have left apps without the deployment that would begin them. Of one that failed there is a reason. */
@@ -195,6 +193,7 @@ function* askUnanswered(context: Context): Generator<void, void> {
 }
 
 function* askOnce(context: Context, nextRound: number): Generator<void, void> {
+  if (nextRound === 1) yield* probeUnconfirmed(context);
   yield* askUnanswered(context);
   askAgain(context, nextRound);
 }
