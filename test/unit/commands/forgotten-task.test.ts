@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { findTask, type TaskSource } from '../../../src/cli/task/find-task.js';
+import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+
+test("the task of a finished run is found in the scheduler's history when the master has forgotten it", async () => {
+  const world = new JobWorld();
+  world.answerTo({ type: 'put-job', spec: jobSpec([]) });
+  world.answerTo({ type: 'run-job', jobId: 'report' });
+  world.advance(2_000);
+  world.begin();
+  const taskId = world.runs[0]?.taskId ?? '';
+  world.cluster.update(taskId, 'TASK_FINISHED');
+  world.settle();
+  world.restart();
+  world.settle();
+
+  const source = {
+    client: { find: async () => ({ total: 0 }) },
+    services: { frameworkId: async () => 'services', job: async () => ({ runs: world.runs }) },
+  } as unknown as TaskSource;
+  await expect(findTask(source, taskId, { signal: new AbortController().signal })).resolves.toMatchObject({
+    task: { task_id: { value: taskId }, agent_id: { value: 'a1' }, state: 'TASK_FINISHED' },
+  });
+});

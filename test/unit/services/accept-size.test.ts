@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { simpleMatch } from '../../sim/services/simple-match.js';
+import { appSpec } from '../../sim/services/specs.js';
+import { World } from '../../sim/services/world.js';
+
+const MAX_CALL_BYTES = 16 * 2 ** 20;
+
+it('launches instances that together exceed the size of one call in several ACCEPTs', () => {
+  const command = { value: 'x'.repeat(2 ** 20) };
+  const sizes: number[] = [];
+  const world = new World({
+    onEffect: (effect) => effect.kind === 'accept' && sizes.push(JSON.stringify(effect.operations).length),
+    core: {
+      *match(input) {
+        const result = yield* simpleMatch(input);
+        return { ...result, placed: result.placed.map((one) => ({ ...one, task: { ...one.task, command } })) };
+      },
+    },
+  });
+  world.cluster.addAgent('a1', 100);
+  const spec = appSpec('/wide', { instances: 17 });
+  world.ask({ type: 'apps', apps: [{ id: '/wide', spec, basedOn: null }], force: false });
+  world.advance(60_000);
+  expect(Math.max(...sizes)).toBeLessThan(MAX_CALL_BYTES);
+  expect(world.cluster.tasks.size).toBe(17);
+});
