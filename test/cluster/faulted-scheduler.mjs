@@ -30,11 +30,21 @@ async function onOffers(offers) {
   );
 }
 
+/** The leader can be killed during any call. The next leader offers the resources again and repeats the update. */
+function ignoreLeaderChange(error) {
+  if (error.code === undefined) throw error;
+  console.error(error.message);
+}
+
 for await (const event of client.events()) {
-  if (event.type === 'OFFERS') await onOffers(event.offers);
+  if (event.type === 'OFFERS')
+    await onOffers(event.offers).catch((error) => {
+      ignoreLeaderChange(error);
+      isLaunched = false;
+    });
   else if (event.type === 'UPDATE') {
     console.log(event.status.state);
-    await client.acknowledge(event.status);
+    await client.acknowledge(event.status).catch(ignoreLeaderChange);
     // Its offer was taken back first.
     if (event.status.state === 'TASK_DROPPED') isLaunched = false;
     if (wasLost && event.status.state === 'TASK_RUNNING') {
