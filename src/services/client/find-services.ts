@@ -31,7 +31,8 @@ export async function findServices(
     if (leftMs <= 0) break;
     await pause(LOOK_AGAIN_MS, signal);
   }
-  throw new MesoError('NO_LEADER', 'nothing runs apps in this cluster: its masters were started without services', {
+  const cause = 'the masters run without --services, or the scheduler has not started (see its log on the masters)';
+  throw new MesoError('NO_LEADER', `nothing runs apps in this cluster: ${cause}`, {
     suggestions: ['mesoctl master start --services', '--services HOST:PORT of one that runs by hand'],
   });
 }
