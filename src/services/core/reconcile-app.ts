@@ -48,7 +48,10 @@ function decide(app: App, rollout: Rollout | undefined, census: Census, most: nu
     return { launch: refill(app.spec, rollout, tally), end: [...leavers, ...surplus, ...unneeded] };
   }
   if (app.spec.instances === 0) return endAll(census, 'surplus', most);
-  const { launch, end } = tally.old.length === 0 ? scale(app, tally, most) : replace(app, rollout, tally, most);
+  // An old instance that is unreachable and already replaced is no part of the update any more.
+  const oldTasks = tally.oldLive + count(tally.old, 'stopping') + count(tally.old, 'leaving');
+  const isOnlyScaling = oldTasks === 0 && restoreOld(app.spec, rollout, tally, 1).length === 0;
+  const { launch, end } = isOnlyScaling ? scale(app, tally, most) : replace(app, rollout, tally, most);
   return { launch, end: [...leavers, ...end] };
 }
 
@@ -149,9 +152,13 @@ function replace(
 
   // Each new one that is ready stands for an old one. Those that serve nobody go first.
   const excess = oldRunning - count(tally.old, 'unheard') - Math.max(0, spec.instances - young.ready.size);
+  // If unready old ones take all the capacity, one has to go first. Otherwise the update that repairs them could never start.
+  const isIdle = youngLive === young.ready.size && youngLive < spec.instances && stopping === 0;
+  const isStuck = isIdle && youngLive + tally.oldLive - dropped.length >= mostRunning(spec);
+  const expendable = ready >= least ? most : Math.max(excess, isStuck ? 1 : 0);
   const useless: Instance[] = [];
   for (const standing of ['silent', 'coming', 'up'] as const)
-    useless.push(...old(standing, (ready >= least ? most : excess) - useless.length));
+    useless.push(...old(standing, expendable - useless.length));
   const relieved = old('ready', ready - least);
 
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
@@ -171,7 +178,7 @@ function replace(
 
 /** The new configuration may never become ready, so an old instance that was lost or killed is replaced in kind while it is needed. */
 function restoreOld(spec: AppSpec, rollout: Rollout | undefined, tally: Tally, room: number): Decision['launch'] {
-  if (rollout?.state !== 'rolling' || hasPersistentVolumes(spec)) return [];
+  if ((rollout?.state !== 'rolling' && rollout?.state !== 'paused') || hasPersistentVolumes(spec)) return [];
   const { from = rollout.to, to, instancesBefore } = rollout;
   const missing = Math.min(leastReady(spec), instancesBefore) - tally.young.ready.size - tally.oldLive;
   return from === to ? [] : launches(from, Math.min(missing, room));
@@ -233,7 +240,12 @@ function refill(spec: AppSpec, rollout: Rollout, tally: Tally): Decision['launch
   const live = tally.youngLive + tally.oldLive;
   if (state === 'blocked') return launches(from, instancesBefore - live);
   if (state === 'failed' || state === 'cancelled') return launches(to, spec.instances - live);
-  if (rollout.isPromoted !== false) return launches(from, spec.instances - live);
+  if (rollout.isPromoted !== false) {
+    const [restored] = restoreOld(spec, rollout, tally, mostRunning(spec) - live - tally.stopping);
+    // `endUnneeded` would end old instances beyond their earlier count at once, and this would launch them again.
+    const allowed = from === to ? spec.instances : instancesBefore - tally.oldLive;
+    return launches(from, Math.min(allowed, Math.max(spec.instances - live, restored?.count ?? 0)));
+  }
   const canaries = rollout.pausedFrom === 'rolling' ? 0 : Math.min(spec.rollout?.canary ?? 0, spec.instances);
   return [...launches(from, instancesBefore - tally.oldLive), ...launches(to, canaries - tally.youngLive)];
 }
