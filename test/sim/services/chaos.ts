@@ -231,10 +231,11 @@ export class Chaos {
     return new Set(serving.map(({ id }) => id));
   }
 
-  /** Whoever wants to change an app now may do so. */
+  /** No app is locked any more. A restart tests that, because an unchanged app never conflicts with a deployment. */
   #checkFree(): void {
     for (const { spec, version } of [...this.#world.core.view.apps.values()]) {
-      const id = this.#world.ask({ type: 'apps', apps: [{ id: spec.id, spec, basedOn: version }], force: false });
+      const apps = [{ id: spec.id, spec, basedOn: version, restarts: true }];
+      const id = this.#world.ask({ type: 'apps', apps, force: false });
       this.#world.settle();
       const answer = this.#world.answers.get(id);
       if (answer?.type !== 'deployed') throw new Violation(`${spec.id} cannot be changed: ${answer?.type}`);
@@ -258,10 +259,10 @@ export class Chaos {
     }
     if (running.size > 0) throw new Violation(`nobody wants ${[...running].join(', ')}`);
     if (view.deployments.size > 0) throw new Violation('a deployment never ends');
-    this.#checkFree();
     const kept = [...this.#world.stored.values()].filter(({ kind }) => kind === 'instance').length;
     const known = [...view.apps.keys()].reduce((sum, id) => sum + view.instancesOf(id).size, 0);
     if (kept !== known) throw new Violation(`${kept} instances are stored, ${known} are known`);
+    this.#checkFree();
   }
 }
 
