@@ -1,5 +1,5 @@
 /**
- * A copy of some sources with one text changed: a bug that a test has to find. The sources themselves know nothing of it. A text that is not
+ * A copy of some sources with some texts changed: a bug that a test has to find. The sources themselves know nothing of it. A text that is not
  * there (any more) is an error, so no bug can silently vanish.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -24,11 +24,11 @@ export interface PlantedSources {
 }
 
 /** `folders`, below src, without those in them. */
-export function plantIn(folders: readonly string[], change: SourceChange): PlantedSources {
+export function plantIn(folders: readonly string[], ...changes: readonly SourceChange[]): PlantedSources {
   const target = mkdtempSync(join(tmpdir(), 'mesoctl-planted-'));
   const remove = () => rmSync(target, { recursive: true, force: true });
   try {
-    copyChanged(folders, change, target);
+    copyChanged(folders, changes, target);
   } catch (error) {
     remove();
     throw error;
@@ -36,7 +36,7 @@ export function plantIn(folders: readonly string[], change: SourceChange): Plant
   return { load: async (file) => createRequire(import.meta.url)(join(target, file)), remove };
 }
 
-/** Compiled code by source text. All copies share every file but one. */
+/** Compiled code by source text. The copies share all unchanged files. */
 const compiled = new Map<string, string>();
 
 function compile(source: string): string {
@@ -45,23 +45,24 @@ function compile(source: string): string {
   return code;
 }
 
-function copyChanged(folders: readonly string[], change: SourceChange, target: string): void {
+function copyChanged(folders: readonly string[], changes: readonly SourceChange[], target: string): void {
   const root = fileURLToPath(new URL('../../src', import.meta.url));
   writeFileSync(join(target, 'package.json'), '{"type":"commonjs"}');
   symlinkSync(join(root, '..', 'node_modules'), join(target, 'node_modules'));
-  let isChanged = false;
+  const pending = new Set(changes);
   for (const folder of folders) {
     mkdirSync(join(target, folder), { recursive: true });
     for (const name of readdirSync(join(root, folder))) {
       if (!name.endsWith('.ts')) continue;
       let source = readFileSync(join(root, folder, name), 'utf8');
-      if (join(folder, name) === join(change.file)) {
+      for (const change of changes.filter(({ file }) => join(folder, name) === join(file))) {
         if (source.split(change.from).length !== 2) throw new Error(`${name} does not hold once: ${change.from}`);
         source = source.replace(change.from, change.to);
-        isChanged = true;
+        pending.delete(change);
       }
       writeFileSync(join(target, folder, name.replace(/\.ts$/, '.js')), compile(source));
     }
   }
-  if (!isChanged) throw new Error(`there is no ${change.file}`);
+  const [missing] = pending;
+  if (missing !== undefined) throw new Error(`there is no ${missing.file}`);
 }

@@ -1,27 +1,30 @@
 /** Services cores with one bug each: chaos must find every one of them. */
 import type { ServicesCore } from '../../../src/services/core/services-core.js';
-import { plantIn, type SourceChange } from '../../harness/planted.js';
+import { type PlantedSources, plantIn, type SourceChange } from '../../harness/planted.js';
 
 export interface PlantedBug {
   readonly name: string;
   /** In src/services/core. */
-  readonly change: SourceChange;
+  readonly changes: readonly SourceChange[];
 }
 
 /** The core, and what it imports. */
 const FOLDERS = [
   'base',
+  'base/text',
+  'client',
   'wire',
   'wire/validation',
   'offers/resources',
   'services/core',
+  'services/jobs',
   'services/placement',
   'services/spec',
 ];
 
-const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
+export const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
   name,
-  change: { file, from, to },
+  changes: [{ file, from, to }],
 });
 
 export const PLANTED_BUGS: readonly PlantedBug[] = [
@@ -78,11 +81,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
 ];
 
 /** The core with that bug; `remove` deletes what was written for it. */
-export async function plant({ change }: PlantedBug): Promise<{ readonly Core: typeof ServicesCore; remove(): void }> {
-  const file = `services/core/${change.file}`;
-  const { load, remove } = plantIn(FOLDERS, { ...change, file });
-  const { ServicesCore: Core } = (await load('services/core/services-core.js')) as {
+export async function plant({ changes }: PlantedBug): Promise<PlantedSources & { readonly Core: typeof ServicesCore }> {
+  const sources = plantIn(FOLDERS, ...changes.map((it) => ({ ...it, file: `services/core/${it.file}` })));
+  const { ServicesCore: Core } = (await sources.load('services/core/services-core.js')) as {
     readonly ServicesCore: typeof ServicesCore;
   };
-  return { Core, remove };
+  return { ...sources, Core };
 }

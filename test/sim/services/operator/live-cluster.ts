@@ -3,6 +3,7 @@
  * program. It records what is true of each task, so that the invariants do not depend on what the core believes.
  */
 import { present } from '../../../../src/base/assert.js';
+import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
 import { appIdOf, parseTaskId } from '../../../../src/services/core/instance-id.js';
 import type {
@@ -12,12 +13,15 @@ import type {
   ServicesEffect,
   ServicesEvent,
 } from '../../../../src/services/core/protocol.js';
+import { Jobs } from '../../../../src/services/jobs/jobs.js';
+import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
 import { giveServicePorts } from '../../../../src/services/placement/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { World, type WorldOptions } from '../world.js';
 import { CHECK_TIMING, WRONG_COMMAND, WRONG_PATH } from './definitions.js';
+import { JobTasks } from './job-tasks.js';
 import { AGENT_NAMES, AGENTS, type AgentName, type Program } from './scenario.js';
 
 export interface Task {
@@ -53,7 +57,7 @@ export interface Observer {
   stepped(): void;
 }
 
-export interface LiveClusterOptions extends Pick<WorldOptions, 'seed' | 'Core' | 'core'> {
+export interface LiveClusterOptions extends Pick<WorldOptions, 'Core'> {
   readonly stopSeconds: number;
   readonly observer: Observer;
 }
@@ -74,6 +78,7 @@ const OTHER_RESOURCES: readonly mesos.Resource[] = [
 
 export class LiveCluster {
   readonly world: World;
+  readonly jobs: JobTasks;
   readonly states = new Map<AgentName, AgentState>();
   /** The next task that is launched pulls its image slowly. */
   hasSlowPull = false;
@@ -89,7 +94,8 @@ export class LiveCluster {
     this.#options = options;
     this.world = new World({
       ...options,
-      core: { match: matchInSlices, giveServicePorts, ...options.core },
+      core: { match: matchInSlices, giveServicePorts },
+      jobs: () => new Jobs({ random: seededRandom(1), nextDue }),
       arrange: (events) => [events.map(withOtherResources)],
       onEffect: (effect) => this.#perform(effect),
       onStep: (step) => {
@@ -97,6 +103,7 @@ export class LiveCluster {
         options.observer.stepped();
       },
     });
+    this.jobs = new JobTasks(this.world);
     this.world.cluster.dying = new Set();
     for (const name of AGENT_NAMES) {
       this.world.cluster.addAgent(name, AGENTS[name].size === 'small' ? 1.5 : 1000, { rack: AGENTS[name].rack });
@@ -142,8 +149,16 @@ export class LiveCluster {
     for (const task of this.#tasksOn(name)) task.wasLost = true;
     this.#transitions.set(
       name,
-      this.#after(PING_TIMEOUT_MS, () => this.world.cluster.loseAgent(name, 'unreachable')),
+      this.#after(PING_TIMEOUT_MS, () => this.#markUnreachable(name)),
     );
+  }
+
+  /** The master also reports the tasks that have ended since the partition began, because it has not heard of that. */
+  #markUnreachable(name: AgentName): void {
+    const { cluster } = this.world;
+    cluster.loseAgent(name, 'unreachable');
+    const ended = [...cluster.tasks.values()].filter(({ agentId, state }) => agentId === name && isTerminal(state));
+    if (ended.length > 0) cluster.reconcile(ended.map(({ agentId, id }) => ({ taskId: id, agentId })));
   }
 
   drain(name: AgentName): void {
@@ -190,6 +205,7 @@ export class LiveCluster {
       unavailableAt: state === 'maintenance' ? this.world.unixMs + MAINTENANCE_NOTICE_MS : undefined,
     };
     this.#facts.set(name, facts);
+    this.jobs.setConnected(name, facts.isAway !== true);
     this.world.post({ kind: 'agents', changed: [facts], gone: [], isWhole: false });
   }
 
@@ -216,7 +232,11 @@ export class LiveCluster {
     this.#options.observer.effect(effect);
     if (effect.kind === 'probe') this.#probes.set(effect.target.instanceId, effect.target);
     if (effect.kind === 'accept')
-      for (const info of effect.operations.flatMap(({ launch }) => launch?.task_infos ?? [])) this.#launch(info);
+      for (const info of effect.operations.flatMap(({ launch }) => launch?.task_infos ?? [])) {
+        if (this.jobs.owns(info)) this.#after(0, () => this.jobs.start(info));
+        else this.#launch(info);
+      }
+    if (effect.kind === 'kill') this.jobs.kill(effect.taskId);
     const killed = effect.kind === 'kill' ? this.#tasks.get(effect.taskId) : undefined;
     if (killed !== undefined && this.#facts.get(killed.agent)?.isAway !== true) this.#stop(killed);
   }

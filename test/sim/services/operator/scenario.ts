@@ -50,7 +50,7 @@ export type Action =
   | { readonly do: 'put-group'; readonly edits: Readonly<Record<AppName, GroupEdit>>; readonly force: boolean }
   | { readonly do: 'roll-back-group'; readonly changesAgo: number; readonly force: boolean }
   | { readonly do: 'lose' | 'drain' | 'maintain' | 'restore' | 'takeover-without'; readonly agent: AgentName }
-  | { readonly do: 'takeover' | 'slow-pull' | 'settle' };
+  | { readonly do: 'takeover' | 'slow-pull' | 'run-job' | 'settle' };
 
 export type Step = Action & { readonly thenSeconds: number };
 
@@ -130,6 +130,7 @@ const ACTIONS: readonly ((choices: Choices, random: Random) => Action)[] = [
   ({ agent }, random) => ({ do: pick(random, ['drain', 'maintain', 'restore']), agent }),
   ({ agent }, random) => (random.next() < 0.5 ? { do: 'takeover' } : { do: 'takeover-without', agent }),
   (_, random) => ({ do: pick(random, ['slow-pull', 'takeover', 'settle']) }),
+  () => ({ do: 'run-job' }),
 ];
 
 function pick<const T>(random: Random, items: readonly T[]): T {

@@ -1,0 +1,38 @@
+/** The operator model over many seeds. The long form draws new seeds until `--duration` is over. */
+import { randomInt } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { commitSeed } from '../../../harness/commit-seed.js';
+import { isLong, soakDurationMs } from '../../../harness/long.js';
+import { cpuTimeMs } from '../../../harness/random-budget.js';
+import { checkSeed } from './find-violation.js';
+
+const SEEDS = 300;
+const CPU_BUDGET_MS = 7_000;
+const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
+
+function* seeds(): Generator<number> {
+  if (isLong) {
+    const endMs = performance.now() + SOAK_MS;
+    for (let seed = randomInt(2 ** 30); performance.now() < endMs; seed++) yield seed;
+    return;
+  }
+  const [first, endMs] = [commitSeed(), cpuTimeMs() + CPU_BUDGET_MS];
+  for (let seed = first; seed < first + SEEDS && cpuTimeMs() < endMs; seed++) yield seed;
+}
+
+it(
+  'does what the operator expects for many seeds',
+  async () => {
+    let count = 0;
+    for (const seed of seeds()) {
+      await checkSeed(seed);
+      count++;
+      // A scenario does no I/O, and the test worker has to answer its runner.
+      await setImmediate();
+    }
+    if (isLong) console.log(`The operator model passed ${count} seeds.`);
+    expect(count).toBeGreaterThan(0);
+  },
+  SOAK_MS + 300_000,
+);

@@ -1,0 +1,33 @@
+/** The operator model finds each planted bug in a scenario written for it. The long form also has to find each one in random scenarios. */
+import { describe, expect, it } from 'vitest';
+import { isLong } from '../../../harness/long.js';
+import { play } from './find-violation.js';
+import { OPERATOR_BUGS, plantProduct } from './planted-bugs.js';
+import { scenarioOf } from './scenario.js';
+import type { Product } from './session.js';
+
+const MAX_SEEDS = 1_000;
+const DEADLINE_MS = 300_000;
+
+async function firstFailingSeed(product: Product): Promise<number | undefined> {
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) if ((await play(scenarioOf(seed), product)) !== undefined) return seed;
+  return undefined;
+}
+
+describe.each(OPERATOR_BUGS.map((bug) => [bug.name, bug] as const))('planted bug: %s', (_name, bug) => {
+  it(
+    'is found by the operator model',
+    async ({ onTestFinished }) => {
+      const { product, remove } = await plantProduct(bug);
+      onTestFinished(remove);
+      expect(await play(bug.scenario)).toBeUndefined();
+      expect(await play(bug.scenario, product)).toMatchObject({ invariant: bug.invariant });
+      if (!isLong) return;
+      const seed = await firstFailingSeed(product);
+      console.log(`${bug.name}: found by seed ${seed}`);
+      expect(seed).toBeDefined();
+      expect(await play(scenarioOf(seed ?? 0))).toBeUndefined();
+    },
+    DEADLINE_MS,
+  );
+});
