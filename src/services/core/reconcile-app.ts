@@ -10,7 +10,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { type Census, countLive, type Standing, type Standings } from './census.js';
 import type { App, Instance, Rollout } from './model.js';
-import { stopBeforeStart } from './stop-before-start.js';
+import { countRestarting, stopBeforeStart } from './stop-before-start.js';
 import { byAge, chooseVictims, firstOf } from './victims.js';
 
 export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
@@ -148,14 +148,17 @@ function replace(
   // An old one that has ended by itself starts again only where it is still needed.
   const waiting = count(tally.old, 'waiting');
   const oldRunning = tally.oldLive - waiting;
-  const dropped = old('waiting', waiting - Math.max(0, least - young.ready.size - oldRunning));
+  const unneeded = Math.max(0, waiting - Math.max(0, least - young.ready.size - oldRunning));
+  // If unready old instances take all the capacity, one has to go. Otherwise the update that repairs them could never start.
+  const isIdle = youngLive === young.ready.size && youngLive < spec.instances && young.stopping.size === 0;
+  const restarting = isIdle ? tally.old.reduce((sum, standings) => sum + countRestarting(standings), 0) : 0;
+  const isStuck = isIdle && youngLive + tally.oldLive - unneeded + restarting >= mostRunning(spec);
+  const dropped = old('waiting', isStuck ? unneeded + 1 : unneeded);
 
   // Each new one that is ready stands for an old one. Those that serve nobody go first.
   const excess = oldRunning - count(tally.old, 'unheard') - Math.max(0, spec.instances - young.ready.size);
-  // If unready old ones take all the capacity, one has to go first. Otherwise the update that repairs them could never start.
-  const isIdle = youngLive === young.ready.size && youngLive < spec.instances && stopping === 0;
-  const isStuck = isIdle && youngLive + tally.oldLive - dropped.length >= mostRunning(spec);
-  const expendable = ready >= least ? most : Math.max(excess, isStuck ? 1 : 0);
+  const mustStopOne = isStuck && stopping === 0 && waiting === unneeded;
+  const expendable = ready >= least ? most : Math.max(excess, mustStopOne ? 1 : 0);
   const useless: Instance[] = [];
   for (const standing of ['silent', 'coming', 'up'] as const)
     useless.push(...old(standing, expendable - useless.length));
@@ -165,7 +168,8 @@ function replace(
   const idleSurplus = surplus.filter(({ isReady }) => !isReady);
   const running = youngLive - idleSurplus.length + tally.oldLive - dropped.length + stopping;
   const room = mostRunning(spec) - running;
-  const restored = restoreOld(spec, rollout, tally, room);
+  // Unless a stopping task is going to free capacity, the next new instance goes before restored old ones.
+  const restored = restoreOld(spec, rollout, tally, isIdle && stopping === restarting ? room - 1 : room);
   const left = room - (restored[0]?.count ?? 0);
   return {
     launch: [...restored, ...launches(lastConfigChangeAt, Math.min(spec.instances - youngLive, left))],

@@ -5,18 +5,24 @@
  * its previous task has ended, was given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
  */
 import { isSingleInstance } from '../spec/app-traits.js';
-import { type Census, countLive } from './census.js';
+import { type Census, countLive, type Standings } from './census.js';
 import type { App } from './model.js';
 import type { Decision } from './reconcile-app.js';
 
 export function stopBeforeStart(app: App, census: Census, decision: Decision): Decision {
   if (isSingleInstance(app.spec)) return limitToOneTask(app, census, decision);
   const launch = decision.launch.map(({ version, count }) => {
-    let restarting = 0;
-    for (const { isRetired } of census.of(version).stopping.values()) if (isRetired !== true) restarting++;
+    const restarting = countRestarting(census.of(version));
     return { version, count: count - restarting };
   });
   return { ...decision, launch: launch.filter(({ count }) => count > 0) };
+}
+
+/** Counts the stopping instances that launch again when their task has ended. */
+export function countRestarting({ stopping }: Standings): number {
+  let restarting = 0;
+  for (const { isRetired } of stopping.values()) if (isRetired !== true) restarting++;
+  return restarting;
 }
 
 function limitToOneTask({ lastConfigChangeAt }: App, census: Census, decision: Decision): Decision {

@@ -223,13 +223,37 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     scenario: after({}, { do: 'run-job' }, { do: 'takeover-without', agent: 'n1' }),
   },
   {
-    ...bug('unready old instances block the update that repairs them', 'reconcile-app.ts', 'isStuck ? 1 : 0', '0'),
+    ...bug('unready old instances block the update that repairs them', 'reconcile-app.ts', 'mustStopOne ? 1 : 0', '0'),
     invariant: 'convergence',
     scenario: {
       policy: { ...POLICY, minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
       instances: 3,
       checks: 'readiness',
       steps: [deploy('sick'), deploy('good')].map((action) => ({ ...action, thenSeconds: 20 })),
+    },
+  },
+  {
+    name: 'old instances that keep restarting block the update that repairs them',
+    changes: [
+      { file: 'reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
+      { file: 'reconcile-app.ts', from: '? room - 1 : room', to: '? room : room' },
+    ],
+    invariant: 'convergence',
+    scenario: {
+      policy: {
+        ...POLICY,
+        placement: 'two-racks',
+        minimumHealthCapacity: 0.5,
+        maximumOverCapacity: 0,
+        stopSeconds: 70,
+      },
+      instances: 3,
+      checks: 'other-http',
+      steps: [
+        { do: 'takeover-without', agent: 'n2', thenSeconds: 0 },
+        { ...putGroup('keep', 'remove', 'sick'), thenSeconds: 20 },
+        { do: 'takeover', thenSeconds: 8 },
+      ],
     },
   },
   {

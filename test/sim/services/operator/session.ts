@@ -52,12 +52,12 @@ export class Session {
   #builds = 0;
   #lastStepMs = 0;
 
-  constructor(scenario: Scenario, { Core, ...rules }: Product = {}) {
+  constructor(scenario: Scenario, product: Product = {}) {
     const { policy } = scenario;
     this.#scenario = scenario;
     this.#invariants = new Invariants(policy, this.#model, () => this.#cluster);
-    this.#cluster = new LiveCluster({ Core, stopSeconds: policy.stopSeconds, observer: this.#invariants });
-    this.#api = new OperatorApi(this.#cluster.world, rules);
+    this.#cluster = new LiveCluster({ ...product, stopSeconds: policy.stopSeconds, observer: this.#invariants });
+    this.#api = new OperatorApi(this.#cluster.world, product);
   }
 
   async run(): Promise<void> {
