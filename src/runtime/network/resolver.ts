@@ -28,7 +28,16 @@ export async function resolverOf(
 
 /** Returns the addresses of the machine's name servers, in their order. */
 export async function readNameServers(): Promise<readonly string[]> {
-  return (await readLines()).flatMap((line) => /^\s*nameserver\s+(\S+)/.exec(line)?.[1] ?? []).filter(isIpAddress);
+  return serversIn(await readLines());
+}
+
+/** Returns the addresses of the name servers that a container can reach without a forwarder. */
+export async function readReachableServers(): Promise<readonly string[]> {
+  return serversIn(((await readReachable(PATHS)) ?? '').split('\n'));
+}
+
+function serversIn(lines: readonly string[]): readonly string[] {
+  return lines.flatMap((line) => /^\s*nameserver\s+(\S+)/.exec(line)?.[1] ?? []).filter(isIpAddress);
 }
 
 /** Whether the machine has a name server that containers reach only through a forwarder. */

@@ -254,6 +254,27 @@ describe('the network bridge', () => {
     expect(neighbour.try('bash', ['--norc', '-c', `head -n 1 </dev/tcp/${dnsForwarder}/653`]).stdout).toBe('');
   });
 
+  it('sends DNS queries to the upstream servers of systemd-resolved, but only while the agent is down', async () => {
+    await startLoopbackResolver('127.0.0.53');
+    // The machine's /etc/resolv.conf may be a link into /run, which has to stay visible.
+    machine.shell(`cp /etc/resolv.conf ${directory}/stub && link=$(realpath /etc/resolv.conf) && mount -t tmpfs run /run &&
+      mkdir -p /run/systemd/resolve "$(dirname "$link")" && { [ -e "$link" ] || cp ${directory}/stub "$link"; } &&
+      echo 'nameserver ${NEIGHBOUR}' >/run/systemd/resolve/resolv.conf`);
+    await serve(neighbour, 53, servers);
+    const container = await attach(agent);
+    const { dnsForwarder = '' } = container;
+    const ask = () => ['udp', 'tcp'].map((protocol) => call(container.network, dnsForwarder, 53, protocol));
+    expect(ask()).toEqual(['127.0.0.1', '127.0.0.1']);
+
+    machine.run('nft', ['flush', 'ruleset']);
+    await until('the table is back', () => machine.run('nft', ['list', 'tables']).includes('mesoctl0_dns'));
+    await agent.kill();
+    expect(ask()).toEqual([MACHINE, MACHINE]);
+
+    await startAgent('one').ask('recover', [container.earlier]);
+    expect(ask()).toEqual(['127.0.0.1', '127.0.0.1']);
+  });
+
   it.each([
     'iptables -P INPUT DROP; iptables -A INPUT -i lo -j ACCEPT; iptables -A FORWARD -i mesoctl+ -j ACCEPT',
     `nft 'add table inet wall; add chain inet wall input { type filter hook input priority 0; policy drop; }' &&
@@ -314,6 +335,37 @@ describe('the network bridge', () => {
     neighbour.run('ip', ['neighbour', 'flush', 'all']);
     second.run('ip', ['neighbour', 'flush', 'all']);
     expect(call(second, NEIGHBOUR, 82)).toBe('198.51.100.2');
+  });
+
+  /** Connects a new container by a CNI plugin, in the subnet 10.77.`index`.0/24. The plugin turns forwarding on. */
+  async function attachByPlugin(index: number, plugin: { type: string; bridge?: string }): Promise<FakeHost> {
+    const container = await FakeHost.open();
+    closing.push(() => container.close());
+    const ipam = { type: 'host-local', subnet: `10.77.${index}.0/24`, routes: [{ dst: '0.0.0.0/0' }] };
+    const input = { cniVersion: '1.0.0', name: `net${index}`, isGateway: true, ipMasq: true, ipam, ...plugin };
+    const variables = [`CNI_CONTAINERID=c${index}`, `CNI_NETNS=${container.namespacePath}`, 'CNI_IFNAME=eth0'];
+    const program = ['CNI_COMMAND=ADD', 'CNI_PATH=/usr/lib/cni', `/usr/lib/cni/${plugin.type}`];
+    machine.run('env', [...variables, ...program], JSON.stringify(input));
+    return container;
+  }
+
+  it('forwards for containers of other networks, whether they came before or after the limit', async () => {
+    const second = await addSecondNetwork();
+    const before = [
+      await attachByPlugin(1, { type: 'ptp' }),
+      await attachByPlugin(2, { type: 'bridge', bridge: 'web0' }),
+    ];
+    machine.shell('ip link add docker0 up type bridge && ip address add 10.77.3.1/24 dev docker0');
+    machine.shell('echo 0 >/proc/sys/net/ipv4/ip_forward');
+    await attach(agent);
+    const after = [
+      await attachByPlugin(3, { type: 'bridge', bridge: 'docker0' }),
+      await attachByPlugin(4, { type: 'ptp' }),
+      await attachByPlugin(5, { type: 'bridge', bridge: 'lxcbr0' }),
+    ];
+
+    for (const container of [...before, ...after]) expect(call(container, NEIGHBOUR, 82)).toBe(MACHINE);
+    expect(isAnswered(second, NEIGHBOUR, 82)).toBe(false);
   });
 
   it('keeps routing if forwarding was already on', async () => {

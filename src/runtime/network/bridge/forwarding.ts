@@ -1,6 +1,6 @@
 /**
  * Turns on IP forwarding for containers without turning the machine into a router. If forwarding was off, a table of its own drops forwarded
- * packets that neither enter nor leave a container bridge. The table is installed before forwarding is turned on.
+ * packets that neither come from a container nor go to one. The table is installed before forwarding is turned on.
  *
  * Once forwarding is on, the kernel no longer shows that it was off. The agent therefore records that fact for the current boot, and restores the
  * table after a firewall reload has removed it.
@@ -15,12 +15,23 @@ import { listByIp, runNetworkTool } from './network-tool.js';
 /** All agents of a machine share this table. */
 const TABLE = 'mesoctl_forwarding';
 const IP_FORWARD = 'net/ipv4/ip_forward';
+/** The host ends of veth pairs that this agent, Docker, CNI plugins and Calico create. */
+const CONTAINER_VETH = /^(veth|cali)[0-9a-f]{7,11}$/;
+/** The ports of an LXC bridge have no recognizable names. */
+const CONTAINER_BRIDGE = /^(mesoctl|lxcbr)\d+$/;
 
+/** The bridges and veth interfaces that connected the machine to its networks while forwarding was off. All others lead to containers. */
 interface GuardRecord {
   /** The boot and the network namespace in which forwarding was off. */
   readonly boot: string;
-  /** Bridges that had an address while forwarding was off. They connect the machine to its networks, and do not count as container bridges. */
   readonly hostBridges: readonly string[];
+  readonly hostVeths: readonly string[];
+}
+
+interface Link {
+  readonly ifname: string;
+  readonly master: string;
+  readonly linkinfo: { readonly info_kind?: string };
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
@@ -28,13 +39,10 @@ export async function allowForwarding(bridge: string, stateDir: string, logger: 
   // Published ports are then reachable at 127.0.0.1 too. The NAT table drops any other use of this setting.
   await turnOn(`net/ipv4/conf/${bridge}/route_localnet`);
   if (await isOn(IP_FORWARD)) return restoreForwardingGuard(stateDir, logger);
-  const bridges = await listByIp<{ readonly ifname: string }>(['-4', 'address', 'show', 'type', 'bridge']);
-  // A CNI plugin turns forwarding on right after it has given its bridge an address.
-  if (await isOn(IP_FORWARD)) return;
-  const hostBridges = bridges.flatMap(({ ifname }) => ifname ?? []).filter((name) => !/^mesoctl\d+$|"/.test(name));
-  const record: GuardRecord = { boot: await readBoot(), hostBridges };
+  // If forwarding was turned off again, as by `sysctl --system`, the first record and the operator's rules stay valid.
+  const record = (await readRecord(stateDir)) ?? (await findHostInterfaces());
   await writeDurably(recordPath(stateDir), JSON.stringify(record));
-  await installGuard(record);
+  if (!(await isGuardInstalled())) await installGuard(record);
   await turnOn(IP_FORWARD);
   logger.warn(
     { bridge, table: TABLE },
@@ -44,15 +52,8 @@ export async function allowForwarding(bridge: string, stateDir: string, logger: 
 
 /** Installs the table again if this agent turned forwarding on and the table is gone. Rules that an operator added to it are left alone. */
 export async function restoreForwardingGuard(stateDir: string, logger: Logger): Promise<void> {
-  const record = await readFile(recordPath(stateDir), 'utf8')
-    .then((text) => JSON.parse(text) as GuardRecord)
-    .catch(() => undefined);
-  if (record === undefined || record.boot !== (await readBoot())) return;
-  const isInstalled = await runNetworkTool('nft', ['list', 'table', 'ip', TABLE]).then(
-    () => true,
-    () => false,
-  );
-  if (isInstalled) return;
+  const record = await readRecord(stateDir);
+  if (record === undefined || (await isGuardInstalled())) return;
   logger.warn({ table: TABLE }, 'the nft table that limits forwarding to containers was removed; restoring it');
   await installGuard(record);
 }
@@ -61,23 +62,58 @@ export function isForwardingOn(): Promise<boolean> {
   return isOn(IP_FORWARD);
 }
 
-/** A bridge that appears later belongs to an agent, Docker or a CNI plugin. With br_netfilter, traffic within a host bridge passes this hook too. */
-async function installGuard({ hostBridges }: GuardRecord): Promise<void> {
-  const names = hostBridges.map((name) => `"${name}"`);
-  const except = (key: string) => (names.length === 0 ? '' : `${key} != { ${names.join(', ')} }`);
+/** A bridge belongs to the host if it has a port that does not lead to a container. An idle bridge of Docker has no port at all. */
+async function findHostInterfaces(): Promise<GuardRecord> {
+  const links = await listByIp<Link>(['-details', 'link', 'show']);
+  const others = links.filter(({ ifname = '' }) => !CONTAINER_VETH.test(ifname));
+  const namesOf = (kind: string) =>
+    others.flatMap(({ ifname = '', linkinfo, master }) =>
+      linkinfo?.info_kind === kind && master === undefined && !ifname.includes('"') ? [ifname] : [],
+    );
+  const hostBridges = namesOf('bridge').filter(
+    (name) => !CONTAINER_BRIDGE.test(name) && others.some(({ master }) => master === name),
+  );
+  return { boot: await readBoot(), hostBridges, hostVeths: namesOf('veth') };
+}
+
+function isGuardInstalled(): Promise<boolean> {
+  return runNetworkTool('nft', ['list', 'table', 'ip', TABLE]).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** CNI plugins such as ptp connect a container by a veth pair without a bridge. With br_netfilter, traffic within a host bridge passes this hook too. */
+async function installGuard({ hostBridges, hostVeths }: GuardRecord): Promise<void> {
+  const accept = (kind: string, hostNames: readonly string[]) =>
+    ['iif', 'oif'].map((side) => {
+      const except = hostNames.length === 0 ? '' : `${side}name != { "${hostNames.join('", "')}" }`;
+      return `meta ${side}kind "${kind}" ${except} accept`;
+    });
+  const rules = [
+    ...accept('bridge', hostBridges),
+    ...accept('veth', hostVeths),
+    ...hostBridges.map((name) => `iifname "${name}" oifname "${name}" accept`),
+  ];
   const table = `add table ip ${TABLE}
 delete table ip ${TABLE}
 table ip ${TABLE} {
   chain forward {
     type filter hook forward priority 0; policy accept;
-    meta iifkind "bridge" ${except('iifname')} accept
-    meta oifkind "bridge" ${except('oifname')} accept
-    ${names.map((name) => `iifname ${name} oifname ${name} accept`).join('\n    ')}
+    ${rules.join('\n    ')}
     drop
   }
 }
 `;
   await runNetworkTool('nft', ['-f', '-'], table);
+}
+
+/** Returns undefined unless this agent has turned forwarding on since the machine booted. */
+async function readRecord(stateDir: string): Promise<GuardRecord | undefined> {
+  const record = await readFile(recordPath(stateDir), 'utf8')
+    .then((text) => JSON.parse(text) as GuardRecord)
+    .catch(() => undefined);
+  return record !== undefined && record.boot === (await readBoot()) ? record : undefined;
 }
 
 function recordPath(stateDir: string): string {

@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../../base/error.js';
 import { needsForwarder } from '../resolver.js';
 import type { BridgePlan } from './bridge-plan.js';
+import { installDnsFallback } from './dns-fallback.js';
 import { DnsForwarder } from './dns-forwarder.js';
 import { findDnsBlock, findForwardingBlock } from './firewalls.js';
 import { isForwardingOn, restoreForwardingGuard } from './forwarding.js';
@@ -24,6 +25,7 @@ export class KeptBridge {
   #mending: Promise<void> | undefined;
   /** The result of the last firewall check; each round of the watch clears it. */
   #isDnsBlocked: Promise<boolean> | undefined;
+  #hasFallbackFailed = false;
 
   private constructor(
     private readonly options: KeptBridgeOptions,
@@ -40,7 +42,7 @@ export class KeptBridge {
     const dns = new DnsForwarder(options.logger);
     const kept = new KeptBridge(options, plans, nat, dns, await openBridge(options, plans()));
     await Promise.all([nat.publish(plans().flatMap(portsOf)), nat.rebuild(kept.bridge)]);
-    await dns.listenIn(kept.bridge.subnets);
+    await Promise.all([dns.listenIn(kept.bridge.subnets), kept.#refreshDnsFallback()]);
     void kept.#warnOfFirewalls();
     kept.#watch();
     return kept;
@@ -60,6 +62,20 @@ export class KeptBridge {
     const message = 'a firewall blocks the DNS forwarder; new containers cannot use name servers on loopback';
     this.options.logger.warn({ bridge: this.bridge.name, ...block }, message);
     return true;
+  }
+
+  /** Never rejects, because the fallback matters only while the agent is down. */
+  async #refreshDnsFallback(): Promise<void> {
+    if (!(await needsForwarder())) return;
+    try {
+      await installDnsFallback(this.bridge.name, this.bridge.subnets);
+      this.#hasFallbackFailed = false;
+    } catch (error) {
+      const message = 'cannot install the DNS fallback; containers will resolve no names while this agent is down';
+      if (!this.#hasFallbackFailed)
+        this.options.logger.warn({ bridge: this.bridge.name, reason: messageOf(error) }, message);
+      this.#hasFallbackFailed = true;
+    }
   }
 
   /** Puts right what is not there any more. */
@@ -90,6 +106,8 @@ export class KeptBridge {
       await this.mend().catch((error: unknown) =>
         logger.error({ bridge: this.bridge.name, reason: messageOf(error) }, 'the bridge cannot be made whole'),
       );
+      // The upstream servers may have changed, or a firewall reload may have removed the table.
+      if (this.plans().length > 0) await this.#refreshDnsFallback();
       this.#watch();
     };
     setTimeout(() => void look(), watchIntervalMs).unref();
