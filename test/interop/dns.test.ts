@@ -71,7 +71,7 @@ test('dig resolves every kind of record that Mesos-DNS serves', async () => {
     ['_framework._tcp.marathon', 'SRV', `0 1 ${new URL(api).port} marathon.mesos.`],
   ])
     await waitFor([`${name}.mesos`, `${type}`], (records) => isDeepStrictEqual(records, [record]));
-  await expectOutput(/flags: qr aa rd;.*^B-a\.Marathon\.MESOS\.\s+60\s+IN\s+A\s/ms, 'B-a.Marathon.MESOS', 'A');
+  await expectOutput(/flags: qr aa rd;.*^B-a\.Marathon\.MESOS\.\s+3\s+IN\s+A\s/ms, 'B-a.Marathon.MESOS', 'A');
   await expectOutput(/status: NOERROR.*ANSWER: 0, AUTHORITY: 1.*SOA\s+ns1\.mesos\./s, 'b-a.marathon.mesos', 'MX');
   await expectOutput(/ANSWER: 1.*NS\s+ns1\.mesos\./s, 'mesos', 'NS');
   await expectOutput(/status: NXDOMAIN/, 'nobody.marathon.mesos', 'A');

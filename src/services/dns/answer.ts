@@ -3,7 +3,8 @@ import { type Answer, AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packe
 import { type Question, Reply, readQuery, type Transport } from './message.js';
 import { DOMAIN, type Finding, type Zone } from './zone.js';
 
-const TTL = 60;
+/** In seconds. It is shorter than the default drain, so that caches drop an instance before it is stopped. Mesos-DNS has 60. */
+const TTL = 3;
 /** Who asks for an app just before it runs should not miss it for a minute. */
 const TTL_OF_NO = 5;
 /** Many instances have few addresses, or none of the type: a datagram must not cost a walk over all of them. */

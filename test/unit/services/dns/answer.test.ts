@@ -25,7 +25,7 @@ test('a reply has authority, no recursion, and the name in the case in which it 
     flag_rd: true,
     flag_ra: false,
     questions: [{ name }],
-    answers: [{ name, type: 'A', ttl: 60, data: '10.0.1.9' }],
+    answers: [{ name, type: 'A', ttl: 3, data: '10.0.1.9' }],
     additionals: [],
   });
 });
