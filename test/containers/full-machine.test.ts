@@ -64,6 +64,29 @@ describe.skipIf(missing !== undefined)('an agent on a machine that is full', { t
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
   });
 
+  it('reports all exits, shows FULL and recovers by itself after a task has filled a 40 MB tmpfs and exited', async () => {
+    const workDir = disks.tmpfs('filled', 40);
+    await start({ workDir });
+    const [stop, exit] = ['stop', 'exit'].map((name) => join(cluster.scratchDir, name)) as [string, string];
+    const other = await framework.start(`until [ -e ${stop} ]; do sleep 0.1; done; exit 7`);
+    // The writer waits for the test, because the agent would delete its sandbox before FULL can be seen.
+    const writer = await framework.start(`dd if=/dev/zero of=big; until [ -e ${exit} ]; do sleep 0.1; done; exit 3`);
+    await isFull();
+    expect((await mesoctl(['agent', 'list', '--master', cluster.master.address])).stdout).toContain('FULL');
+    writeFileSync(stop, '');
+    expect(await other.ended(60_000)).toMatchObject({ message: 'Command exited with status 7' });
+    writeFileSync(exit, '');
+    expect(await writer.ended(60_000)).toMatchObject({ message: 'Command exited with status 3' });
+    await hasRoom();
+
+    const { end } = await framework.run('dd if=/dev/zero of=big');
+    expect(end).toMatchObject({ state: 'TASK_FAILED', message: 'Command exited with status 1' });
+    const isFreed = () => statfsSync(workDir).bavail > statfsSync(workDir).blocks / 2;
+    await until('the sandbox is collected', isFreed, DEADLINE);
+    await hasRoom();
+    expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
+  });
+
   it('shows FULL and recovers by itself when even the reserve of its checkpoint is exhausted', async () => {
     const workDir = disks.tmpfs('small', 4);
     await start({ workDir });
