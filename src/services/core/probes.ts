@@ -5,7 +5,7 @@ import { agentCheckIndexOf, checkTargetOf, hasSchedulerProtocol } from './check-
 import type { Context } from './context.js';
 import type { Instance } from './model.js';
 import type { ProbeTarget } from './protocol.js';
-import { preferredAddressOf, routableAddressesOf, type TaskEndpoint } from './task-addresses.js';
+import { preferredAddressOf, routableAddressesOf } from './task-addresses.js';
 
 type Check = ProbeTarget['checks'][number];
 
@@ -43,16 +43,17 @@ function checksOf(book: AppBook, instance: Instance): readonly Check[] {
   return address === undefined ? health : [...health, { check: 'readiness', ...address, how: readiness }];
 }
 
-/** An agent-local address is the last resort for a check that was not delegated. It works if the scheduler runs on the task's machine. */
+/** An agent-local address is the last resort for a check that was not delegated. The prober uses it only on the task's own machine. */
 function addressOf(
   spec: AppSpec,
   { place, task }: Instance,
   check: Pick<HealthCheck, 'port' | 'portIndex'>,
-): TaskEndpoint | undefined {
+): Pick<Check, 'host' | 'port' | 'isAgentLocal'> | undefined {
   if (place === undefined) return undefined;
   const routable = preferredAddressOf(routableAddressesOf(spec, task));
   const { on, port } = checkTargetOf(spec, place.ports, check, routable === undefined);
   if (on === 'agent') return { host: place.host, port };
   const host = routable ?? preferredAddressOf(task?.addresses.map(({ ipAddress }) => ipAddress));
-  return host === undefined || port === 0 ? undefined : { host, port };
+  if (host === undefined || port === 0) return undefined;
+  return routable === undefined ? { host, port, isAgentLocal: true } : { host, port };
 }

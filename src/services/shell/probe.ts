@@ -5,6 +5,7 @@ import { messageOf } from '../../base/error.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import { formatAddress } from '../../net/address.js';
 import { dial, encryptUnverified, requestOver } from '../../net/dial.js';
+import { isOwnIp } from '../../net/ip.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
 import type { ReadinessCheck } from '../spec/app-spec.js';
 
@@ -16,6 +17,15 @@ type Check = ProbeTarget['checks'][number];
 const MAX_BODY_BYTES = 16 * 1024;
 /** For the rest of an answer: to a server that is cut off in the middle of one it looks like a fault. */
 const REST_MS = 1_000;
+
+/**
+ * Returns why this process must not run the check, or undefined if it may. All agents use the same addresses for their bridges, so on any machine
+ * but the task's own an agent-local address belongs to another task or to none.
+ */
+export function unreachableCauseOf({ isAgentLocal, port }: Check, agentIp: string | undefined): string | undefined {
+  if (isAgentLocal !== true || (agentIp !== undefined && isOwnIp(agentIp))) return undefined;
+  return `the scheduler cannot reach port ${port} on an agent-local network of another machine; give that port a hostPort`;
+}
 
 /** `agentIp`: for a host that has no address on this machine. An agent may call itself what it likes, as those of `mesoctl dev` do. */
 export async function probe(

@@ -10,7 +10,7 @@ import { DeadlineTimer } from '../../base/system/deadline-timer.js';
 import type { Logger } from '../../base/system/logger.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
-import { type Finding, probe } from './probe.js';
+import { type Finding, probe, unreachableCauseOf } from './probe.js';
 
 export interface ProberOptions {
   readonly clock: Clock;
@@ -50,6 +50,7 @@ export class Prober {
   #allowed = MAX_PER_SECOND;
   #allowedAtMs: number;
   #complainedAtMs = Number.NEGATIVE_INFINITY;
+  #warnedOfUnreachableAtMs = Number.NEGATIVE_INFINITY;
   #found: ProbeResult[] = [];
 
   constructor(options: ProberOptions) {
@@ -127,7 +128,10 @@ export class Prober {
     const agentIp = target.agentId === undefined ? undefined : this.#options.ipOf(target.agentId);
     const startedMs = this.#nowMs;
     this.#running += 1;
-    const finding = await probe(check, this.#ending.signal, agentIp);
+    const cause = unreachableCauseOf(check, agentIp);
+    const finding = await (cause === undefined
+      ? probe(check, this.#ending.signal, agentIp)
+      : this.#failUnreachable(watch, cause));
     this.#running -= 1;
     if (!watch.isOver) {
       this.#tell(watch, finding);
@@ -135,6 +139,16 @@ export class Prober {
       watch.timer = this.#due.arm(watch.dueMs, watch);
     }
     if (!this.#ending.signal.aborted) this.#begin();
+  }
+
+  /** Also logs the cause, because the result of a readiness check has no field for it. */
+  #failUnreachable({ check, target }: Watch, cause: string): Finding {
+    if (this.#nowMs - this.#warnedOfUnreachableAtMs >= COMPLAINT_INTERVAL_MS) {
+      this.#warnedOfUnreachableAtMs = this.#nowMs;
+      const fields = { instanceId: target.instanceId, check: check.check, cause };
+      this.#options.logger.warn(fields, 'cannot run a health or readiness check; it counts as failed');
+    }
+    return { isGood: false, cause };
   }
 
   /** With whatever else ends in this turn. */

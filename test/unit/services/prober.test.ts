@@ -94,7 +94,7 @@ function open() {
   const prober = new Prober({
     clock: systemClock,
     logger: silentLogger,
-    ipOf: (agentId) => (agentId === 'S1' ? '127.0.0.1' : undefined),
+    ipOf: (agentId) => ({ S1: '127.0.0.1', remote: '203.0.113.7' })[agentId],
     post: (found) => results.push(...found),
   });
   closings.push(() => prober.close());
@@ -131,6 +131,18 @@ describe('the prober', () => {
     await until('both results', () => of('S1') !== undefined && of('S2') !== undefined);
     expect(of('S1')).toMatchObject({ isGood: true });
     expect(of('S2')).toMatchObject({ isGood: false, cause: expect.stringContaining('getaddrinfo') });
+  });
+
+  test('probes an agent-local address only if the agent runs on the same machine', async () => {
+    const checks = [
+      { ...check(await serve(200), { ...READINESS, timeoutSeconds: 60 }, 'readiness'), isAgentLocal: true } as const,
+    ];
+    const { prober, results } = open();
+    for (const agentId of ['S1', 'remote']) prober.watch({ ...target(agentId, checks), agentId });
+    const of = (id: string) => results.find(({ instanceId }) => instanceId === id);
+    await until('both results', () => of('S1') !== undefined && of('remote') !== undefined);
+    expect(of('S1')).toMatchObject({ isGood: true });
+    expect(of('remote')).toMatchObject({ isGood: false, cause: expect.stringContaining('give that port a hostPort') });
   });
 
   test('makes 256 at once at most, and all in the end', async () => {

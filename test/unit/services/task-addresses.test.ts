@@ -86,7 +86,7 @@ function launch(spec: AppSpec) {
       effects
         .flatMap((effect) => (effect.kind === 'probe' ? [effect.target.checks] : []))
         .at(-1)
-        ?.map(({ host, port }) => `${host}:${port}`) ?? [],
+        ?.map(({ host, isAgentLocal, port }) => `${host}:${port}${isAgentLocal ? ' (agent-local)' : ''}`) ?? [],
     events: (type: string) =>
       effects.flatMap((effect) => (effect.kind === 'tell' && effect.event.type === type ? [effect.event.body] : [])),
     record: () => changeOfInstance(world.core.view, instance()).task,
@@ -143,7 +143,7 @@ describe('a health check that the scheduler cannot reach', () => {
     expect([app.probed(), app.instance().isReady]).toEqual([[], false]);
   });
 
-  test("is probed at the task's address if the agent already runs another check", () => {
+  test('is marked as agent-local if the agent already runs another check', () => {
     const healthChecks = [
       { protocol: 'TCP', port: 8077 },
       { protocol: 'COMMAND', command: { value: 'true' } },
@@ -151,7 +151,13 @@ describe('a health check that the scheduler cannot reach', () => {
     const spec = inNetwork(BRIDGE, PUBLISHED, { healthChecks });
     const app = launch(spec);
     app.run();
-    expect([app.probed(), taskOf(spec).health_check?.type]).toEqual([[`${TASK_IP}:8077`], 'COMMAND']);
+    expect([app.probed(), taskOf(spec).health_check?.type]).toEqual([[`${TASK_IP}:8077 (agent-local)`], 'COMMAND']);
+  });
+
+  test('is marked as agent-local if it is a readiness check', () => {
+    const app = launch(inNetwork(NAMED_BRIDGE, UNPUBLISHED, { readinessChecks: [{ portName: 'http' }] }));
+    app.run();
+    expect(app.probed()).toEqual([`${TASK_IP}:80 (agent-local)`]);
   });
 });
 
