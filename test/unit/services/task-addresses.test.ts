@@ -100,6 +100,7 @@ describe('the scheduler probes', () => {
     ['a host port of a bridge at the agent', inNetwork(BRIDGE, PUBLISHED, tcpCheck({ port: 31_000 })), 'a1:31000'],
     ['a port index at its host port', inNetwork(OVERLAY, PUBLISHED, tcpCheck({ portIndex: 0 })), 'a1:31000'],
     ['a port index without a host port at the task', inNetwork(OVERLAY, UNPUBLISHED, tcpCheck({})), `${TASK_IP}:80`],
+    ['a host port of an overlay at the agent', inNetwork(OVERLAY, PUBLISHED, tcpCheck({ port: 31_000 })), 'a1:31000'],
     ['a port number of an overlay at the task', inNetwork(OVERLAY, PUBLISHED, tcpCheck({ port: 80 })), `${TASK_IP}:80`],
   ])('%s', (_, spec, address) => {
     const app = launch(spec);
