@@ -76,3 +76,16 @@ it("a download does not use up a job's own timeout", () => {
   world.advance(2_000);
   expect(world.ends).toEqual(['timed-out']);
 });
+
+it('applies on_failure after three launches have timed out, also without a deadline', () => {
+  const world = new JobWorld({});
+  const rollout = { canary: 0, autoPromote: false, minHealthySeconds: 0, onFailure: 'pause', drainSeconds: 0 } as const;
+  world.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w', { rollout }), basedOn: null }], force: false });
+  world.advance(14 * MINUTE);
+  expect(world.core.view.rolloutOf('/w')?.state).toBe('rolling');
+  world.advance(2 * MINUTE);
+  expect(world.core.view.rolloutOf('/w')).toMatchObject({
+    state: 'paused',
+    reason: '3 tasks failed and none is ready',
+  });
+});
