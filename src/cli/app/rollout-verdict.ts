@@ -38,6 +38,8 @@ export class RolloutVerdict {
   readonly #name: string;
   readonly #expected: Expectation;
   readonly #confirmedTasks = new Set<string>();
+  /** New tasks that were killed for a failed health check or a stalled launch. Each is replaced by another instance. */
+  readonly #killedTasks = new Set<string>();
   /** When the change was accepted, by the scheduler's clock. */
   #changedAt: number | undefined;
 
@@ -91,6 +93,7 @@ export class RolloutVerdict {
     const isDeploying = deployments.includes(this.#expected.deploymentId);
     // The scheduler is going to pause or roll back this deployment, and the user wants to know that outcome.
     if (isDeploying && !this.#expected.isNew && (spec.rollout?.onFailure ?? 'none') !== 'none') return;
+    if (isDeploying) this.#refuseRepeatedKills(report);
     for (const { id, version } of instances) {
       const exit = exits?.get(id);
       if (exit === undefined || exit.count < MAX_FAILED_STARTS || (isDeploying && version !== rollout?.to)) continue;
@@ -102,6 +105,19 @@ export class RolloutVerdict {
         suggestions: this.#remedies(report),
       });
     }
+  }
+
+  #refuseRepeatedKills(report: AppReport): void {
+    const { instances = [], lastFailure: failure, rollout } = report;
+    if (failure?.state !== 'TASK_KILLED' || failure.version !== rollout?.to || failure.at < (this.#changedAt ?? 0))
+      return;
+    const { size } = this.#killedTasks.add(failure.taskId);
+    if (size < MAX_FAILED_STARTS || instances.some(({ isReady, version }) => isReady && version === rollout.to)) return;
+    const message = `${this.#name} does not become ready: ${size} new tasks were killed. ${sentence(failure.message)} It keeps being restarted.`;
+    throw new MesoError('TASK_FAILED', message, {
+      details: { app: report.id, failure },
+      suggestions: this.#remedies(report),
+    });
   }
 
   #remedies({ deployments, rollout, versions }: AppReport): readonly string[] {

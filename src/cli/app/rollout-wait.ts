@@ -146,6 +146,8 @@ export class RolloutWait {
   }
 }
 
-function progressOf({ id, ready, state, wanted }: AppReport): string {
-  return state === 'deleting' ? `${nameOfApp(id)}: ending` : `${nameOfApp(id)}: ${ready} of ${wanted} ready`;
+function progressOf({ id, instances = [], ready, rollout, state, wanted }: AppReport): string {
+  if (state === 'deleting') return `${nameOfApp(id)}: ending`;
+  const old = instances.filter(({ isReady, version }) => isReady && version !== (rollout?.to ?? version)).length;
+  return `${nameOfApp(id)}: ${ready} of ${wanted} ready${old === 0 ? '' : ` (${old} old)`}`;
 }

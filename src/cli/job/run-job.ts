@@ -180,7 +180,11 @@ class RunWatch {
 
   #statusOf({ exitStatus, jobId, message, state }: Run): number {
     if (state === 'succeeded') return 0;
-    if (exitStatus !== undefined && exitStatus !== 0) return exitStatus;
+    if (exitStatus !== undefined && exitStatus !== 0) {
+      // The status is that of the signal, which does not say who sent it.
+      if (state === 'timed-out') this.#target.say(`${jobId} was killed because it reached its time limit`);
+      return exitStatus;
+    }
     const why = message === undefined ? '.' : `: ${sentence(message)}`;
     throw new MesoError('TASK_FAILED', `${jobId} ${END_WORDS[state] ?? state}${why}`, {
       suggestions: [sh`mesoctl job show ${jobId}`],

@@ -51,6 +51,19 @@ describe('the wait for a deployment', () => {
     expect(verdictOf(false).judge({ report: guarded, starts })).toBeUndefined();
   });
 
+  test('fails when a health check has killed three new tasks and none is ready', () => {
+    const verdict = verdictOf(false);
+    const deploying = { deployments: ['d1'], rollout: { ...ROLLOUT, state: 'rolling' } } as const;
+    const judge = (taskId: string) => {
+      const failure = { appId: '/web', taskId, host: 'node-1', message: 'status 404', version: VERSION, at: AT + 1 };
+      const lastFailure = { ...failure, state: 'TASK_KILLED' } as const;
+      const report = reportOf({}, { ...deploying, lastFailure, instances: [instanceOf(1, { version: 'old' })] });
+      return verdict.judge({ report, starts: { failed: 0, hasRun: true, message: '' } });
+    };
+    expect(['a', 'a', 'b'].map(judge)).toEqual([undefined, undefined, undefined]);
+    expect(() => judge('c')).toThrow('web does not become ready: 3 new tasks were killed.');
+  });
+
   test('never suggests deleting an app that was not placed', () => {
     const wait = { count: 1, since: AT, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
     const error = timeoutError('db', reportOf({}, { ready: 0, wait }), 5_000);
