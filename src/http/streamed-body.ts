@@ -11,6 +11,7 @@ export function readStreamedBody(
   stop: AbortSignal,
 ): Promise<'ended' | 'lost' | 'stopped'> {
   return new Promise((resolve, reject) => {
+    let taking: Promise<void> = Promise.resolve();
     const leave = () => {
       request.removeListener('data', onData).removeListener('end', onEnd);
       request.removeListener('close', onClose).removeListener('error', onClose);
@@ -23,7 +24,7 @@ export function readStreamedBody(
     };
     const onData = (chunk: Buffer) => {
       request.pause();
-      take(chunk).then(
+      taking = take(chunk).then(
         () => {
           if (!stop.aborted) request.resume();
         },
@@ -33,8 +34,11 @@ export function readStreamedBody(
         },
       );
     };
-    // Comes only to who reads on: everything was taken.
-    const onEnd = () => settle('ended');
+    // A paused stream also ends once its buffer is empty, so the last chunk may still be with `take`.
+    const onEnd = () => {
+      request.removeListener('close', onClose);
+      void taking.then(() => settle('ended'));
+    };
     const onClose = () => settle('lost');
     const onStop = () => settle('stopped');
     request.on('data', onData).on('end', onEnd).on('close', onClose).on('error', onClose);
