@@ -71,6 +71,7 @@ async function openSite(): Promise<Site> {
 async function securedSite(): Promise<Site> {
   const secured = await SecuredCluster.start({ resources: AGENT_RESOURCES });
   const { daemons: cluster } = secured;
+  await secured.accessOf({ name: 'ann', level: 'OPERATE' });
   const ann = { principal: 'ann', level: 'operate' as const };
   return {
     cluster,

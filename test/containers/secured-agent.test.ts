@@ -93,7 +93,10 @@ describe('on a secured agent', () => {
       return cluster.ask(present(agent), '/api/v1', { authorization: `Bearer ${ticket}`, body });
     };
     let agentId: string;
-    beforeAll(() => {
+    beforeAll(async () => {
+      // The agent revokes the tickets of accounts that do not exist.
+      await cluster.accessOf({ name: 'ann', level: 'OPERATE' });
+      await cluster.accessOf({ name: 'vic', level: 'VIEW' });
       agentId = present(scheduler.statuses('first')[0]?.agent_id).value;
     });
 
@@ -143,8 +146,8 @@ describe('on a secured agent', () => {
     beforeAll(async () => {
       // It has taken all offers.
       await scheduler.client.teardown();
-      const { authorization } = await cluster.accessOf({ name: 'ann', level: 'OPERATE' });
-      const tokenFile = join(cluster.daemons.scratchDir, 'ann.token');
+      const { authorization } = await cluster.accessOf({ name: 'ops', level: 'OPERATE' });
+      const tokenFile = join(cluster.daemons.scratchDir, 'ops.token');
       writeFileSync(tokenFile, present(authorization?.()).replace('Bearer ', ''), { mode: 0o600 });
       const caFile = join(cluster.master.workDir, 'security/ca.pem');
       env = { MESOCTL_MASTER: cluster.master.address, MESOCTL_TOKEN_FILE: tokenFile, MESOCTL_CA_FILE: caFile };

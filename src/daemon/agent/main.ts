@@ -42,6 +42,7 @@ import { createWorkDir } from '../lifecycle/work-dir.js';
 import { sortByName } from '../metrics/snapshot.js';
 import { type OwnTls, readOwnTls, securePortOf } from '../security/own-tls.js';
 import { fileJudge } from './access/file-rules.js';
+import { createFindRevoked } from './access/find-revoked.js';
 import { type AgentAccess, openAgentAccess } from './access/open-access.js';
 import { ticketReader } from './access/ticket-reader.js';
 import { createAgentContainerizer } from './agent-containerizer.js';
@@ -256,6 +257,7 @@ class RunningAgent implements AgentHandle {
       secured: this.#security && {
         mode: this.#security.mode,
         tickets: ticketReader(this.#security.keys.ring, () => this.agentId),
+        findRevoked: createFindRevoked(() => this.#masters.all, this.#security.masters),
       },
     });
     await this.#listen(state.agent);

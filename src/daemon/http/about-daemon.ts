@@ -2,6 +2,7 @@
 import { type Access, atDoor, endpoint, OPEN } from '../../http/access.js';
 import { TEXT_PLAIN } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
+import type { Caller } from '../../security/caller.js';
 import type * as agent from '../../wire/gen/agent.js';
 import type * as master from '../../wire/gen/master.js';
 import { handleScrape, type ScrapedSite } from '../metrics/scrape.js';
@@ -37,7 +38,12 @@ export function describeDaemon(
   }
 }
 
-export function addDaemonRoutes(router: Router, site: DaemonSite): void {
+/** `siteFor` returns the site whose metrics a caller may see. */
+export function addDaemonRoutes(
+  router: Router,
+  site: DaemonSite,
+  siteFor: (caller: Caller) => DaemonSite = () => site,
+): void {
   const documents: Readonly<Record<string, readonly [access: Access, write: () => string]>> = {
     '/version': [OPEN, () => versionJson(site.productVersion)],
     '/flags': [{ realm: 'readonly', need: atDoor('view_flags') }, () => JSON.stringify({ flags: site.config.flags })],
@@ -48,13 +54,13 @@ export function addDaemonRoutes(router: Router, site: DaemonSite): void {
   router.add('/metrics/snapshot', {
     methods: ['GET', 'POST'],
     access: metrics,
-    handle: async (exchange) => exchange.sendJson(await writeSnapshot(site.metrics())),
+    handle: async (exchange) => exchange.sendJson(await writeSnapshot(siteFor(exchange.caller).metrics())),
   });
   router.add('/metrics', {
     methods: ['GET'],
     isExact: true,
     access: metrics,
-    handle: (exchange) => handleScrape(site, exchange),
+    handle: (exchange) => handleScrape(siteFor(exchange.caller), exchange),
   });
   router.add('/system/stats.json', {
     methods: ['GET', 'POST'],

@@ -56,6 +56,7 @@ import { rulesOf } from './callers/rules-of.js';
 import { createServicesAccess } from './callers/services-access.js';
 import { createTabAccess } from './callers/tab-access.js';
 import { createTokenReaders } from './callers/token-readers.js';
+import type { MasterView } from './core/model/view.js';
 import { createTerm, type TermParts } from './create-term.js';
 import { DocumentDesk } from './documents/document-desk.js';
 import { addMasterRoutes } from './http/routes.js';
@@ -385,11 +386,11 @@ class MasterStart {
         snapshotSavedAt: () => metrics.snapshotSavedAt,
         onSnapshotSaved: () => metrics.onSnapshotSaved(),
       },
-      metrics: (term) => metrics.collect(sourcesOf(term, registry)),
-      expose: (term, into) => {
+      metrics: (term, seen) => metrics.collect(sourcesOf(term, registry, seen)),
+      expose: (term, into, seen) => {
         this.#announcer?.expose(into);
         if (this.#relay !== undefined) exposeRelay(into, this.#relay.counts());
-        return metrics.expose(sourcesOf(term, registry), into);
+        return metrics.expose(sourcesOf(term, registry, seen), into);
       },
       electionEvents: () => [{ kind: 'whitelist', hostnames: this.#whitelist }],
       onLeadership: (leadership) => {
@@ -558,14 +559,15 @@ async function createAnnouncer(
   return new zookeeper.Announcer({ url: zk, sessionTimeoutMs: zkSessionTimeoutMs, clock: systemClock, logger });
 }
 
-function sourcesOf({ core, loop, pending }: MasterTerm, registry: RaftRegistry): MetricSources {
+function sourcesOf({ core, loop, pending }: MasterTerm, registry: RaftRegistry, seen?: MasterView): MetricSources {
   return {
-    view: core.view,
+    view: seen ?? core.view,
     queueLength: loop.queueLength,
     pendingRequests: pending.size,
     ensembleSize: registry.ensembleSize,
     members: () => registry.members(),
-    namespaces: async () => (await registry.askStore({ all_namespaces: true })).namespaces ?? [],
+    // Namespaces have no role, and their names show which frameworks exist.
+    namespaces: async () => (seen ? [] : ((await registry.askStore({ all_namespaces: true })).namespaces ?? [])),
   };
 }
 

@@ -8,6 +8,7 @@
 import type { MasterInfo } from '../../wire/gen/mesos.js';
 import type { Exposition } from '../metrics/exposition.js';
 import type { Metric } from '../metrics/snapshot.js';
+import type { MasterView } from './core/model/view.js';
 import type { MasterEvent } from './core/protocol.js';
 import type { LeaderState, MasterSite } from './http/site.js';
 import type { MasterTerm } from './master-term.js';
@@ -31,8 +32,8 @@ export interface MasterShellOptions {
     | 'expose'
     | 'pending'
   >;
-  metrics(term: MasterTerm): Iterable<Metric>;
-  expose(term: MasterTerm, into: Exposition): Promise<void>;
+  metrics(term: MasterTerm, seen?: MasterView): Iterable<Metric>;
+  expose(term: MasterTerm, into: Exposition, seen?: MasterView): Promise<void>;
   /** What a new leader's core must know besides the registry. */
   electionEvents(): readonly MasterEvent[];
   onLeadership(leadership: RegistryLeadership): void;
@@ -65,8 +66,8 @@ export class MasterShell {
       view: () => this.#term.core.view,
       explainInSlices: (question, now, facts) => this.#term.allocator.explainInSlices(question, now, facts),
       nextConnectionId: () => this.nextConnectionId(),
-      metrics: () => options.metrics(this.#term),
-      expose: (into) => options.expose(this.#term, into),
+      metrics: (seen) => options.metrics(this.#term, seen),
+      expose: (into, seen) => options.expose(this.#term, into, seen),
     };
   }
 

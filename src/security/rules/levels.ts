@@ -89,21 +89,23 @@ function isOfLevel({ level, principal }: Account, action: Action, { owner, value
     case 'operate':
       return action !== 'administer';
     case 'view':
-      // Which endpoint it is has to be known: one of them changes something by a GET.
-      return isRead(action) && (action !== 'get_endpoints' || (value !== undefined && value !== TOGGLES_LOGGING));
+      return onlyReads(action, value);
     case 'framework':
       return OF_FRAMEWORKS.has(action) || (ON_THEIR_OWN.has(action) && owner !== undefined && owner === principal);
   }
 }
 
-function isRead(action: Action): boolean {
-  return /^(?:view|get)_/.test(action);
+/** For `get_endpoints` the path must be known, because one endpoint changes something by a GET. */
+function onlyReads(action: Action, path: string | undefined): boolean {
+  return (
+    /^(?:view|get)_/.test(action) && (action !== 'get_endpoints' || (path !== undefined && path !== TOGGLES_LOGGING))
+  );
 }
 
 /** What belongs to no role (machines, logs, images) a bound account may look at and not change. */
 function isWithinRoles({ roles, principal }: Account, action: Action, object: ActionObject): boolean {
   if (roles === undefined || !isMesosAction(action)) return true;
-  if (!belongsToRoles(action)) return isRead(action);
+  if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
   // Whoever registered it had its roles then.
   if (ON_THEIR_OWN.has(action) && object.owner !== undefined && object.owner === principal) return true;

@@ -46,6 +46,7 @@ test('every path of a master says who may come', () => {
     '/api/mesoctl/v1/ca': 'open',
     '/api/mesoctl/v1/join': 'open',
     '/api/mesoctl/v1/renew': 'open',
+    '/api/mesoctl/v1/review': 'open',
     '/allocator/offer_constraints_debug': 'readonly: all of view_frameworks',
     '/api/mesoctl/v1/snapshot': 'extension: administer',
     '/api/v1/scheduler': 'scheduler: by call',

@@ -23,6 +23,7 @@ import type { AgentView } from '../core/model/view.js';
 import { AgentAuthenticator, executorTokenReader } from './agent-authenticator.js';
 import { ExecutorCallers } from './executor-callers.js';
 import { openExecutorKey } from './executor-key.js';
+import { type FindRevoked, TicketRevocation } from './ticket-revocation.js';
 
 export interface AgentAccessOptions {
   readonly config: AgentAccessConfig & Pick<AgentConfig, 'workDir'>;
@@ -32,7 +33,9 @@ export interface AgentAccessOptions {
   /** undefined: it does not speak TLS. */
   readonly port?: SecurePort | undefined;
   /** How its cluster is secured; undefined: it is not. */
-  readonly secured?: { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenReader } | undefined;
+  readonly secured?:
+    | { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenReader; readonly findRevoked: FindRevoked }
+    | undefined;
 }
 
 export interface AgentAccess {
@@ -77,13 +80,14 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
     guesses: new Guesses(),
     tokens: tokens.filter((reader) => reader !== undefined),
   });
-  const authenticator = new AgentAuthenticator({
+  const inner = new AgentAuthenticator({
     requests,
     callers: new ExecutorCallers(findView),
     hasRecovered: () => findView() !== undefined,
     refusesPlain,
     demandsTokens,
   });
+  const authenticator = secured === undefined ? inner : new TicketRevocation(inner, secured.findRevoked);
   const driverKey = modes.executor === 'demanded' ? executorKey : undefined;
   return { approver, authenticator, executorKey, driverKey, refusesPlain, port: port && { ...port, plain: 'taken' } };
 }

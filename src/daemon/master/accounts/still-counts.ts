@@ -1,7 +1,7 @@
 /** For what lasts longer than a request: whether somebody is still who they were when it began. */
 import { type Caller, isServices } from '../../../security/caller.js';
 import type { RecordBook } from '../registry/record-book.js';
-import { callerOf, isOrphan, TOKENS, USERS } from './kept-accounts.js';
+import { callerOf, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
 
 /** Nobody has deleted, changed or outlived what `caller` came by. */
 export function stillCounts(records: Pick<RecordBook, 'get'>, caller: Caller, nowMs: number): boolean {
@@ -13,6 +13,8 @@ export function stillCounts(records: Pick<RecordBook, 'get'>, caller: Caller, no
   const token = credential === undefined ? undefined : TOKENS.find(records, credential);
   if (user === undefined || (credential !== undefined && (token === undefined || isOrphan(records, token))))
     return false;
+  // A ticket may outlive the token that it was issued for.
+  if (token !== undefined && isOver(token.token, nowMs)) return false;
   const now = callerOf(user, proof);
   return now?.level === level && areEqual(now.roles, roles) && areEqual(now.runAs, runAs);
 }

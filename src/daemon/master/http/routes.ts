@@ -40,6 +40,7 @@ import { createSchedulerApi } from './scheduler-api.js';
 import { siteFor } from './sights.js';
 import type { MasterHandler, MasterSite } from './site.js';
 import { createSnapshotDownload } from './snapshot-download.js';
+import { addTicketReviewRoute } from './ticket-review.js';
 
 /** By path: documents. */
 const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: MasterHandler]>> = {
@@ -100,7 +101,8 @@ export function addMasterRoutes(router: Router, site: MasterSite): void {
     handle: (exchange) => download(site, exchange),
   });
   addJoiningRoutes(router, site);
-  addDaemonRoutes(router, site);
+  addTicketReviewRoute(router, site);
+  addDaemonRoutes(router, site, (caller) => siteFor(site, caller));
   // A master has no files but its log.
   addFileRoutes(router, { files: site.files }, { realm: 'readonly', need: atDoor('access_mesos_logs') });
   addVerbosityRoute(router, site.verbosity);

@@ -4,6 +4,7 @@
  */
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
+import type { Exposition } from '../../metrics/exposition.js';
 import type { MasterView } from '../core/model/view.js';
 import { seenCluster } from '../core/read/seen-cluster.js';
 import { Eyes } from '../core/validation/eyes.js';
@@ -76,10 +77,15 @@ export function siteFor(site: MasterSite, caller: Caller): MasterSite {
   const { config } = site;
   const hidden = sight.seesFlags() ? {} : { flags: {}, cluster: undefined, externalLogFile: undefined };
   const roles = config.roles?.filter((role) => sight.seesRole(role));
+  const view = () => sight.of(site.view());
+  // As in Mesos, --acls allow or forbid the metrics as a whole. Only the limits of an account filter them.
+  const metricsView = () => (caller.roles !== undefined || caller.level === 'framework' ? view() : undefined);
   // Everything else is asked of the site itself, as it changes with each term.
   return Object.create(site, {
     config: { value: { ...config, ...hidden, roles } },
     documents: { value: sight.documents },
-    view: { value: () => sight.of(site.view()) },
+    view: { value: view },
+    metrics: { value: () => site.metrics(metricsView()) },
+    expose: { value: (into: Exposition) => site.expose(into, metricsView()) },
   }) as MasterSite;
 }

@@ -59,10 +59,10 @@ export interface MasterSite {
   /** Read-only questions to the allocator of this term; the core owns it. */
   readonly explainInSlices: Allocator['explainInSlices'];
   nextConnectionId(): ConnectionId;
-  /** Everything of `/metrics/snapshot`. */
-  metrics(): Iterable<Metric>;
+  /** Everything of `/metrics/snapshot`. With `seen`, only the roles and frameworks in that view have series. */
+  metrics(seen?: MasterView): Iterable<Metric>;
   /** What of `/metrics` is not about the process. */
-  expose(into: Exposition): Promise<void>;
+  expose(into: Exposition, seen?: MasterView): Promise<void>;
   /** A scheduler call was refused before the core saw it. */
   onInvalidSchedulerCall(): void;
   /** When somebody got a whole snapshot of the registry, Unix seconds. */

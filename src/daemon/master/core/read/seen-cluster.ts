@@ -225,13 +225,22 @@ const showCluster = showing<Omit<MasterView, 'maintenanceSchedule'>, Eyes>()(
         if (!eyes.seesRole(role.name)) return [];
         return eyes.seesQuota(role.name) ? role : { ...role, guarantee: undefined, limit: undefined };
       }),
-    gauges: (view) => (nowUnixMs) => view.gauges(nowUnixMs),
+    gauges: (view, eyes) => (nowUnixMs) =>
+      new Map([...view.gauges(nowUnixMs)].filter(([name]) => seesGauge(name, eyes))),
     gaugesOfFrameworks: () => () => [],
     offerIdOf: (view) => (offer) => view.offerIdOf(offer),
     allocator: (view) => () => view.allocator(),
     totals: (view) => () => view.totals(),
   },
 );
+
+/** Matches the names of the allocator's gauges of one role. A role may contain slashes. */
+const ROLE_GAUGE = /\/roles\/(.+)\/(?:shares\/dominant|active|resources\/[^/]+\/\w+)$/;
+
+function seesGauge(name: string, eyes: Eyes): boolean {
+  const role = ROLE_GAUGE.exec(name)?.[1];
+  return role === undefined ? !name.includes('/roles/') : eyes.seesRole(role);
+}
 
 function frameworksSeen(eyes: Eyes): Show<FrameworkView> {
   return showOnce((framework) => seenFramework(framework, eyes));

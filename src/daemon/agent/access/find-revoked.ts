@@ -1,0 +1,40 @@
+/** Asks the leading master which tickets are revoked. The agent identifies itself with its certificate. */
+import { isRejection } from '../../../base/rejection.js';
+import { readBody, sendRequest } from '../../../client/http-request.js';
+import { type Address, parseAddress, parseLocation } from '../../../net/address.js';
+import type { Trust } from '../../../net/trust.js';
+import { encodeTicketReview, TICKET_REVIEW_PATH } from '../../../security/tickets/ticket-review.js';
+import type { FindRevoked } from './ticket-revocation.js';
+
+const TIMEOUT_MS = 3_000;
+const MAX_RESPONSE_BYTES = 16 * 1024;
+
+/** `masters` returns HOST:PORT of each known master. Nothing is revoked if none of them answers. */
+export function createFindRevoked(masters: () => readonly string[], trust: Trust): FindRevoked {
+  return async (callers) => {
+    const body = encodeTicketReview(callers);
+    for (const master of masters()) {
+      const address = parseAddress(master);
+      const revoked = isRejection(address) ? undefined : await ask(address, body, trust).catch(() => undefined);
+      if (revoked !== undefined) return revoked;
+    }
+    return [];
+  };
+}
+
+/** Follows one redirect. Returns undefined if the master has no answer. */
+async function ask(address: Address, body: string, trust: Trust, isRedirected = false): Promise<number[] | undefined> {
+  const response = await sendRequest({
+    address,
+    path: TICKET_REVIEW_PATH,
+    headers: { 'Content-Type': 'application/json' },
+    body,
+    connectTimeoutMs: TIMEOUT_MS,
+    responseTimeoutMs: TIMEOUT_MS,
+    access: { trust },
+  });
+  const text = (await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: TIMEOUT_MS })).toString('utf8');
+  if (response.status === 200) return [...(JSON.parse(text) as { readonly revoked: number[] }).revoked];
+  const leader = parseLocation(response.headers.location ?? '');
+  return response.status !== 307 || isRedirected || isRejection(leader) ? undefined : ask(leader, body, trust, true);
+}

@@ -1,0 +1,31 @@
+/** Tells agents which tickets belong to an account or token that was deleted, was changed or has expired. See docs/extension-api.md#nodes. */
+import { isRejection, reject } from '../../../base/rejection.js';
+import { OPEN } from '../../../http/access.js';
+import type { Exchange } from '../../../http/exchange.js';
+import type { Router } from '../../../http/router.js';
+import { peerOf } from '../../../net/peer.js';
+import { decodeTicketReview, TICKET_REVIEW_PATH } from '../../../security/tickets/ticket-review.js';
+import { stillCounts } from '../accounts/still-counts.js';
+import { leadsOrAnswers } from './leader-only.js';
+import type { MasterSite } from './site.js';
+
+const MAX_BODY_BYTES = 1024 * 1024;
+
+export function addTicketReviewRoute(router: Router, site: MasterSite): void {
+  router.add(TICKET_REVIEW_PATH, { methods: ['POST'], access: OPEN, handle: (exchange) => review(site, exchange) });
+}
+
+async function review(site: MasterSite, exchange: Exchange): Promise<void> {
+  if (peerOf(exchange.request.socket) === undefined)
+    return exchange.reject(reject('forbidden', 'Cannot review tickets: the request needs the certificate of a node'));
+  const body = await exchange.readBody(MAX_BODY_BYTES);
+  if (isRejection(body)) return exchange.reject(body);
+  const tickets = decodeTicketReview(body.toString('utf8'));
+  if (tickets === undefined)
+    return exchange.reject(reject('invalid', 'Cannot review tickets: the body is not a list of ticket claims'));
+  // A follower may not know a new token yet, and would report it as deleted.
+  if (!leadsOrAnswers(site, exchange)) return;
+  const nowMs = site.clock.now().unixMs;
+  const revoked = tickets.flatMap((caller, index) => (stillCounts(site.registry.records, caller, nowMs) ? [] : index));
+  exchange.sendJson(JSON.stringify({ revoked }));
+}

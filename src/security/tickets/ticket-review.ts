@@ -1,0 +1,28 @@
+/** The request with which an agent asks the leading master whether the accounts behind tickets are still valid. Pure. */
+import { type Caller, LEVELS } from '../caller.js';
+
+export const TICKET_REVIEW_PATH = '/api/mesoctl/v1/review';
+export const MAX_REVIEWED_TICKETS = 256;
+
+/** A ticket's own expiry is left out, because a session may outlast the ticket that opened it. */
+function claimsOf({ credential, level, principal, roles, runAs }: Caller): Caller {
+  return { proof: 'ticket', credential, level, principal, roles, runAs };
+}
+
+export function encodeTicketReview(callers: readonly Caller[]): string {
+  return JSON.stringify({ tickets: callers.map(claimsOf) });
+}
+
+/** Returns undefined if the text is not a valid request. */
+export function decodeTicketReview(text: string): readonly Caller[] | undefined {
+  try {
+    const callers = (JSON.parse(text) as { readonly tickets: readonly Caller[] }).tickets.map(claimsOf);
+    return callers.length <= MAX_REVIEWED_TICKETS && callers.every(isValid) ? callers : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isValid({ credential = '', level, principal }: Caller): boolean {
+  return typeof principal === 'string' && typeof credential === 'string' && LEVELS.some((name) => name === level);
+}

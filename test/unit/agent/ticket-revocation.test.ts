@@ -1,0 +1,54 @@
+import { Socket } from 'node:net';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { TicketRevocation } from '../../../src/daemon/agent/access/ticket-revocation.js';
+import { type Asking, Unproven } from '../../../src/http/authenticator.js';
+import type { Caller } from '../../../src/security/caller.js';
+import { TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';
+
+const A_WHILE_MS = 10_000;
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function start() {
+  const deleted = new Set<string | undefined>();
+  const findRevoked = vi.fn(async (callers: readonly Caller[]) =>
+    callers.flatMap(({ principal }, index) => (deleted.has(principal) ? index : [])),
+  );
+  const expiresAtMs = Date.now() + TICKET_LIFE_MS;
+  const revocation = new TicketRevocation(
+    { authenticate: ({ remoteIp }) => ({ proof: 'ticket', principal: remoteIp, level: 'operate', expiresAtMs }) },
+    findRevoked,
+  );
+  const connect = (principal: string) => {
+    const socket = new Socket();
+    const asking = { remoteIp: principal, request: { socket } } as unknown as Asking;
+    return { socket, isRefused: revocation.authenticate(asking, 'readwrite') instanceof Unproven };
+  };
+  return { connect, deleted, findRevoked };
+}
+
+it('closes the session of a deleted account, also long after its ticket has expired', async () => {
+  const { connect, deleted } = start();
+  const [ann, bob] = [connect('ann'), connect('bob')];
+  await vi.advanceTimersByTimeAsync(2 * TICKET_LIFE_MS);
+  expect(ann.socket.destroyed).toBe(false);
+  deleted.add('ann');
+  await vi.advanceTimersByTimeAsync(A_WHILE_MS);
+  expect([ann.socket.destroyed, bob.socket.destroyed]).toEqual([true, false]);
+});
+
+it('refuses a revoked ticket that was only used for short requests', async () => {
+  const { connect, deleted } = start();
+  deleted.add('ann');
+  connect('ann').socket.destroy();
+  await vi.advanceTimersByTimeAsync(A_WHILE_MS);
+  expect(connect('ann').isRefused).toBe(true);
+});
+
+it('stops asking about a ticket that is no longer used, and forgets it when it expires', async () => {
+  const { connect, findRevoked } = start();
+  connect('ann').socket.destroy();
+  await vi.advanceTimersByTimeAsync(TICKET_LIFE_MS + A_WHILE_MS);
+  expect([findRevoked.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
+});
