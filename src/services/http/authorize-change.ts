@@ -13,8 +13,8 @@ import { isHalted } from '../core/rollouts.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentOf } from '../spec/app-id.js';
-import { findGroupRoles, type GroupRoles } from './group-roles.js';
-import type { Permissions } from './permissions.js';
+import { findGroupRoles, type GroupRoles, HIDDEN_MEMBERS, seesGroupOf } from './group-roles.js';
+import { belongsToOthers, type Permissions } from './permissions.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 /** The result of each check: the reason for a refusal, or undefined. */
@@ -62,7 +62,9 @@ class AppChecks {
 
   *of(change: Change): Checks {
     const ids = appIdsOf(this.view, change);
-    for (const id of ids) yield this.#stop(id);
+    // A request for a group also changes apps that it does not name, and their ids must not appear in a refusal.
+    const ifHidden = change.type === 'apps' && change.groups !== undefined ? HIDDEN_MEMBERS : undefined;
+    for (const id of ids) yield this.#stop(id, ifHidden);
     if (change.type !== 'cancel' && 'force' in change && change.force) yield* this.#cancelLocks(new Set(ids));
     yield* this.#effectsOf(change, ids);
   }
@@ -116,10 +118,10 @@ class AppChecks {
         yield `Cannot cancel deployment ${id}: it also changes apps that you may not change. Wait until it has finished`;
   }
 
-  #stop(id: string): string | undefined {
+  #stop(id: string, ifHidden = belongsToOthers(id)): string | undefined {
     const spec = this.view.apps.get(id)?.spec;
     const reason = spec && this.permissions.whyNotStop(spec);
-    return spec === undefined || reason === undefined || this.permissions.maySee(spec) ? reason : belongsToOthers(id);
+    return spec === undefined || reason === undefined || this.permissions.maySee(spec) ? reason : ifHidden;
   }
 
   #destroyVolumes(id: string): string | undefined {
@@ -151,6 +153,7 @@ class AppChecks {
       return `Cannot set enforceRole on ${id}: you may not use role ${id.slice(1)}`;
     const roles = id === '/' ? [] : this.#rolesOf(id);
     if (roles === undefined) return this.#addToGroup(id);
+    if (!seesGroupOf(roles, this.permissions)) return HIDDEN_MEMBERS;
     const isTheirs = roles.length > 0 && roles.every((role) => this.permissions.mayUseRole(role));
     return isTheirs ? undefined : `Cannot change the group ${id}: it does not belong to your roles alone`;
   }
@@ -160,8 +163,4 @@ class AppChecks {
     const roles = this.#groupRoles.get(group);
     return roles && [...roles];
   }
-}
-
-function belongsToOthers(id: string): string {
-  return `${id} belongs to a role that you may not use`;
 }

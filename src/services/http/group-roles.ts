@@ -4,11 +4,14 @@
  */
 import type { Group } from '../core/model.js';
 import type { ServicesView } from '../core/view.js';
-import { parentOf } from '../spec/app-id.js';
+import { isWithin, parentOf } from '../spec/app-id.js';
 import type { Permissions } from './permissions.js';
 
 /** Has an entry for each group that exists, except the root. The set is empty for an empty group that an unbound account created. */
 export type GroupRoles = ReadonlyMap<string, ReadonlySet<string>>;
+
+export const HIDDEN_MEMBERS =
+  'Cannot change the group: it, or something in it, belongs to a role that you may not use. Change your own apps separately';
 
 export function findGroupRoles({ apps, groups }: ServicesView): GroupRoles {
   const found = new Map<string, Set<string>>();
@@ -28,9 +31,21 @@ export function findGroupRoles({ apps, groups }: ServicesView): GroupRoles {
 export function visibleGroups(view: ServicesView, permissions: Permissions): ReadonlyMap<string, Group> {
   if (permissions.seesAll || view.groups.size === 0) return view.groups;
   const groupRoles = findGroupRoles(view);
-  const isVisible = (id: string) => {
-    const roles = [...(groupRoles.get(id) ?? [])];
-    return roles.length === 0 || roles.some((role) => permissions.maySee({ role }));
-  };
-  return new Map([...view.groups].filter(([id]) => isVisible(id)));
+  return new Map([...view.groups].filter(([id]) => seesGroupOf(groupRoles.get(id), permissions)));
+}
+
+/** A group is visible if it has no role, or one that the caller may see. */
+export function seesGroupOf(groupRoles: Iterable<string> | undefined, permissions: Permissions): boolean {
+  const roles = [...(groupRoles ?? [])];
+  return roles.length === 0 || roles.some((role) => permissions.maySee({ role }));
+}
+
+/** Returns whether the group contains apps or groups that the caller may not see. */
+export function hasHiddenMembers(view: ServicesView, permissions: Permissions, id: string): boolean {
+  if (permissions.seesAll) return false;
+  const visible = visibleGroups(view, permissions);
+  return (
+    [...view.apps.values()].some(({ spec }) => isWithin(spec.id, id) && !permissions.maySee(spec)) ||
+    [...view.groups.keys()].some((group) => isWithin(group, id) && !visible.has(group))
+  );
 }

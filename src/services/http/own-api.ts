@@ -11,7 +11,7 @@ const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 
 type Way = (request: ApiRequest, id: string, part: string) => Reply | Promise<Reply>;
 
-const PATHS: Paths<Way> = [
+export const OWN_PATHS: Paths<Way> = [
   [/^apps$/, { get: listApps }],
   [/^apps\/(.+)$/, { get: (request, id) => showApp(request, absoluteId(id)) }],
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
@@ -27,7 +27,7 @@ const PATHS: Paths<Way> = [
 
 /** `path`: below `/mesoctl/v1`, without slashes at its ends. */
 export function answerOwn(request: ApiRequest, path: string): Reply | Promise<Reply> {
-  const found = findWay(PATHS, { base: '/mesoctl/v1', method: request.method, path });
+  const found = findWay(OWN_PATHS, { base: '/mesoctl/v1', method: request.method, path });
   return isRefusal(found) ? found : found.way(request, found.first, found.second);
 }
 

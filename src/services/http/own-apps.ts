@@ -1,9 +1,10 @@
 /** The read-only routes below `/mesoctl/v1` for apps, their histories and the problem list. */
-import { endpointOf } from '../core/task-addresses.js';
+
 import { hostAndPort } from '../../net/address.js';
 import { appFilter, compareApps } from '../client/app-order.js';
 import { type App, type Instance, taskIdOf } from '../core/model.js';
 import { appStatusOf, compareProblems, jobProblemOf, type ServiceProblem } from '../core/problems.js';
+import { endpointOf } from '../core/task-addresses.js';
 import type { ServicesView } from '../core/view.js';
 import type { ApiRequest } from './api-request.js';
 import { inSlices, listInSlices } from './in-slices.js';

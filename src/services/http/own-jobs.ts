@@ -1,8 +1,9 @@
 /** `/mesoctl/v1/jobs`: a job with its runs in one answer, and the changes that Metronome has no route for. */
-import type { Job, JobAnswer, Run } from '../jobs/protocol.js';
+import type { Job, JobAnswer } from '../jobs/protocol.js';
 import { type ApiRequest, isFields } from './api-request.js';
 import { listInSlices } from './in-slices.js';
-import { askFor, specOf } from './metronome/metronome-api.js';
+import { askFor, specOf, visibleRuns } from './metronome/metronome-api.js';
+import { belongsToOthers } from './permissions.js';
 import { isRefusal, json, Refusal, type Reply } from './reply.js';
 import type { JobReport } from './reports.js';
 
@@ -20,11 +21,6 @@ export function showJob(request: ApiRequest, id: string): Reply {
   return json({ ...job, runs: visibleRuns(request, id) } satisfies JobReport);
 }
 
-/** A run keeps the definition that it started with, which may have another role than the job has now. */
-function visibleRuns({ rights, services }: ApiRequest, id: string): readonly Run[] {
-  return services.jobs.runsOf(id).filter(({ spec }) => rights.maySee(spec.run));
-}
-
 function unknownJob(id: string): Refusal {
   return new Refusal(404, `Job '${id}' does not exist`);
 }
@@ -33,8 +29,7 @@ function unknownJob(id: string): Refusal {
 export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   const before = request.services.jobs.jobs.get(id);
-  if (before !== undefined && !request.rights.maySee(before.spec.run))
-    return new Refusal(403, `${id} belongs to a role that you may not use`);
+  if (before !== undefined && !request.rights.maySee(before.spec.run)) return new Refusal(403, belongsToOthers(id));
   const spec = specOf(fields, { id, before: before?.spec });
   if (isRefusal(spec)) return spec;
   return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));

@@ -71,8 +71,10 @@ export class Permissions {
   /** Starting tasks needs the role and every user. Persistent volumes also need a reservation. */
   whyNotRun(workload: Workload): string | undefined {
     const { container, pod, role } = workload;
-    if (!this.mayUseRole(role))
-      return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role)}`;
+    if (!this.mayUseRole(role)) {
+      const fix = `. Set --role, or "role" in the definition, to one of: ${this.caller.roles?.join(', ')}`;
+      return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role) || fix}`;
+    }
     const whyNotAsUser = this.#whyNotAsUsers(workload);
     if (whyNotAsUser !== undefined) return whyNotAsUser;
     const hasRootPower =
@@ -130,6 +132,11 @@ export class Permissions {
   get #name(): string {
     return this.caller.principal ?? 'An anonymous client';
   }
+}
+
+/** The refusal for an id that the caller named, but may not see. */
+export function belongsToOthers(id: string): string {
+  return `${id} belongs to a role that you may not use. Choose another id`;
 }
 
 function inRole(role: string, value: string): ActionObject {

@@ -142,7 +142,8 @@ class TreeReader {
       enforceRole: enforceRole ?? before?.enforceRole ?? false,
     };
     if (note.dependencies.length > 0 || note.enforceRole) this.#groups.set(id, note);
-    else if (before !== undefined) this.#groups.set(id, null);
+    // A record without settings stays: it keeps an empty group in existence, and holds the group's roles.
+    else if (before !== undefined && (before.dependencies.length > 0 || before.enforceRole)) this.#groups.set(id, null);
     const ofTop = this.#groups.get(`/${top}`) ?? this.#now.groups.get(`/${top}`);
     return isTop ? note.enforceRole : (ofTop?.enforceRole ?? false);
   }

@@ -13,6 +13,7 @@ import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { writeApp } from '../../spec/write-app.js';
 import { type ApiRequest, type Fields, isFields } from '../api-request.js';
+import { belongsToOthers } from '../permissions.js';
 import { invalid, isRefusal, notAnObject, Refusal, type Reply, unknownApp } from '../reply.js';
 import { writeAppList } from './app-list.js';
 import type { AppTexts } from './app-texts.js';
@@ -120,8 +121,7 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
   const { id } = wish;
   const app = present(view, id);
   if (app === undefined && wish.mustExist === true) return unknownApp(id);
-  if (app !== undefined && !request.rights.maySee(app.spec))
-    return new Refusal(403, `${id} belongs to a role that you may not use`);
+  if (app !== undefined && !request.rights.maySee(app.spec)) return new Refusal(403, belongsToOthers(id));
   if (app?.spec.pod !== undefined && !request.takesPodsAsApps)
     return new Refusal(409, `${id} is a pod: it is changed at /v2/pods${id}`);
   const basedOn = view.apps.get(id)?.version ?? null;
@@ -172,9 +172,10 @@ function appsChange(request: ApiRequest, apps: readonly AppChange[]): AppsChange
 }
 
 /** `If-Match: "VERSION"`: only if it is still the one that the client has seen. */
-function versionRefusal({ exchange }: ApiRequest, app: App | undefined): Refusal | undefined {
+function versionRefusal({ exchange, rights }: ApiRequest, app: App | undefined): Refusal | undefined {
   const wanted = exchange.header('if-match');
   if (wanted === undefined || wanted === '*') return undefined;
+  if (app !== undefined && !rights.maySee(app.spec)) return new Refusal(403, belongsToOthers(app.spec.id));
   const versions = wanted.split(',').map((tag) => tag.trim().replace(/^(?:W\/)?"(.*)"$/, '$1'));
   if (app !== undefined && versions.includes(app.version)) return undefined;
   return new Refusal(412, app === undefined ? 'There is no such app' : `The app has version ${app.version} by now`);

@@ -9,11 +9,12 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { type GroupNote, type GroupUpdate, readGroup } from '../../spec/read-group.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, Fields } from '../api-request.js';
+import { HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
 import { invalid, isRefusal, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
 import { change } from './change.js';
 import { dryRun } from './dry-run.js';
-import { groupAt, groupVersionsOf } from './group-history.js';
+import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
 import { appsWithin, isThere, unknownGroup } from './groups.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
@@ -93,6 +94,9 @@ function idIn({ id }: Fields, base: string): string {
 }
 
 function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: string): Tree | Refusal {
+  // The validation errors of scaling name each app and its number of instances.
+  if ('scaleBy' in fields && hasHiddenMembers(view, request.rights, idIn(fields, base)))
+    return new Refusal(403, HIDDEN_MEMBERS);
   const apps = new Map(appsAndPodsOf(view).map(({ spec }) => [spec.id, spec]));
   const update = readGroup(fields, base, { apps, groups: view.groups });
   if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
@@ -124,8 +128,7 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusa
         `Cannot roll back ${id}: that would delete ${appId} with the data in its persistent volumes. Delete that app first, or roll back each app separately`,
       );
   const groups = new Map<string, GroupNote | null>();
-  for (const groupId of view.groups.keys())
-    if (isWithin(groupId, id) && !past.groups.has(groupId)) groups.set(groupId, null);
+  for (const group of settingsWithin(request, id)) if (!past.groups.has(group.id)) groups.set(group.id, null);
   for (const [groupId, group] of past.groups) {
     const current = view.groups.get(groupId);
     if (current === undefined || !isSame(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);

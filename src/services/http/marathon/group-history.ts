@@ -4,6 +4,7 @@ import { MAX_OLDER } from '../../core/history.js';
 import type { App, ArchiveEntry, Group } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
+import { findGroupRoles, seesGroupOf, visibleGroups } from '../group-roles.js';
 import { appsAndPodsOf } from './app-list.js';
 
 export interface PastGroup {
@@ -65,15 +66,19 @@ function historiesWithin({ rights, services: { view } }: ApiRequest, id: string)
     .map(({ spec }) => view.versionsOf(spec.id));
 }
 
-function settingsWithin({ services }: ApiRequest, id: string): readonly Group[] {
-  return [...services.view.groups.values()].filter((group) => isWithin(group.id, id));
+/** The stored settings of the group and of the groups below it, as far as the caller may see them. */
+export function settingsWithin({ rights, services }: ApiRequest, id: string): readonly Group[] {
+  return [...visibleGroups(services.view, rights).values()].filter((group) => isWithin(group.id, id));
 }
 
 function archivedWithin({ rights, services }: ApiRequest, id: string): readonly ArchiveEntry[] {
+  const groupRoles = rights.seesAll ? undefined : findGroupRoles(services.view);
   return [...services.view.archive.values()].filter((entry) => {
     const [app] = entry.versions;
     if (!isWithin(entry.id, id)) return false;
     if (app !== undefined) return entry.id !== id && rights.maySee(app.spec);
-    return entry.group?.roles?.some((role) => rights.maySee({ role })) ?? true;
+    // A gap, or settings from an unbound account, belong to the roles that their group has now.
+    const stored = entry.group?.enforceRole === true ? [entry.id.slice(1)] : entry.group?.roles;
+    return seesGroupOf(stored ?? groupRoles?.get(entry.id), rights);
   });
 }

@@ -9,7 +9,7 @@ import { json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
 import { type AppTexts, textPart, writeVersion } from './app-texts.js';
 import { readEmbed } from './embed.js';
-import { groupAt, groupVersionsOf, lastArchivedAt } from './group-history.js';
+import { groupAt, groupVersionsOf, lastArchivedAt, settingsWithin } from './group-history.js';
 import { writePodVersion } from './pod-json.js';
 
 type Texts = readonly BodyPart[];
@@ -84,11 +84,9 @@ export function isThere(request: ApiRequest, id: string): boolean {
 }
 
 function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
-  const { services } = request;
   let newest = lastArchivedAt(request, id) || new Date(0).toISOString();
   for (const { version } of apps) if (version > newest) newest = version;
-  for (const group of services.view.groups.values())
-    if (isWithin(group.id, id) && group.version > newest) newest = group.version;
+  for (const { version } of settingsWithin(request, id)) if (version > newest) newest = version;
   return newest;
 }
 

@@ -40,7 +40,7 @@ export interface Asked {
 
 type Way = (asked: Asked) => Reply | Promise<Reply>;
 
-const PATHS: Paths<Way> = [
+export const MARATHON_PATHS: Paths<Way> = [
   [
     /^apps$/,
     {
@@ -114,6 +114,6 @@ const PATHS: Paths<Way> = [
 
 /** `path`: below `/v2`, percent-decoded, without slashes at its ends. */
 export function answerMarathon(asked: Omit<Asked, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {
-  const found = findWay(PATHS, { base: '/v2', method: asked.request.method, path });
+  const found = findWay(MARATHON_PATHS, { base: '/v2', method: asked.request.method, path });
   return isRefusal(found) ? found : found.way({ ...asked, id: absoluteId(found.first), rest: found.second });
 }

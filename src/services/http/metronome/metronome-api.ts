@@ -5,7 +5,7 @@
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
-import type { Job, JobAnswer, JobChange } from '../../jobs/protocol.js';
+import type { Job, JobAnswer, JobChange, Run } from '../../jobs/protocol.js';
 import { isOver } from '../../jobs/run.js';
 import { readJob } from '../../spec/read-job.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
@@ -27,7 +27,7 @@ type Way = (asked: Asked) => Reply | Promise<Reply>;
 
 const WITH_SCHEDULES: ReadonlySet<string> = new Set(['schedules']);
 
-const PATHS: Paths<Way> = [
+export const METRONOME_PATHS: Paths<Way> = [
   [/^v1\/jobs$/, { get: listJobs, post: ({ request }) => createJob(request) }],
   [/^v1\/jobs\/([^/]+)$/, { get: showJob, put: (asked) => updateJob(asked, false), delete: deleteJob }],
   [/^v1\/jobs\/([^/]+)\/schedules$/, { get: listSchedules, post: addSchedule }],
@@ -43,7 +43,7 @@ const PATHS: Paths<Way> = [
 
 /** `path`: from the version on, percent-decoded, without slashes at its ends. */
 export function answerMetronome(request: ApiRequest, path: string): Reply | Promise<Reply> {
-  const found = findWay(PATHS, { base: '', method: request.method, path });
+  const found = findWay(METRONOME_PATHS, { base: '', method: request.method, path });
   return isRefusal(found) ? found : found.way({ request, id: found.first, part: found.second });
 }
 
@@ -54,14 +54,14 @@ async function listJobs({ request }: Asked): Promise<Reply> {
   const { unixMs } = systemClock.now();
   const embed = embedOf(request);
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
-  const write = (job: Job) => [writeJobInfo(job, services.jobs.runsOf(job.spec.id), embed, unixMs)];
+  const write = (job: Job) => [writeJobInfo(job, visibleRuns(request, job.spec.id), embed, unixMs)];
   return { status: 200, body: await listInSlices(jobs, write) };
 }
 
 function showJob({ id, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
-  return json(writeJobInfo(job, request.services.jobs.runsOf(id), embedOf(request), systemClock.now().unixMs));
+  return json(writeJobInfo(job, visibleRuns(request, id), embedOf(request), systemClock.now().unixMs));
 }
 
 async function createJob(request: ApiRequest): Promise<Reply> {
@@ -165,8 +165,7 @@ function listRuns({ id, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
   return json(
-    request.services.jobs
-      .runsOf(id)
+    visibleRuns(request, id)
       .filter((run) => !isOver(run))
       .map(writeJobRun),
   );
@@ -175,7 +174,7 @@ function listRuns({ id, request }: Asked): Reply {
 function showRun({ id, part, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
-  const run = request.services.jobs.runsOf(id).find((one) => one.id === part);
+  const run = visibleRuns(request, id).find((one) => one.id === part);
   return run === undefined ? new Refusal(404, 'Job Run not found', { id: part }) : json(writeJobRun(run));
 }
 
@@ -190,10 +189,11 @@ function stopRun({ id, part, request }: Asked): Reply | Promise<Reply> {
   return askFor(request, { type: 'stop-run', jobId: id, runId: part }, 200, () => showRun({ id, part, request }));
 }
 
-function showQueue({ rights, services }: ApiRequest): Reply {
+function showQueue(request: ApiRequest): Reply {
+  const { rights, services } = request;
   const queue = [...services.jobs.jobs.values()].flatMap(({ spec }) => {
     if (!rights.maySee(spec.run)) return [];
-    const runs = services.jobs.runsOf(spec.id).filter(({ state }) => state === 'waiting');
+    const runs = visibleRuns(request, spec.id).filter(({ state }) => state === 'waiting');
     return runs.length === 0 ? [] : [{ jobId: spec.id, runs: runs.map(({ id }) => ({ runId: id })) }];
   });
   return json(queue);
@@ -203,6 +203,11 @@ function showQueue({ rights, services }: ApiRequest): Reply {
 
 function embedOf({ query }: ApiRequest): ReadonlySet<string> {
   return new Set(query.getAll('embed').flatMap((value) => value.split(',')));
+}
+
+/** A run keeps the definition that it started with, which may have another role than the job has now. */
+export function visibleRuns({ rights, services }: ApiRequest, id: string): readonly Run[] {
+  return services.jobs.runsOf(id).filter(({ spec }) => rights.maySee(spec.run));
 }
 
 function findJob({ rights, services }: ApiRequest, id: string): Job | Refusal {

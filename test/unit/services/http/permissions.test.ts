@@ -214,3 +214,65 @@ it('refuses to take back a deployment that changed the settings of a group with 
   expect(await as('ann')('DELETE', '/v2/deployments/d')).toBe(403);
   expect(await as('ops')('DELETE', '/v2/deployments/d')).toBe(202);
 });
+
+describe("another role's apps and groups", () => {
+  const THEN = '2026-01-02T10:30:00.000Z';
+
+  async function withSecrets() {
+    const started = await start();
+    const { port, services } = started;
+    const mine = services.run({ id: '/mine/web', cmd: 'true', role: 'a' });
+    const theirs = services.run({ id: '/bank/secret', cmd: 'true', role: 'b' });
+    const group = { id: '/secret', dependencies: [], enforceRole: false, version: THEN, createdAt: THEN, roles: ['b'] };
+    services.groups.set('/secret', group);
+    services.archive.set('/bank@gap', { id: '/bank', until: THEN, versions: [] });
+    const ask = (method: string, path: string, body?: object, headers = {}) =>
+      port.ask(method, path, body, { authorization: 'ann', ...headers });
+    return { ...started, ask, mine, theirs };
+  }
+
+  it.each([
+    ['PUT', '/v2/groups/bank', { scaleBy: 0 }],
+    ['PUT', '/v2/groups/', { scaleBy: 1e9 }],
+    ['PUT', '/v2/groups/?dryRun=true', { apps: [], groups: [] }],
+    ['PUT', '/v2/groups/', { groups: [{ id: 'mine' }, { id: 'bank' }] }],
+    ['DELETE', '/v2/groups/', undefined],
+  ])('are not named in the refusal of %s %s %j', async (method, path, body) => {
+    const { status, text } = await (await withSecrets()).ask(method, path, body);
+    expect([status, text]).toEqual([403, expect.not.stringContaining('secret')]);
+  });
+
+  it('do not appear among the versions of a group, and do not block its rollback', async () => {
+    const { ask, mine, services } = await withSecrets();
+    expect((await ask('GET', '/v2/groups/versions')).json).toEqual([mine.version]);
+    expect((await ask('GET', '/v2/groups')).json.version).toBe(mine.version);
+    expect((await ask('PUT', '/v2/groups/', { version: mine.version })).status).toBe(200);
+    expect(services.asked[0]?.change).toMatchObject({ apps: [{ id: '/mine/web' }], groups: [] });
+  });
+
+  it('do not reveal their version to a conditional request', async () => {
+    const { ask, theirs } = await withSecrets();
+    const { status, text } = await ask('PUT', '/v2/apps/bank/secret', {}, { 'if-match': '"x"' });
+    expect([status, text]).toEqual([403, expect.not.stringContaining(theirs.version)]);
+  });
+});
+
+it('lets a bound account fill the empty group that an unbound account created for it', async () => {
+  const { as, services } = await start();
+  services.run({ id: '/prod/b/web', cmd: 'true', role: 'b' });
+  services.groups.set('/prod/a', { id: '/prod/a', dependencies: [], enforceRole: false, version: '' });
+  expect(await as('ann')('PUT', '/v2/groups/prod/a', { apps: [{ id: 'web', cmd: 'true', role: 'a' }] })).toBe(200);
+});
+
+it('hides the runs that a job started in its earlier role', async () => {
+  const { as, open, services } = await start();
+  await as('ops')('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true', role: 'b' } });
+  const [run] = [...services.jobs.jobs.values()].map((job) => services.startRun(job));
+  await as('ops')('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true', role: 'a' } });
+  const job = '/v1/jobs/report';
+  for (const path of ['/v1/jobs?embed=activeRuns', `${job}?embed=activeRuns`, `${job}/runs`, '/v1/queue']) {
+    expect(await (await open('ops', path)).text()).toContain(run?.id);
+    expect(await (await open('ann', path)).text()).not.toContain(run?.id);
+  }
+  expect(await as('ann')('GET', `${job}/runs/${run?.id}`)).toBe(404);
+});

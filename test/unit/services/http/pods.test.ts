@@ -190,7 +190,9 @@ it('keeps an account within its roles and users, in each container', async () =>
   expect(await post({}, { user: 'root' })).toBe('403 ci may not run tasks as root');
   expect(await post({ user: 'root' }, { user: 'nobody' })).toBe('403 ci may not run tasks as root');
   expect(await post({}, { linuxInfo: { seccomp: { unconfined: true } } })).toMatch(/^403 .*linuxInfo/);
-  expect(await post({ role: '*' })).toBe('403 ci may not use role *');
+  expect(await post({ role: '*' })).toBe(
+    '403 ci may not use role *. Set --role, or "role" in the definition, to one of: shop',
+  );
   expect(await post({})).toMatch(/^201/);
 
   await port.ask('POST', '/v2/pods', { ...POD, id: '/shop/other' }, as('all'));
