@@ -1,0 +1,34 @@
+// The permission table in docs/security.md comes from these probes, so a route without a probe would have no row.
+import { expect, it, vi } from 'vitest';
+import { Router } from '../../../../src/http/router.js';
+import { MARATHON_PATHS } from '../../../../src/services/http/marathon/marathon-api.js';
+import { METRONOME_PATHS } from '../../../../src/services/http/metronome/metronome-api.js';
+import { OWN_PATHS } from '../../../../src/services/http/own-api.js';
+import { probesOfServices } from '../../../services/permission-probes.js';
+import { startPort } from './fixture.js';
+
+const PROBED = probesOfServices().map(({ name }) => name);
+
+it('has a permission probe for every top-level route of the services', async () => {
+  const add = vi.spyOn(Router.prototype, 'add');
+  await startPort();
+  const paths = add.mock.calls.map(([path]) => path);
+  add.mockRestore();
+  // The remaining paths lead to the route tables.
+  expect(paths.filter((path) => !PROBED.includes(`GET ${path}`))).toEqual(['/v2', '/v0', '/v1', '/mesoctl/v1']);
+});
+
+it.each([
+  ['/v2/', MARATHON_PATHS],
+  ['/mesoctl/v1/', OWN_PATHS],
+  ['/', METRONOME_PATHS],
+] as const)('has a permission probe for every route below %s', (base, table) => {
+  const patterns = table.map(([pattern]) => pattern);
+  const probed = PROBED.flatMap((name) => {
+    const [method = '', path = ''] = name.split(' ');
+    const pattern = patterns.find((one) => one.test(path.slice(base.length)));
+    return path.startsWith(base) ? [`${method.toLowerCase()} ${pattern}`] : [];
+  });
+  const routes = table.flatMap(([pattern, methods]) => Object.keys(methods).map((method) => `${method} ${pattern}`));
+  expect(routes.filter((route) => !probed.includes(route))).toEqual([]);
+});
