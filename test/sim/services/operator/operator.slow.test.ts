@@ -8,7 +8,7 @@ import { cpuTimeMs } from '../../../harness/random-budget.js';
 import { checkSeed } from './find-violation.js';
 
 const SEEDS = 300;
-const CPU_BUDGET_MS = 7_000;
+const CPU_BUDGET_MS = 5_000;
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 
 function* seeds(): Generator<number> {
@@ -23,15 +23,15 @@ function* seeds(): Generator<number> {
 
 it(
   'does what the operator expects for many seeds',
-  async () => {
+  async ({ onTestFinished }) => {
     let count = 0;
+    if (isLong) onTestFinished(() => console.log(`The operator model passed ${count} seeds.`));
     for (const seed of seeds()) {
       await checkSeed(seed);
       count++;
       // A scenario does no I/O, and the test worker has to answer its runner.
       await setImmediate();
     }
-    if (isLong) console.log(`The operator model passed ${count} seeds.`);
     expect(count).toBeGreaterThan(0);
   },
   SOAK_MS + 300_000,

@@ -1,4 +1,5 @@
 /** The operator model finds each planted bug in a scenario written for it. The long form also has to find each one in random scenarios. */
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { isLong } from '../../../harness/long.js';
 import { play } from './find-violation.js';
@@ -6,11 +7,15 @@ import { OPERATOR_BUGS, plantProduct } from './planted-bugs.js';
 import { scenarioOf } from './scenario.js';
 import type { Product } from './session.js';
 
-const MAX_SEEDS = 1_000;
-const DEADLINE_MS = 300_000;
+const MAX_SEEDS = 20_000;
+const DEADLINE_MS = isLong ? 3_600_000 : 300_000;
 
 async function firstFailingSeed(product: Product): Promise<number | undefined> {
-  for (let seed = 1; seed <= MAX_SEEDS; seed++) if ((await play(scenarioOf(seed), product)) !== undefined) return seed;
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) {
+    if ((await play(scenarioOf(seed), product)) !== undefined) return seed;
+    // A scenario does no I/O, and the test worker has to answer its runner.
+    await setImmediate();
+  }
   return undefined;
 }
 
