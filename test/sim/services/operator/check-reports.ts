@@ -37,7 +37,7 @@ export function checkReports({ app, isFine }: Reports, { cluster, definition, qu
   if (app.wanted !== instances) fail('the wanted count is reported');
   // The end of a task on an agent that the master cannot reach is not known yet.
   if (!isNoticed && [...cluster.states.values()].some((state) => state === 'lost' || state === 'recovering')) return;
-  if (app.ready > up.length) fail('so many are reported ready');
+  if (app.ready > up.length) fail('too many instances are reported ready');
   if (app.state === 'running' && current < instances) fail('app list says "running"');
   // Readiness is only checked during a deployment.
   if (app.state === 'running' && !isGood(release) && !release.checks.includes('readiness') && isNoticed)

@@ -6,7 +6,7 @@ import type { World } from '../world.js';
 import { Violation } from './reference-model.js';
 
 const JOB_TIMEOUT_SECONDS = 25;
-/** Far below the 30 s after which the scheduler repeats a KILL by itself. */
+/** Far below the 30 s after which the scheduler retries a KILL anyway. */
 const KILL_DELAY_MS = 3_000;
 
 export class JobTasks {

@@ -1,5 +1,5 @@
 /**
- * A cluster that runs by itself in virtual time, around the real core and the real placement. Tasks start, answer checks and stop according to their
+ * A simulated cluster in virtual time, around the real core and the real placement. Tasks start, answer checks and stop according to their
  * program. It records what is true of each task, so that the invariants do not depend on what the core believes.
  */
 import { present } from '../../../../src/base/assert.js';
