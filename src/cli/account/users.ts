@@ -42,10 +42,7 @@ export async function createUser(
     `Created ${name} (${levelWord(user.level)}). This is the token, shown once; it ends ${endText(token.expires_at, session.nowMs() / 1000)}:`,
   );
   await console.print(`${secret}\n`);
-  if (mayBeRoot(user))
-    console.say(
-      `${name} may run tasks as any user of any agent, root included. To bind that: ${sh`mesoctl user set ${name} --run-as USER,...`}`,
-    );
+  warnIfMayBeRoot(user, session);
   const login = `${name} types: ${sh`mesoctl login ${masterText(client)}`}    and pastes it`;
   console.say(token.driver === true ? driverText(token) : login);
 }
@@ -58,6 +55,7 @@ export async function changeUser(settings: UserSettings, session: AccountSession
     });
   const user = await setUser(settings, false, session);
   await session.console.print(json ? await formatDocument('json', userRecord(user)) : `Changed ${sentenceOf(user)}\n`);
+  if (!json && role !== undefined && role !== '') warnIfMayBeRoot(user, session);
 }
 
 async function setUser(
@@ -89,8 +87,12 @@ function namesFrom(text: string | undefined): { readonly names: string[] } | und
   };
 }
 
-function mayBeRoot({ level, run_as = [] }: User): boolean {
-  return level !== 'VIEW' && run_as.length === 0;
+function warnIfMayBeRoot({ level, name, roles = [], run_as = [] }: User, { console }: AccountSession): void {
+  if (level === 'VIEW' || run_as.length > 0) return;
+  const risk = roles.length === 0 ? '' : " Such tasks can read other teams' sandboxes, whatever their role.";
+  console.say(
+    `${name} may run tasks as any user of any agent, root included.${risk} To bind that: ${sh`mesoctl user set ${name} --run-as USER,...`}`,
+  );
 }
 
 function sentenceOf({ level, name, roles, run_as }: User): string {

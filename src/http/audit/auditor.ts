@@ -65,7 +65,7 @@ export class Auditor {
         via: caller.proof,
         credential: caller.credential,
         remote: remoteIp,
-        outcome: isDenied ? 'denied' : status < 400 ? 'ok' : 'failed',
+        outcome: isDenied ? 'denied' : outcomeOf(status),
         status,
       }),
     );
@@ -87,6 +87,11 @@ export function lineOfRequest(
   const actions = actionsOf(need);
   const isTold = isRead ? actions.some((action) => FILES.test(action)) : actions.length > 0;
   return isTold ? { event: 'request', action: `${method} ${path}`, object: query.get('path') ?? undefined } : undefined;
+}
+
+function outcomeOf(status: number): string {
+  if (status === 307) return 'redirected';
+  return status < 400 ? 'ok' : 'failed';
 }
 
 const READS = /^(view|get|wait)_/;

@@ -91,6 +91,8 @@ describe('a line', () => {
     expect(lines).toHaveLength(1);
     for (let i = 0; i < 100; i++) auditor.note({ ...stranger, request }, 401, undefined);
     expect(lines).toHaveLength(11);
+    auditor.note({ caller: ann, remoteIp: '10.0.0.9', request }, 307, line);
+    expect(lines.at(-1)).toMatchObject({ outcome: 'redirected' });
   });
 });
 

@@ -72,6 +72,12 @@ function setUp(answers: Answers, options: FakeConsoleOptions = {}) {
 describe('users', () => {
   const created = { SET_USER: { users: [ANN] }, CREATE_TOKEN: { created_token: { secret: SECRET, token: TOKEN } } };
 
+  it('get a warning when they are bound to roles but not to Unix users', async () => {
+    const { console, session } = setUp({ SET_USER: { users: [{ ...ANN, roles: ['web'], run_as: [] }] } });
+    await changeUser({ ...SETTINGS, role: 'web' }, session);
+    expect(console.stderr).toMatch(/other teams' sandboxes.*--run-as/);
+  });
+
   it('are created with a token, which alone is on stdout', async () => {
     const { calls, console, session } = setUp({ ...created, SET_USER: { users: [{ ...ANN, run_as: [] }] } });
     await createUser({ ...SETTINGS, role: 'web, db/%' }, session);
