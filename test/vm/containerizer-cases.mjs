@@ -162,7 +162,11 @@ export function addContainerizerCases(runner) {
     await destroy(lasting);
   });
 
-  add('what tasks may use is said by the cgroups that hold them, not by the one of the agent', async () => {
+  add('what tasks may use is said by the cgroups that hold them, not by the one of the agent', () =>
+    checks.withTwoCpus(checkTaskLimits),
+  );
+
+  async function checkTaskLimits() {
     const root = '/sys/fs/cgroup';
     const groups = {
       service: { memory: 512, cpu: '50000 100000', cpus: '0' },
@@ -191,7 +195,7 @@ export function addContainerizerCases(runner) {
     } finally {
       for (const name of Object.keys(groups)) rmdirSync(`${root}/${name}`);
     }
-  });
+  }
 
   add('a container with a root of its own has its limits, sees them, and nothing of the machine', async () => {
     // The root of this machine is an overlay, and no place for the changes of another one.

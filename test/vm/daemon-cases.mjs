@@ -80,7 +80,7 @@ export function addDaemonCases(runner, guest) {
     const lasting = await guest.launch('exec sleep 10000');
     const gate = join(tmpdir(), `exit-${randomUUID()}`);
     const brief = await guest.launch(checks.exitWhenExists(gate));
-    const [agent] = guest.cluster.agents;
+    const { agent } = guest;
     await agent.kill();
     writeFileSync(gate, '');
     await until('the brief task ends without an agent', () => !isAlive(brief.pid), guest.slow());

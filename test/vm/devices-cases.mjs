@@ -3,7 +3,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { makeNvidiaTree, uuidOf } from '../../dist/test/vm/product.js';
-import { cleanEnvironment, startCluster } from '../harness/cluster.mjs';
+import { cleanEnvironment } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 
@@ -20,11 +20,11 @@ function countPrograms() {
   return readFileSync('/proc/kallsyms', 'utf8').match(/\bbpf_prog_/g)?.length ?? 0;
 }
 
-export function addDevicesCases(runner) {
-  let cluster;
+export function addDevicesCases(runner, master) {
+  let agent;
 
   async function mesoctl(...args) {
-    const env = cleanEnvironment({ MESOCTL_MASTER: cluster.master.address });
+    const env = cleanEnvironment({ MESOCTL_MASTER: master.address });
     const { stdout } = await promisify(execFile)(process.execPath, [mesoctlPath, ...args], { env, timeout: SLOW_MS });
     return stdout.trim();
   }
@@ -34,11 +34,7 @@ export function addDevicesCases(runner) {
   add('a task has the GPUs that it asked for, and the kernel refuses the others', async () => {
     execFileSync('mount', ['-t', 'tmpfs', 'none', '/proc/driver']);
     makeNvidiaTree('/', GPUS, true);
-    cluster = await startCluster({
-      agents: 1,
-      master: { deadlineMs: SLOW_MS, args: ['--allocation-interval', '200ms'] },
-      agent: { isolation: ISOLATION, deadlineMs: SLOW_MS, resources: 'cpus:4;mem:1200;disk:1000' },
-    });
+    agent = await master.addAgent({ isolation: ISOLATION, resources: 'cpus:4;mem:1200;disk:1000' });
     checkEqual(await mesoctl('task', 'launch', '--gpus', '1', '--', SHOW), `0\n${uuidOf(0)}`, 'with one');
   });
 
@@ -56,8 +52,8 @@ export function addDevicesCases(runner) {
   });
 
   return async () => {
-    if (cluster === undefined) return;
-    await cluster.stop();
+    if (agent === undefined) return;
+    await master.removeAgent(agent);
     execFileSync('umount', ['/proc/driver']);
     for (const name of ['nvidia0', 'nvidia1', 'nvidiactl', 'nvidia-uvm']) rmSync(`/dev/${name}`);
   };

@@ -10,8 +10,6 @@ export const PIDS_LIMIT = 150;
 /** The emulated machine is ten to twenty times slower than the real one, which may be busy as well. */
 export const SLOW_MS = 300_000;
 const MEASURE_MS = 2000;
-/** Each probe costs milliseconds under emulation, so the guest polls less often than the host. */
-const POLL_MS = 100;
 
 /** Commands that misbehave, each in its own way. */
 export const HOGS = {
@@ -49,7 +47,7 @@ export const FORMULAS = [
 ];
 
 export function until(what, probe, options) {
-  return poll(what, probe, { deadlineMs: SLOW_MS, pollMs: POLL_MS, ...options });
+  return poll(what, probe, { deadlineMs: SLOW_MS, ...options });
 }
 
 export function check(condition, message) {
@@ -62,6 +60,21 @@ export function checkEqual(actual, expected, what) {
 
 export function read(cgroup, file) {
   return readFileSync(`${cgroup}/${file}`, 'utf8').trim();
+}
+
+/** Runs `run` with both virtual CPUs online. The guest otherwise uses one, which is cheaper to emulate. */
+export async function withTwoCpus(run) {
+  const setOnline = async (state, cpus) => {
+    writeFileSync('/sys/devices/system/cpu/cpu1/online', state);
+    // The kernel updates cpusets asynchronously.
+    await until(`the root cgroup has CPUs ${cpus}`, () => read('/sys/fs/cgroup', 'cpuset.cpus.effective') === cpus);
+  };
+  await setOnline('1', '0-1');
+  try {
+    return await run();
+  } finally {
+    await setOnline('0', '0');
+  }
 }
 
 /** One counter of a file such as cpu.stat. */
@@ -154,7 +167,7 @@ function readOrEmpty(path) {
 export async function checkGone({ containerId, cgroup }) {
   await until(
     `nothing of ${containerId} is left`,
-    () => findProcesses(containerId).length === 0 && !existsSync(cgroup),
+    () => !existsSync(cgroup) && findProcesses(containerId).length === 0,
     {
       deadlineMs: SLOW_MS,
       explain: () => `processes ${findProcesses(containerId)}, cgroup ${existsSync(cgroup)}`,

@@ -2,55 +2,90 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { offered, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
+import { get, offered, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
 import { startCluster } from '../harness/cluster.mjs';
 import { check, checkEqual, checkGone, PIDS_LIMIT, SLOW_MS, until } from './guest-checks.mjs';
 
 const AGENT_RESOURCES = 'cpus:4;mem:1200;disk:1000;ports:[31000-31100]';
 
-/** One master, one agent, one framework; started when the first case needs them. */
+/** The master that all groups of cases share, because a daemon is expensive to start under emulation. */
+export class GuestMaster {
+  #cluster;
+
+  /** Starts an agent, and the master before the first one. */
+  async addAgent(options) {
+    this.#cluster ??= await startCluster({
+      agents: 0,
+      master: { deadlineMs: SLOW_MS, args: ['--allocation-interval', '200ms'] },
+    });
+    return this.#cluster.addAgent({ deadlineMs: SLOW_MS, ...options });
+  }
+
+  /** Stops the agent and its tasks, and waits until the master no longer offers its resources. */
+  async removeAgent(agent) {
+    await agent.unregister(SLOW_MS);
+    const isInactive = async () =>
+      !JSON.parse((await get(`${this.url}/slaves`)).text).slaves.some(({ active }) => active);
+    await until('the master has no active agent', isInactive, { explain: () => this.logs() });
+  }
+
+  get address() {
+    return this.#cluster.master.address;
+  }
+
+  get url() {
+    return this.#cluster.master.url;
+  }
+
+  logs() {
+    return this.#cluster?.logs() ?? '';
+  }
+
+  async close() {
+    await this.#cluster?.stop();
+  }
+}
+
+/** One agent and one framework of the shared master. They start when the first case needs them. */
 export class GuestCluster {
   /** Where the agent looks for a Docker engine: there is none before a case starts one. */
   dockerSocket = join(tmpdir(), 'guest-docker.sock');
+  #master;
   #tasks = 0;
   #usedOffers = new Set();
   #options;
 
-  /** `resources` and more arguments of the agent, and capabilities of the framework. */
-  constructor(options = {}) {
+  /** `options` has the `resources` and more arguments of the agent, and the capabilities of the framework. */
+  constructor(master, options = {}) {
+    this.#master = master;
     this.#options = { resources: AGENT_RESOURCES, args: [], capabilities: [], ...options };
   }
 
   async open() {
     if (this.scheduler !== undefined) return;
-    this.cluster = await startCluster({
-      agents: 1,
-      master: { deadlineMs: SLOW_MS, args: ['--allocation-interval', '200ms'] },
-      agent: {
-        isolation: undefined,
-        deadlineMs: SLOW_MS,
-        resources: this.#options.resources,
-        args: [
-          ...['--pids-limit', String(PIDS_LIMIT)],
-          ...['--containerizers', 'mesos,docker,lxc', '--docker-socket', this.dockerSocket],
-          ...this.#options.args,
-        ],
-      },
+    this.agent = await this.#master.addAgent({
+      isolation: undefined,
+      resources: this.#options.resources,
+      args: [
+        ...['--pids-limit', String(PIDS_LIMIT)],
+        ...['--containerizers', 'mesos,docker,lxc', '--docker-socket', this.dockerSocket],
+        ...this.#options.args,
+      ],
     });
     const capabilities = this.#options.capabilities.map((type) => ({ type }));
     const framework = { user: 'root', name: 'guest', failover_timeout: 600, capabilities };
-    this.scheduler = await TestScheduler.subscribe(this.cluster.master.url, framework);
+    this.scheduler = await TestScheduler.subscribe(this.#master.url, framework);
   }
 
   async close() {
     this.scheduler?.close();
-    await this.cluster?.stop();
+    if (this.agent !== undefined) await this.#master.removeAgent(this.agent);
     this.scheduler = undefined;
-    this.cluster = undefined;
+    this.agent = undefined;
   }
 
   slow() {
-    return { deadlineMs: SLOW_MS, explain: () => this.cluster.logs() };
+    return { deadlineMs: SLOW_MS, explain: () => this.#master.logs() };
   }
 
   /** Launches a command, where it is a text by a shell, and waits until it runs. */

@@ -7,7 +7,7 @@ import { addDaemonCases } from './daemon-cases.mjs';
 import { addDevicesCases } from './devices-cases.mjs';
 import { addDiskCases } from './disk-cases.mjs';
 import { addDockerCases } from './docker-cases.mjs';
-import { GuestCluster } from './guest-cluster.mjs';
+import { GuestCluster, GuestMaster } from './guest-cluster.mjs';
 import { addLendingCases } from './lending-cases.mjs';
 import { addLimitsCases } from './limits-cases.mjs';
 import { addLxcCases } from './lxc-cases.mjs';
@@ -23,16 +23,19 @@ runner.addTeardown(addUserNamespaceCases(runner));
 runner.addTeardown(addLimitsCases(runner));
 runner.addTeardown(addDiskCases(runner));
 runner.addTeardown(addResizeCases(runner));
-runner.addTeardown(addDevicesCases(runner));
 
-const cluster = new GuestCluster();
+const master = new GuestMaster();
+runner.addTeardown(addDevicesCases(runner, master));
+
+const cluster = new GuestCluster(master);
 addDaemonCases(runner, cluster);
 addLxcCases(runner, cluster);
 const closeDocker = addDockerCases(runner, cluster);
 runner.addTeardown(() => cluster.close());
 runner.addTeardown(closeDocker);
 
-runner.addTeardown(addLendingCases(runner));
+runner.addTeardown(addLendingCases(runner, master));
+runner.addTeardown(() => master.close());
 
 const args = process.argv.slice(2);
 if (args[0] === '--list') console.log(runner.names.join('\n'));

@@ -5,7 +5,7 @@
 #   test/vm/guest.sh --setup
 #
 #   -t   give up after that long (default 900)     -m   memory of the guest (default 2048)
-#   -c   virtual cpus (default 2)                  -o   a directory that keeps what the command writes into it
+#   -c   virtual cpus (default 2; one is online)   -o   a directory that keeps what the command writes into it
 #   -v   print the guest's console afterwards      --setup   download the kernel and build the initramfs only
 #
 # The guest sees this machine's files read-only, below an overlay that forgets every change (except in DIR). Environment
@@ -135,14 +135,16 @@ printf '%s' "$keep" >"$job/share/keep"
 
 # Ownership can be passed through by root only.
 model=passthrough; [ "$(id -u)" = 0 ] || model=none
-# On a busy host, a virtual cpu spins on locks that the other one holds while it is preempted. Root avoids that with a higher priority.
+# On a busy host, a virtual cpu spins on locks that another one holds while it is preempted. So only the first is online
+# at boot (maxcpus), and root runs the guest with a higher priority.
 niceness=-5; [ "$(id -u)" = 0 ] || niceness=0
-# The emulated time stamp counter is the host's: telling its rate spares the guest measuring it, badly.
-tsc_khz=$(dmesg 2>/dev/null | sed -n 's/.*tsc: Detected \([0-9]*\)\.\([0-9][0-9][0-9]\) MHz.*/\1\2/p' | head -n 1)
+# The emulated time stamp counter is the host's, and BogoMIPS is twice its rate in MHz. A guest that has to measure the rate
+# falls back to the HPET, and then each read of the clock is a system call and an access to an emulated device.
+tsc_khz=$(LC_ALL=C awk '$1 == "bogomips" { printf "%d", $3 * 500; exit }' /proc/cpuinfo)
 # Without norandmaps, QEMU would translate Node's code again at each start of Node.
 parameters="console=ttyS0 quiet loglevel=3 panic=-1 reboot=t ${tsc_khz:+tsc_early_khz=$tsc_khz tsc=reliable}
  cgroup_no_v1=all psi=1 mitigations=off nokaslr norandmaps audit=0 apparmor=0 nowatchdog init_on_alloc=0 random.trust_cpu=on no_timer_check
- cryptomgr.notests"
+ cryptomgr.notests maxcpus=1"
 machine=(
   qemu-system-x86_64 -M q35 -accel tcg,thread=multi -cpu "$cpu_model" -smp "$cpus" -m "$memory"
   -nodefaults -no-user-config -display none -monitor none -no-reboot -serial "file:$job/console"

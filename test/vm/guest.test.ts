@@ -45,6 +45,7 @@ beforeAll(({}, file) => {
   const command = ['sh', '-c', 'exec "$@" 2>&1', 'sh', process.execPath, SUITE, ...selectedNames];
   guest = execa(join(here, 'guest.sh'), ['-t', String(GUEST_TIMEOUT_MS / 1000), '--', ...command], {
     cwd: projectRoot,
+    env: { MESOCTL_TEST_POLL_MS: '200' },
     reject: false,
     all: true,
     buffer: false,

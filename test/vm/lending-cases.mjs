@@ -17,8 +17,6 @@ const AGENT = {
     ...['--oversubscribed-resources', 'cpus:0.5;mem:320', '--oversubscribed-resources-interval', '1secs'],
   ],
 };
-/** Keeps both cores busy. */
-const HOG = 'while :; do :; done & while :; do :; done';
 /** Of its own /dev/shm, so that the kernel does it at once: an emulated machine takes minutes to fill as much. */
 const take = (mb) => `fallocate -l ${mb}M /dev/shm/taken; exec sleep 10000`;
 /** Waits for a file that says how much memory to take. Half of it is in the sandbox, as /dev/shm has only half of the machine's. */
@@ -26,10 +24,10 @@ const takeLater = (order) =>
   `while [ ! -s ${order} ]; do sleep 1; done; fallocate -l $(cat ${order})M taken; ${take(`$(cat ${order})`)}`;
 const freeMb = () => Number(/^MemAvailable:\s*(\d+)/m.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1]) / 1024;
 
-/** These cases need the guest's memory for themselves. Returns a function that stops their daemons. */
-export function addLendingCases(runner) {
+/** These cases need the guest's memory for themselves. Returns a function that stops their agent. */
+export function addLendingCases(runner, master) {
   const add = (name, run) => runner.add(`lending: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
-  const guest = new GuestCluster(AGENT);
+  const guest = new GuestCluster(master, AGENT);
   const order = join(tmpdir(), `grow-${randomUUID()}`);
   let owner;
 
@@ -41,11 +39,11 @@ export function addLendingCases(runner) {
 
   add('cpus on loan are next to none beside others', async () => {
     await findOwner();
-    const borrower = await guest.launch(HOG, { cpus: 0.5, mem: 32, isLent: true });
+    const borrower = await guest.launch(checks.HOGS.cpu, { cpus: 0.5, mem: 32, isLent: true });
     checkEqual(checks.read(borrower.cgroup, 'cpu.weight'), '1', 'cpu.weight');
     checkEqual(checks.read(borrower.cgroup, 'memory.low'), '0', 'memory.low');
     await until('the borrower is busy', () => checks.counter(borrower.cgroup, 'cpu.stat', 'usage_usec') > 1e6);
-    const other = await guest.launch(HOG, { cpus: 0.3 });
+    const other = await guest.launch(checks.HOGS.cpu, { cpus: 0.3 });
     checkEqual(checks.read(other.cgroup, 'cpu.weight'), '30', 'cpu.weight of the other task');
     // The weights give a ratio of 1 to 30, but the clock of an emulated machine is coarse.
     const [lent, own] = await checks.measureUntil(
@@ -70,7 +68,7 @@ export function addLendingCases(runner) {
     checkEqual(end.reason, 'REASON_CONTAINER_PREEMPTED', 'reason');
     await checks.checkGone(borrower);
     checkEqual(checks.counter(cgroup, 'memory.events', 'oom_kill'), 0, "the owner's oom_kill");
-    const counts = JSON.parse((await get(`${guest.cluster.master.url}/metrics/snapshot`)).text);
+    const counts = JSON.parse((await get(`${master.url}/metrics/snapshot`)).text);
     checkEqual(counts['master/mem_revocable_total'], 0, 'still on loan');
     await guest.kill(owner);
     return end.message;

@@ -27,7 +27,9 @@ export function addLimitsCases(runner) {
     };
   });
   const run = (...args) => containers.run(...args);
-  const add = (name, test) => runner.add(`limits: ${name}`, test, { deadlineMs: 3 * SLOW_MS });
+  // The containerizer of these cases confines every container to CPU 1.
+  const add = (name, test) =>
+    runner.add(`limits: ${name}`, () => checks.withTwoCpus(test), { deadlineMs: 3 * SLOW_MS });
 
   add('a container runs on the cpus that are left to it, and so does what is in another', async () => {
     const show = 'sed -n "s/^Cpus_allowed_list:\\s*//p" /proc/self/status; taskset -c 0 true 2>/dev/null || echo held';

@@ -7,8 +7,8 @@ import { GuestContainers, groupOf } from './guest-containers.mjs';
 
 const { check, checkEqual, MIB, SLOW_MS, until } = checks;
 
-/** Takes some 60 MB, says so, and keeps them. */
-const HOLDER = 'held=$(head -c 60000000 /dev/zero | tr "\\0" x); echo full > full; while :; do sleep 1; done';
+/** Holds 60 MB and then creates the file `full`. dd fills its buffer before it writes, and then blocks on the pipe. */
+const HOLDER = 'dd if=/dev/zero bs=60MB count=1 | { head -c 1 > /dev/null; echo full > full; sleep 10000; }';
 
 export function addResizeCases(runner) {
   const containers = new GuestContainers();
@@ -20,7 +20,7 @@ export function addResizeCases(runner) {
   const add = (name, run) => runner.add(`resize: ${name}`, run, { deadlineMs: 3 * SLOW_MS });
 
   add('a container uses the memory and the cpus that it got while it ran', async () => {
-    const script = 'until [ -e go ]; do sleep 0.1; done; head -c 90000000 /dev/zero | tail > /dev/null';
+    const script = 'until [ -e go ]; do sleep 0.1; done; dd if=/dev/zero of=/dev/null bs=90MB count=1';
     const container = await launch(script, { mem: 48 });
     await containers.containerizer.resize(container.containerId, { size: sizeOf(192, 2) });
     checkEqual(limitOf(container.cgroup), 192, 'limit');
