@@ -23,7 +23,8 @@ export const projectRoot = join(dirname(fileURLToPath(import.meta.url)), '../..'
 export const mesoctlPath = join(projectRoot, 'bin/run.js');
 
 const LOG_TAIL_CHARS = 8000;
-const POLL_MS = 20;
+/** The first interval of `until`. The QEMU guest sets a longer one, because each probe costs milliseconds there. */
+const POLL_MS = Number(process.env.MESOCTL_TEST_POLL_MS ?? 20);
 
 /** Resolves with the first value of `probe` that is neither undefined nor false; throws at the deadline. */
 export async function until(what, probe, options = {}) {
@@ -36,8 +37,15 @@ export async function until(what, probe, options = {}) {
       const explain = options.explain === undefined ? '' : `\n${await options.explain()}`;
       throw new Error(`${what}: not within ${deadlineMs} ms${explain}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, options.pollMs ?? POLL_MS));
+    await new Promise((resolve) =>
+      setTimeout(resolve, options.pollMs ?? pollIntervalAfter(performance.now() - started)),
+    );
   }
+}
+
+/** A long wait polls less often, so that its probes leave the CPU to the processes that it waits for. */
+function pollIntervalAfter(waitedMs) {
+  return Math.min(Math.max(waitedMs / 10, POLL_MS), 8 * POLL_MS);
 }
 
 /** Whether a process exists that can still run (a zombie cannot). */
