@@ -24,7 +24,7 @@ export interface MachineFacts {
   readonly memTotalBytes?: number | undefined;
 }
 
-/** systeminformation asks programs; one that hangs must not keep an agent from starting. */
+/** systeminformation asks programs; one that hangs must not block `mesoctl doctor`. */
 const PROBE_DEADLINE_MS = 10_000;
 
 /** `cgroupsRoot`, `cpusetCpus`: as in LinuxContainerizerOptions. */
@@ -33,13 +33,12 @@ export async function readCapacity(
   cgroupsRoot: string,
   cpusetCpus?: string,
 ): Promise<MachineCapacity> {
-  const [onlineCpus, memTotalBytes, workDirDiskBytes, limits] = await Promise.all([
+  const [onlineCpus, workDirDiskBytes, limits] = await Promise.all([
     readOnlineCpus(),
-    readMemTotalBytes(),
     readDiskBytes(workDir),
     readTaskLimits(cgroupsRoot, cpusetCpus),
   ]);
-  return { onlineCpus, memTotalBytes, workDirDiskBytes, limits };
+  return { onlineCpus, memTotalBytes: readMemTotalBytes(), workDirDiskBytes, limits };
 }
 
 export async function readTaskLimits(cgroupsRoot: string, cpusetCpus?: string): Promise<TaskLimits> {
@@ -59,11 +58,10 @@ function readText(path: string): string | undefined {
 
 export async function readMachineFacts(): Promise<MachineFacts> {
   const { cpu, osInfo } = await import('./system-information.js');
-  const [processor, system, onlineCpus, memTotalBytes] = await Promise.all([
+  const [processor, system, onlineCpus] = await Promise.all([
     withDeadline(cpu()),
     withDeadline(osInfo()),
     readOnlineCpus(),
-    readMemTotalBytes(),
   ]);
   return {
     hostname: hostname(),
@@ -71,7 +69,7 @@ export async function readMachineFacts(): Promise<MachineFacts> {
     operatingSystem: textOf(system?.distro, system?.release),
     cpuModel: textOf(processor?.manufacturer, processor?.brand),
     onlineCpus,
-    memTotalBytes,
+    memTotalBytes: readMemTotalBytes(),
   };
 }
 
@@ -91,9 +89,9 @@ async function readOnlineCpus(): Promise<number | undefined> {
   return list && countCpus(list);
 }
 
-async function readMemTotalBytes(): Promise<number | undefined> {
-  const { mem } = await import('./system-information.js');
-  const total = (await withDeadline(mem()))?.total ?? totalmem();
+/** Node reads MemTotal from /proc/meminfo. */
+function readMemTotalBytes(): number | undefined {
+  const total = totalmem();
   return Number.isFinite(total) && total > 0 ? total : undefined;
 }
 

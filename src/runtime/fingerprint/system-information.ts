@@ -1,2 +1,2 @@
 /** Loaded only where a machine is looked at. */
-export { cpu, mem, osInfo } from 'systeminformation';
+export { cpu, osInfo } from 'systeminformation';
