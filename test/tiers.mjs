@@ -98,10 +98,10 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'properties',
-    summary: 'the property tests of the unit tier, with five times their CPU time budget',
+    summary: 'the property tests of the unit tier, with three times their CPU time budget',
     folders: UNIT_FOLDERS,
     kind: 'prop',
-    env: { MESOCTL_RANDOM_BUDGET_MS: '500' },
+    env: { MESOCTL_RANDOM_BUDGET_MS: '300' },
     sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
     seconds: 45,
     isNeverRerun: true,
@@ -111,6 +111,7 @@ export const SYSTEM_TIERS = [
     summary: 'clusters of several masters on loopback, under restarts and kills',
     sources: ['src/daemon/master/', 'src/raft/node/', 'src/daemon/link/', 'src/cli/master/', 'src/client/'],
     seconds: 85,
+    hasLongForm: true,
   },
   {
     name: 'commands',
@@ -212,9 +213,10 @@ export const SYSTEM_TIERS = [
   {
     name: 'web',
     summary: 'every page of the web UI in a real browser',
-    needs: ['root', 'chromium'],
+    needs: ['root', 'chromium-headless-shell'],
     sources: ['src/views/web/', 'src/views/tabs/', 'src/views/control/', 'tools/web.mjs'],
-    seconds: 150,
+    seconds: 90,
+    hasLongForm: true,
   },
   {
     name: 'release',

@@ -11,6 +11,8 @@ import {
 } from 'playwright-core';
 import { until as poll } from '../harness/process.mjs';
 
+/** Chromium without its own user interface, which the full browser builds for each context even when it is headless. */
+const PROGRAM = 'chromium-headless-shell';
 const FLAGS = [
   '--disable-gpu',
   '--disable-quic',
@@ -25,11 +27,11 @@ const PATIENCE_MS = 110_000;
 /** Of a case, with all its waits. */
 export const CASE_MS = 280_000;
 
-/** Returns MESOCTL_CHROMIUM if it is set, and otherwise the `chromium` on the PATH. */
+/** Returns MESOCTL_CHROMIUM if it is set, and otherwise the program on the PATH. */
 function findChromium(): string {
-  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'chromium'));
+  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, PROGRAM));
   const path = process.env.MESOCTL_CHROMIUM ?? candidates.find((candidate) => existsSync(candidate));
-  if (path === undefined) throw new Error('Cannot find chromium on the PATH: apt-get install chromium');
+  if (path === undefined) throw new Error(`Cannot find ${PROGRAM} on the PATH: apt-get install ${PROGRAM}`);
   return path;
 }
 

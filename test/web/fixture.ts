@@ -21,7 +21,7 @@ export interface WebFixture {
 export const PHONE = { viewport: { width: 360, height: 780 }, hasTouch: true, isMobile: true };
 
 /** A live cluster starts with this much history, so that its pages also show failed tasks and events. */
-const HISTORY_MS = 30_000;
+export const HISTORY_MS = 30_000;
 
 /** Call it once at the top of a test file. The tests of the file share one Chromium, and each gets its own contexts. */
 export function createWebTest() {

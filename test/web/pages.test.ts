@@ -8,9 +8,10 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { ROUTES } from '../../src/views/web/routes.js';
 import { FakeServices, fillServices } from '../harness/fake-services.js';
+import { isLong } from '../harness/long.js';
 import type { WebCluster } from '../harness/web-cluster.js';
 import { type Browser, judge, measure, until, type Visit, visit } from './browser.js';
-import { createWebTest, saveScreenshot, urlOf } from './fixture.js';
+import { createWebTest, HISTORY_MS, saveScreenshot, urlOf } from './fixture.js';
 
 const test = createWebTest();
 
@@ -26,6 +27,9 @@ const MODES = [
 
 /** The highlight animation of a row that is removed may never report that it has finished. */
 const MAX_HIGHLIGHT_MS = 3_000;
+
+/** A page of a live cluster redraws during the whole scan. The short form scans only these pages that way, and the long form all. */
+const LIVE_PATHS: readonly string[] = ['/tasks', '/events'];
 
 let services: FakeServices;
 
@@ -65,7 +69,8 @@ async function waitUntilRendered(page: Page): Promise<void> {
 
 for (const { path } of ROUTES)
   test(`the page ${path} is accessible and fits the screen in every display mode`, async ({ web }) => {
-    const cluster = await web.startLive();
+    const isLive = isLong || LIVE_PATHS.includes(path);
+    const cluster = await (isLive ? web.startLive() : web.startStill({ stillAfterMs: HISTORY_MS }));
     cluster.master.servicesAt = services.address;
     const { page, complaints } = await open(web.browser, cluster, path);
     const name = path.replaceAll(/\/:?/g, '-').slice(1) || 'overview';

@@ -9,7 +9,7 @@ const GO_SOURCES = '/usr/share/gocode/src/github.com';
 const PACKAGES = {
   'bind9-dnsutils': 'dig',
   'busybox-static': '/bin/busybox',
-  chromium: 'chromium',
+  'chromium-headless-shell': 'chromium-headless-shell',
   'containernetworking-plugins': '/usr/lib/cni/bridge',
   cpio: 'cpio',
   curl: 'curl',
