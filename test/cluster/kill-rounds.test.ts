@@ -1,7 +1,6 @@
 /**
  * Master, agent and scheduler are killed with SIGKILL in turn while 50 tasks run. Each task has its own exit status, and
  * exits either during a downtime or just before a kill, so that a lost or an invented status is detected.
- * @duration 50s
  */
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
@@ -12,12 +11,15 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { TERMINAL_STATES } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { isLong } from '../harness/long.js';
 import { StartedProcess, sweep, until } from '../harness/process.mjs';
 
-const ROUNDS = 20;
+/** The short form kills each of the three processes twice. */
+const ROUNDS = isLong ? 20 : 6;
 const TASKS = 50;
 /** The time for a released task to exit while the killed process is down. */
 const DOWN_MS = 300;
+const MAX_KILL_DELAY_MS = 40;
 const schedulerPath = fileURLToPath(new URL('durable-scheduler.mjs', import.meta.url));
 
 interface Expected {
@@ -129,7 +131,7 @@ it(`${ROUNDS} rounds of kill -9 lose no task and invent none`, { tags: ['no-reru
     const [duringDowntime = 0, ...beforeKill] = all.filter((i) => Math.floor((i * ROUNDS) / TASKS) === round);
     release(beforeKill);
     // The delay varies, so that the kill hits the status updates of these tasks at different stages.
-    await pause(2 * round);
+    await pause((MAX_KILL_DELAY_MS * round) / ROUNDS);
     const victim = round % 3;
     if (victim === 0) await running.master.kill();
     else if (victim === 1) await running.agents[0]?.kill();

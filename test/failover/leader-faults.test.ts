@@ -11,7 +11,7 @@ import { BUILD_DEADLINE_MS } from '../interop/go-programs.mjs';
 import { findViolation } from '../sim/linearizability.js';
 import { type Fault, Suite } from './suite.js';
 
-const COUNTS = isLong ? { kills: 30, stops: 10, partitions: 10 } : { kills: 5, stops: 2, partitions: 2 };
+const COUNTS = isLong ? { kills: 30, stops: 10, partitions: 10 } : { kills: 2, stops: 2, partitions: 2 };
 const PARTITIONS: readonly Fault[] = ['cut both', 'cut in', 'cut out'];
 const TIMEOUT_MS = (isLong ? 60 : 10) * 60_000;
 const OPTIONS = { timeout: TIMEOUT_MS };

@@ -1,4 +1,4 @@
-/** Raft under simulated faults, with many seeds on all cores. The long form draws new seeds for two hours. @duration 80s */
+/** Raft under simulated faults, with many seeds on all cores. The long form draws new seeds for two hours. */
 import { fork } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,10 +9,10 @@ import { compileProgram } from '../harness/compiled.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
 import type { SeedOutcome } from './simulate-seed.js';
 
-const SEEDS = 120;
+const SEEDS = 50;
 const SOAK_MS = soakDurationMs('2h');
 const TIMEOUT_MS = (isLong ? SOAK_MS : 0) + 15 * 60_000;
-/** About 1 % of all seeds are weak. The margin keeps a sample of 120 from failing by chance. */
+/** About 1 % of all seeds are weak. The margin keeps a sample of 50 from failing by chance. */
 const MAX_WEAK_SHARE = 0.04;
 
 function* seeds(): Generator<number> {

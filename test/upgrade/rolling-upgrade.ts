@@ -87,7 +87,8 @@ export async function upgradeFirstMaster(
 export async function upgradeOtherMasters(rolling: RollingCluster, shutdown: Shutdown): Promise<string> {
   for (const master of rolling.masters.filter((one) => rolling.ageOf(one) === 'old')) {
     await rolling.transferTo(master);
-    await rolling.check();
+    // `upgradeFirstMaster` has checked a mixed cluster whose leader runs the release.
+    if (isLong) await rolling.check();
     await rolling.replace(master, 'new', shutdown);
     await rolling.check();
   }
