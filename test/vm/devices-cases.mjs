@@ -1,11 +1,14 @@
 // Devices and GPUs of tasks on a whole agent, which finds what looks like a driver of NVIDIA. What the kernel was told of them goes with the task.
 import { execFile, execFileSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeNvidiaTree, uuidOf } from '../../dist/test/vm/product.js';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
+import { GuestCluster } from './guest-cluster.mjs';
 
 const { check, checkEqual, SLOW_MS, until } = checks;
 const ISOLATION =
@@ -21,39 +24,56 @@ function countPrograms() {
 }
 
 export function addDevicesCases(runner, master) {
-  let agent;
+  const guest = new GuestCluster(master, { isolation: ISOLATION, args: [], capabilities: ['GPU_RESOURCES'] });
+  /** The number of eBPF programs before any task. Undefined until a case has created the devices. */
+  let idlePrograms;
 
-  async function mesoctl(...args) {
-    const env = cleanEnvironment({ MESOCTL_MASTER: master.address });
-    const { stdout } = await promisify(execFile)(process.execPath, [mesoctlPath, ...args], { env, timeout: SLOW_MS });
-    return stdout.trim();
+  function createDevices() {
+    if (idlePrograms !== undefined) return;
+    execFileSync('mount', ['-t', 'tmpfs', 'none', '/proc/driver']);
+    makeNvidiaTree('/', GPUS, true);
+    idlePrograms = countPrograms();
+  }
+
+  /** Under emulation the master can miss the command's deadline for its first response. The command is then repeated. */
+  function mesoctl(...args) {
+    const options = { env: cleanEnvironment({ MESOCTL_MASTER: master.address }), timeout: SLOW_MS };
+    const attempt = () =>
+      promisify(execFile)(process.execPath, [mesoctlPath, ...args], options).then(
+        ({ stdout }) => stdout.trim(),
+        (error) => (error.stderr?.includes('NO_MASTER') ? undefined : Promise.reject(error)),
+      );
+    return until('the command reaches the master', attempt);
   }
 
   const add = (name, test) => runner.add(`devices: ${name}`, test, { deadlineMs: 5 * SLOW_MS });
 
   add('a task has the GPUs that it asked for, and the kernel refuses the others', async () => {
-    execFileSync('mount', ['-t', 'tmpfs', 'none', '/proc/driver']);
-    makeNvidiaTree('/', GPUS, true);
-    agent = await master.addAgent({ isolation: ISOLATION, resources: 'cpus:4;mem:1200;disk:1000' });
-    checkEqual(await mesoctl('task', 'launch', '--gpus', '1', '--', SHOW), `0\n${uuidOf(0)}`, 'with one');
+    createDevices();
+    const file = join(tmpdir(), 'guest-gpus');
+    const task = await guest.launch(`(${SHOW}) >${file}.new; mv ${file}.new ${file}; exec sleep 10000`, { gpus: 1 });
+    await until('the task has listed its GPUs', () => existsSync(file));
+    checkEqual(readFileSync(file, 'utf8').trim(), `0\n${uuidOf(0)}`, 'with one');
+    await guest.kill(task);
   });
 
   add('what the kernel was told of a task is gone with it', async () => {
-    const before = countPrograms();
-    const taskId = await mesoctl('task', 'launch', '--detach', '--gpus', String(GPUS), '--', 'sleep', '10000');
-    check(countPrograms() > before, 'the kernel was told nothing');
-    await mesoctl('task', 'kill', taskId.split('\n').at(-1));
-    await until('the kernel has forgotten it', () => countPrograms() === before, { deadlineMs: SLOW_MS });
-    checkEqual(
-      await mesoctl('task', 'launch', '--gpus', '2', '--', SHOW),
-      `0\n1\n${uuidOf(0)},${uuidOf(1)}`,
-      'with both',
-    );
+    createDevices();
+    const untilIdle = () => until('the kernel has no program of a task', () => countPrograms() === idlePrograms);
+    await untilIdle();
+    const task = await guest.launch('exec sleep 10000', { gpus: GPUS });
+    check(countPrograms() > idlePrograms, 'the kernel was told nothing');
+    await guest.kill(task);
+    await untilIdle();
+    // The framework would keep the offers that the command needs.
+    guest.scheduler.close();
+    const shown = await mesoctl('task', 'launch', '--gpus', '2', '--', SHOW);
+    checkEqual(shown, `0\n1\n${uuidOf(0)},${uuidOf(1)}`, 'with both');
   });
 
   return async () => {
-    if (agent === undefined) return;
-    await master.removeAgent(agent);
+    if (idlePrograms === undefined) return;
+    await guest.close();
     execFileSync('umount', ['/proc/driver']);
     for (const name of ['nvidia0', 'nvidia1', 'nvidiactl', 'nvidia-uvm']) rmSync(`/dev/${name}`);
   };

@@ -7,6 +7,8 @@ import { startCluster } from '../harness/cluster.mjs';
 import { check, checkEqual, checkGone, PIDS_LIMIT, SLOW_MS, until } from './guest-checks.mjs';
 
 const AGENT_RESOURCES = 'cpus:4;mem:1200;disk:1000;ports:[31000-31100]';
+/** On a busy host an agent needs longer to restart than the default 75 s after which its tasks are lost. */
+const MASTER_ARGS = ['--allocation-interval', '200ms', '--max-agent-ping-timeouts', '100'];
 
 /** The master that all groups of cases share, because a daemon is expensive to start under emulation. */
 export class GuestMaster {
@@ -16,7 +18,7 @@ export class GuestMaster {
   async addAgent(options) {
     this.#cluster ??= await startCluster({
       agents: 0,
-      master: { deadlineMs: SLOW_MS, args: ['--allocation-interval', '200ms'] },
+      master: { deadlineMs: SLOW_MS, args: MASTER_ARGS },
     });
     return this.#cluster.addAgent({ deadlineMs: SLOW_MS, ...options });
   }
@@ -55,22 +57,19 @@ export class GuestCluster {
   #usedOffers = new Set();
   #options;
 
-  /** `options` has the `resources` and more arguments of the agent, and the capabilities of the framework. */
+  /** `options` has the `resources`, the `isolation` and other arguments of the agent, and the capabilities of the framework. */
   constructor(master, options = {}) {
     this.#master = master;
-    this.#options = { resources: AGENT_RESOURCES, args: [], capabilities: [], ...options };
+    const args = ['--containerizers', 'mesos,docker,lxc', '--docker-socket', this.dockerSocket];
+    this.#options = { resources: AGENT_RESOURCES, args, capabilities: [], ...options };
   }
 
   async open() {
     if (this.scheduler !== undefined) return;
     this.agent = await this.#master.addAgent({
-      isolation: undefined,
+      isolation: this.#options.isolation,
       resources: this.#options.resources,
-      args: [
-        ...['--pids-limit', String(PIDS_LIMIT)],
-        ...['--containerizers', 'mesos,docker,lxc', '--docker-socket', this.dockerSocket],
-        ...this.#options.args,
-      ],
+      args: ['--pids-limit', String(PIDS_LIMIT), ...this.#options.args],
     });
     const capabilities = this.#options.capabilities.map((type) => ({ type }));
     const framework = { user: 'root', name: 'guest', failover_timeout: 600, capabilities };
@@ -93,7 +92,7 @@ export class GuestCluster {
     await this.open();
     this.#tasks += 1;
     const taskId = `guest-${this.#tasks}`;
-    const request = { cpus: options.cpus ?? 0.1, mem: options.mem ?? 32 };
+    const request = { cpus: options.cpus ?? 0.1, mem: options.mem ?? 32, ...(options.gpus && { gpus: options.gpus }) };
     const task = {
       name: taskId,
       task_id: { value: taskId },
@@ -123,13 +122,15 @@ export class GuestCluster {
   }
 
   /** Takes every offer that is there once they hold enough together: freed pieces are offered one by one. */
-  async #takeOffers({ cpus, mem }, isLent) {
+  async #takeOffers({ cpus, mem, gpus = 0 }, isLent) {
     const enough = () => {
       const fresh = this.scheduler.offers().filter((offer) => !this.#usedOffers.has(offer.id.value));
       const wanted = fresh.map(({ resources = [] }) => ({
         resources: resources.filter(({ revocable }) => (revocable !== undefined) === isLent),
       }));
-      return offered(wanted, 'cpus') >= cpus && offered(wanted, 'mem') >= mem ? fresh : undefined;
+      return offered(wanted, 'cpus') >= cpus && offered(wanted, 'mem') >= mem && offered(wanted, 'gpus') >= gpus
+        ? fresh
+        : undefined;
     };
     const offers = await until(`offers of ${cpus} cpus and ${mem} MB`, enough, this.slow());
     for (const offer of offers) this.#usedOffers.add(offer.id.value);
