@@ -357,7 +357,9 @@ export class Session {
     const rollout = this.#view.rolloutOf(id);
     if (!isGood(release)) return this.#whyUnprotected(app, definition);
     if (!this.#invariants.canRun(app, definition) || this.#waitsForBrokenApp(app)) return undefined;
-    const isUp = (task: Task) => task.build === release.build && task.runningSinceMs !== undefined && !task.isStopping;
+    // A task that has only just begun to flap is still reported ready, but is about to be killed.
+    const isUp = ({ build, flapsUntilMs = 0, isStopping, runningSinceMs }: Task) =>
+      build === release.build && runningSinceMs !== undefined && !isStopping && flapsUntilMs <= this.#cluster.nowMs;
     const { ready } = this.#api.reports(id).app;
     const isDone = rollout === undefined || rollout.state === 'returned';
     if (!isDone || ready !== instances || tasks.length !== instances || !tasks.every(isUp)) {
