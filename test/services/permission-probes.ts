@@ -356,6 +356,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/apps/APP'],
   ['GET /mesoctl/v1/histories/APP'],
   ['GET /mesoctl/v1/problems'],
+  ['GET /mesoctl/v1/defaults'],
   ['POST /mesoctl/v1/rollouts/APP', () => ({ action: 'promote' })],
   ['GET /mesoctl/v1/jobs', 'JOB'],
   ['GET /mesoctl/v1/jobs/JOB'],

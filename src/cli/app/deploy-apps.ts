@@ -28,11 +28,14 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
     const { timeoutMs } = session.cluster;
     const reports = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
     const reportsById = new Map(reports.map((report) => [report.id, report]));
-    const plans = apps.map((app) => planOf(app, reportsById));
+    const defaults = await withinTimeout(timeoutMs, 'the defaults of your account', (signal) =>
+      session.services.accountDefaults(signal),
+    );
+    const plans = apps.map((app) => planOf(app, reportsById, defaults));
     for (const { id, text } of plans) session.console.say(`${nameOfApp(id)}: ${text}`);
     if (jobs.length > 0) {
       const { deployJobs } = await import('../job/deploy-jobs.js');
-      await deployJobs(jobs, session, { isDry: flags['dry-run'] });
+      await deployJobs(jobs, session, { defaults, isDry: flags['dry-run'] });
     }
     // Who was interrupted and asks again must not hear that all is well while it is not.
     const due = plans.filter(({ before, isAny }) => isAny || (!flags.detach && underWay(before) !== undefined));

@@ -1,6 +1,7 @@
 /** Decides what `app deploy` sends for one app of a file, given the app as it is now. Pure. */
 import { MesoError } from '../../base/error.js';
 import type { AppReport } from '../../services/http/reports.js';
+import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { withoutShortPortLabels } from '../../services/spec/short-forms.js';
@@ -18,7 +19,11 @@ export interface Plan {
 }
 
 /** Throws BAD_INPUT if the definition is invalid as an update of the existing app. */
-export function planOf({ definition, file }: FoundDefinition, reports: ReadonlyMap<string, AppReport>): Plan {
+export function planOf(
+  { definition, file }: FoundDefinition,
+  reports: ReadonlyMap<string, AppReport>,
+  defaults?: AccountDefaults,
+): Plan {
   const { id, json } = definition;
   const report = reports.get(id);
   const before = report?.state === 'deleting' ? undefined : report;
@@ -28,7 +33,7 @@ export function planOf({ definition, file }: FoundDefinition, reports: ReadonlyM
   const whole =
     before?.spec.rollout !== undefined && json.rollout === undefined ? { ...wished, rollout: null } : wished;
   const read = (fields: typeof json): AppSpec => {
-    const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false });
+    const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false, defaults });
     if (!isSpecErrors(spec)) return spec;
     const why = spec.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`).join('\n');
     throw new MesoError('BAD_INPUT', `${file}: ${nameOfApp(id)}: ${why}`);

@@ -35,6 +35,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       groups: await services.groups(signal),
       jobs: await services.jobs(signal),
       defaultUser: await services.defaultUser(signal),
+      defaults: await services.accountDefaults(signal),
       nowMs: session.nowMs(),
     }));
     const items = found.map((one) => planOf(one, present));
@@ -43,7 +44,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     if (!flags['dry-run']) await send(due, session, { force: flags.force, timeoutMs });
     if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
     console.say(sumOf(items, due, flags));
-    const { defaultUser } = present;
+    const defaultUser = present.defaults.user ?? present.defaultUser;
     // Marathon's default is whoever started it.
     if (defaultUser !== 'root' && due.some(namesNoUser))
       console.say(

@@ -3,6 +3,7 @@
 import { isSame } from '../../services/core/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { engineText } from '../../services/placement/engine-needs.js';
+import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
@@ -18,6 +19,7 @@ export interface Present {
   readonly jobs: readonly JobReport[];
   /** Of what names none. */
   readonly defaultUser: string;
+  readonly defaults?: AccountDefaults | undefined;
   readonly nowMs: number;
 }
 
@@ -57,10 +59,10 @@ type FoundOf<Kind extends Found['kind']> = Extract<Found, { readonly kind: Kind 
 
 function planApp(
   { enforceRole, id, ignored, json, kind }: FoundOf<'app' | 'pod'>,
-  { apps, defaultUser }: Present,
+  { apps, defaults, defaultUser }: Present,
 ): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
-  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole });
+  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   const { isAny, text } = describeChange(before, spec);
   const left = ignored.length === 0 ? [] : [`left out: ${ignored.join(', ')}`];
@@ -99,12 +101,12 @@ function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { 
   return { kind, id, fate, text: isEqual ? 'nothing changes.' : `${words.join(', ')}.`, notes: [], json };
 }
 
-function planJob({ id, json, kind }: FoundOf<'job'>, { defaultUser, jobs, nowMs }: Present): ImportItem {
-  const spec = keptJob(json, nowMs);
+function planJob({ id, json, kind }: FoundOf<'job'>, { defaults, defaultUser, jobs, nowMs }: Present): ImportItem {
+  const before = jobs.find((job) => job.spec.id === id);
+  const spec = keptJob(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   if (Array.isArray(json.dependencies) && json.dependencies.length > 0)
     return { kind, id, fate: 'impossible', text: 'this version has no jobs that wait for others', notes: [], json };
-  const before = jobs.find((job) => job.spec.id === id);
   const notes = userNotes(spec.run, defaultUser);
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
   const isEqual = isSame(before.spec, spec);

@@ -2,14 +2,20 @@
 import { isRejection } from '../../base/rejection.js';
 import type { JobSpec } from '../../services/jobs/job-spec.js';
 import { readSchedules } from '../../services/jobs/schedule/read-schedules.js';
+import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { readJob } from '../../services/spec/read-job.js';
 import { isSpecErrors, SpecErrors } from '../../services/spec/spec-errors.js';
+import { keptOfJob } from '../../services/spec/write-job.js';
 
-export function keptJob(json: unknown, nowMs: number): JobSpec | SpecErrors {
-  const spec = readJob(json);
+export function keptJob(
+  json: unknown,
+  nowMs: number,
+  { before, defaults }: { readonly before?: JobSpec | undefined; readonly defaults?: AccountDefaults | undefined } = {},
+): JobSpec | SpecErrors {
+  const spec = readJob(json, defaults);
   if (isSpecErrors(spec)) return spec;
   const schedules = readSchedules(spec.schedules, nowMs);
   return isRejection(schedules)
     ? new SpecErrors('rule', [{ at: ['schedules'], why: schedules.message }])
-    : { ...spec, schedules };
+    : { ...(before === undefined ? spec : keptOfJob(spec, before, json)), schedules };
 }

@@ -5,6 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import type { AppHistory, AppReport, FirstApps, JobReport, ProblemsReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
+import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupNote } from '../spec/read-group.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 
@@ -66,6 +67,11 @@ export class ServicesClient {
   /** Undefined if the scheduler belongs to a release without this route. */
   async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
     return (await this.#askForOne('/mesoctl/v1/problems', signal)) as ProblemsReport | undefined;
+  }
+
+  /** Empty if the scheduler belongs to a release without this route, which has no such defaults. */
+  async accountDefaults(signal: AbortSignal): Promise<AccountDefaults> {
+    return ((await this.#askForOne('/mesoctl/v1/defaults', signal)) as AccountDefaults | undefined) ?? {};
   }
 
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {

@@ -5,7 +5,7 @@ import { findWay, type Paths } from './find-way.js';
 import { change } from './marathon/change.js';
 import { listApps, listProblems, showApp, showHistory } from './own-apps.js';
 import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './own-jobs.js';
-import { isRefusal, Refusal, type Reply, unknownApp } from './reply.js';
+import { isRefusal, json, Refusal, type Reply, unknownApp } from './reply.js';
 
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 
@@ -17,6 +17,7 @@ export const OWN_PATHS: Paths<Way> = [
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => steerRollout(request, absoluteId(id)) }],
   [/^problems$/, { get: listProblems }],
+  [/^defaults$/, { get: ({ rights }) => json(rights.defaults) }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: putJob }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],

@@ -30,7 +30,7 @@ export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   const before = request.services.jobs.jobs.get(id);
   if (before !== undefined && !request.rights.maySee(before.spec.run)) return new Refusal(403, belongsToOthers(id));
-  const spec = specOf(fields, { id, before: before?.spec });
+  const spec = specOf(request, fields, { id, before: before?.spec });
   if (isRefusal(spec)) return spec;
   return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
 }

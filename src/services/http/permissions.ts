@@ -9,6 +9,7 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { isRoleOf } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
+import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { AppContainer } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import type { PodSpec } from '../spec/pod-spec.js';
@@ -37,6 +38,14 @@ export class Permissions {
     this.#approver = approver;
     this.#defaultUser = defaultUser;
     this.seesAll = approver.approvesAll(caller, 'view_frameworks') && approver.approvesAll(caller, 'view_tasks');
+  }
+
+  /** These only fill in a definition, which is then authorized like any other. A pattern such as `web/%` stands for many roles. */
+  get defaults(): AccountDefaults {
+    const [role, user] = [this.caller.roles, this.caller.runAs].map((names) =>
+      names?.length === 1 ? names[0] : undefined,
+    );
+    return { role: role?.endsWith('/%') ? undefined : role, user: user === this.#defaultUser ? undefined : user };
   }
 
   /** Checks the account's level, before the request's object is known. */

@@ -11,6 +11,8 @@ export interface RoleOptions {
   readonly existing: AppSpec | undefined;
   /** It needs a role to reserve for, and keeps it. */
   readonly isResident: boolean;
+  /** The only role of the caller's account. It replaces the built-in default. */
+  readonly accountRole: string | undefined;
 }
 
 export interface Roles {
@@ -23,12 +25,14 @@ export interface Roles {
 export function rolesFor(
   id: string,
   { acceptedResourceRoles: accepted = [], role: named }: Pick<AppJson, 'acceptedResourceRoles' | 'role'>,
-  { enforceRole, existing, isResident }: RoleOptions,
+  { accountRole, enforceRole, existing, isResident }: RoleOptions,
 ): Roles {
   const [top, ...below] = segmentsOf(id);
   const enforced = enforceRole && below.length > 0 ? top : undefined;
   // Files from before Marathon 1.9 have no `role`, and name theirs only among the accepted ones.
-  const candidates = isResident ? [existing?.role, enforced, RESIDENT_ROLE] : [enforced, ...accepted];
+  const candidates = isResident
+    ? [existing?.role, enforced, accountRole, RESIDENT_ROLE]
+    : [enforced, ...accepted, accountRole];
   const role = candidates.find((name) => name !== undefined && name !== DEFAULT_ROLE) ?? DEFAULT_ROLE;
   return {
     role,

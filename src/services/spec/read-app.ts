@@ -3,6 +3,7 @@
  * rules. Pure.
  */
 
+import type { AccountDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
 import { faultsOfApp } from './app-rules.js';
@@ -26,21 +27,30 @@ export interface ReadAppOptions {
   readonly base?: string | undefined;
   /** Its top-level group is the only role for new apps. */
   readonly enforceRole?: boolean | undefined;
+  readonly defaults?: AccountDefaults | undefined;
 }
 
 /** A command that cannot run has ended by then; where there are checks they tell. */
 const UNCHECKED_SECONDS = 10;
 
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
-  const { existing, isPartial, base = '/', enforceRole = false } = options;
+  const { existing, isPartial, base = '/', enforceRole = false, defaults } = options;
   const read = readShape<AppJson>(sent, json);
   if (isFaults(read)) return new SpecErrors('type', read);
   const id = options.id ?? read.id ?? existing?.id;
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'it is missing' }]);
   const { app, faults } = withNewKeys(read);
-  const whole = isPartial && existing !== undefined ? { ...keptFor(app, existing), ...app } : app;
+  const whole =
+    isPartial && existing !== undefined
+      ? { ...keptFor(app, existing), ...app }
+      : { ...app, user: app.user ?? defaults?.user };
   const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
-  const { role, roles } = rolesFor(absoluteId(id, base), whole, { enforceRole, existing, isResident });
+  const { role, roles } = rolesFor(absoluteId(id, base), whole, {
+    enforceRole,
+    existing,
+    isResident,
+    accountRole: defaults?.role,
+  });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
   const spec: AppSpec = {
     ...complete,

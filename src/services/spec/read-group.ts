@@ -3,6 +3,7 @@
  * does not name goes. A list that is not there leaves everything as it is. Pure.
  */
 import { z } from 'zod';
+import type { AccountDefaults } from './account-defaults.js';
 import { absoluteId, faultOfGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
@@ -20,6 +21,7 @@ export interface GroupNote {
 export interface GroupsNow {
   readonly apps: ReadonlyMap<string, AppSpec>;
   readonly groups: ReadonlyMap<string, GroupNote>;
+  readonly defaults?: AccountDefaults | undefined;
 }
 
 export type GroupUpdate =
@@ -153,7 +155,7 @@ class TreeReader {
     for (const [i, json] of apps.entries()) {
       const place = [...at, 'apps', i];
       const existing = this.#existing(json, id);
-      const app = readApp(json, { existing, isPartial: false, base: id, enforceRole });
+      const app = readApp(json, { existing, isPartial: false, base: id, enforceRole, defaults: this.#now.defaults });
       if (isSpecErrors(app)) {
         const faults = app.faults.map((fault) => ({ ...fault, at: [...place, ...fault.at] }));
         (app.kind === 'type' ? this.#typeFaults : this.#ruleFaults).push(...faults);

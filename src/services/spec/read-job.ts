@@ -1,6 +1,7 @@
 /** A job as Metronome's clients and people write it, to the one form that everything else works with. Pure. */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { JobSpec, RunSpec, Schedule } from '../jobs/job-spec.js';
+import type { AccountDefaults } from './account-defaults.js';
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
@@ -11,26 +12,26 @@ import { type Fault, SpecErrors } from './spec-errors.js';
 /** As often as it takes: Metronome knows no number, only an end of the time. */
 const ALWAYS = 1_000_000;
 
-export function readJob(json: unknown): JobSpec | SpecErrors {
+export function readJob(json: unknown, defaults?: AccountDefaults): JobSpec | SpecErrors {
   const read = readShape<JobJson>(sentJob, json);
-  return Array.isArray(read) ? new SpecErrors('type', read) : completeJob(read as JobJson);
+  return Array.isArray(read) ? new SpecErrors('type', read) : completeJob(read as JobJson, defaults);
 }
 
-export function completeJob(job: JobJson): JobSpec | SpecErrors {
+export function completeJob(job: JobJson, defaults: AccountDefaults = {}): JobSpec | SpecErrors {
   const { schedule, schedules = [] } = job;
   const all = schedule === undefined ? schedules : [schedule];
   const spec: JobSpec = {
     id: job.id,
     description: job.description,
     labels: job.labels,
-    run: runOf(job.run),
+    run: runOf(job.run, defaults),
     schedules: all.map(scheduleOf),
   };
   const faults = [...faultsOf(job, spec)];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 
-function runOf(run: JobJson['run']): RunSpec {
+function runOf(run: JobJson['run'], defaults: AccountDefaults): RunSpec {
   return {
     cmd: run.cmd,
     args: run.args,
@@ -44,8 +45,8 @@ function runOf(run: JobJson['run']): RunSpec {
     container: containerOf(run),
     networks: run.networks.length === 0 ? [{ mode: 'host' }] : run.networks,
     constraints: (run.placement?.constraints ?? []).map(placementOf),
-    user: run.user,
-    role: run.role ?? DEFAULT_ROLE,
+    user: run.user ?? defaults.user,
+    role: run.role ?? defaults.role ?? DEFAULT_ROLE,
     retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? ALWAYS : 0),
     timeoutSeconds: run.timeout ?? run.restart?.activeDeadlineSeconds,
     maxLaunchDelaySeconds: run.maxLaunchDelay,

@@ -20,14 +20,16 @@ const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
 
 export function readPod(
   json: unknown,
-  { existing, enforceRole = false }: Pick<ReadAppOptions, 'existing' | 'enforceRole'> = {},
+  { defaults, existing, enforceRole = false }: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole'> = {},
 ): AppSpec | SpecErrors {
   const read = readShape<PodJson>(sentPod, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
-  const keys = appKeysOf(pod, existing);
-  const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident: keys.container !== undefined });
+  const needsUser = pod.containers.some(({ user }) => user === undefined);
+  const keys = { ...appKeysOf(pod, existing), user: pod.user ?? (needsUser ? defaults?.user : undefined) };
+  const isResident = keys.container !== undefined;
+  const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident, accountRole: defaults?.role });
   const app = completeApp(keys, { id, base: '/', role, isPod: true });
   const { executorResources, legacySharedCgroups } = pod;
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>
@@ -58,7 +60,10 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
     .map((key): Fault => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }));
   if (faults.length > 0) return new SpecErrors('rule', faults);
   const instances = json.instances ?? existing.instances;
-  return readPod({ ...writePod(existing), ...json, id: existing.id, scaling: undefined, instances }, options);
+  return readPod(
+    { ...writePod(existing), ...json, id: existing.id, scaling: undefined, instances },
+    { ...options, defaults: undefined },
+  );
 }
 
 /** Marathon's pods have no dependencies: who sends one back has not seen them. */
@@ -71,7 +76,6 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
   return {
     container: volumes.length === 0 ? undefined : { type: 'MESOS', volumes },
     labels: pod.labels,
-    user: pod.user,
     env: pod.environment,
     secrets: pod.secrets,
     networks: pod.networks,

@@ -1,8 +1,10 @@
-/** What `app deploy` sends for an app whose short-form ports an earlier release expanded without labels. */
+/** What `app deploy` reports and sends for a definition that was deployed before. */
 import { expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
 import { planOf } from '../../../src/cli/app/deploy-plan.js';
+import { keptJob } from '../../../src/cli/job/kept-job.js';
+import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { reportOf } from './fixtures.js';
 
 const LABELS = { 'mesoctl.port-variables': 'container' };
@@ -38,4 +40,18 @@ test.each([
   ['a label that the user wrote', longForm({ labels: LABELS })],
 ])('%s replaces the tasks and gives them the new port variables', (_, written) => {
   expect(plan(written)).toEqual({ text: expect.stringContaining('Restarts 1 instance'), hasLabels: true });
+});
+
+test('a file that relies on the defaults of its account changes nothing when it is deployed again', () => {
+  const defaults = { role: 'a', user: 'team-a' };
+  const [definition] = readDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...longForm() }), 'web.json');
+  const found = { definition: present(definition, 'the file has an app'), file: 'web.json' };
+  const reports = new Map([['/web', reportOf({ ...longForm(), ...defaults })]]);
+  expect(planOf(found, reports, defaults)).toMatchObject({ text: 'nothing changes.', isAny: false });
+
+  const job = { id: 'report', run: { cmd: 'true' } };
+  const before = keptJob({ ...job, run: { ...job.run, ...defaults } }, 0) as JobSpec;
+  expect(keptJob(job, 0, { before, defaults })).toEqual(before);
+  // The scheduler keeps the role of a job whose definition names none, for every account.
+  expect(keptJob(job, 0, { before })).toMatchObject({ run: { role: 'a' } });
 });

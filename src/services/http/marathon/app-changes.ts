@@ -149,7 +149,7 @@ function specOf(
   const [top] = segmentsOf(absoluteId(id ?? String(fields.id ?? '')));
   const enforceRole = view.groups.get(`/${top}`)?.enforceRole;
   const read = request.takesPodsAsApps ? readAppOrPod : readApp;
-  const spec = read(fields, { existing, isPartial, id, enforceRole });
+  const spec = read(fields, { existing, isPartial, id, enforceRole, defaults: request.rights.defaults });
   return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 

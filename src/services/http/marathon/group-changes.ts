@@ -98,7 +98,7 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: s
   if ('scaleBy' in fields && hasHiddenMembers(view, request.rights, idIn(fields, base)))
     return new Refusal(403, HIDDEN_MEMBERS);
   const apps = new Map(appsAndPodsOf(view).map(({ spec }) => [spec.id, spec]));
-  const update = readGroup(fields, base, { apps, groups: view.groups });
+  const update = readGroup(fields, base, { apps, groups: view.groups, defaults: request.rights.defaults });
   if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
   return update.kind === 'tree' ? update : treeAt(request, idIn(fields, base), update.version);
 }

@@ -56,7 +56,7 @@ export async function createPod(request: ApiRequest): Promise<Reply> {
   if (isRefusal(fields)) return fields;
   const id = absoluteId(String(fields.id));
   const reply = await putPod(request, id, (view) => {
-    const spec = specOf(view, fields, undefined);
+    const spec = specOf(request, fields, undefined);
     const isTaken = !isRefusal(spec) && view.apps.get(id)?.isDeleting === false;
     return isTaken ? new Refusal(409, `A pod or an app with id [${id}] already exists.`) : spec;
   });
@@ -74,7 +74,7 @@ export async function updatePod(request: ApiRequest, id: string): Promise<Reply>
   const reply = await putPod(request, id, (view) => {
     const before = view.apps.get(id);
     const existing = before?.isDeleting === false ? before.spec : undefined;
-    return specOf(view, fields, existing);
+    return specOf(request, fields, existing);
   });
   if (reply.status === 200) tellOfPod(request, 'pod_updated_event');
   return reply;
@@ -152,9 +152,10 @@ function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => A
   );
 }
 
-function specOf({ groups }: ServicesView, fields: Fields, existing: AppSpec | undefined): AppSpec | Refusal {
+function specOf({ rights, services }: ApiRequest, fields: Fields, existing: AppSpec | undefined): AppSpec | Refusal {
   const [top] = segmentsOf(absoluteId(String(fields.id)));
-  const spec = readPod(fields, { existing, enforceRole: groups.get(`/${top}`)?.enforceRole });
+  const enforceRole = services.view.groups.get(`/${top}`)?.enforceRole;
+  const spec = readPod(fields, { existing, enforceRole, defaults: rights.defaults });
   return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 

@@ -65,7 +65,7 @@ function showJob({ id, request }: Asked): Reply {
 }
 
 async function createJob(request: ApiRequest): Promise<Reply> {
-  const spec = specOf(await request.readFields(), {});
+  const spec = specOf(request, await request.readFields(), {});
   return isRefusal(spec) ? spec : askFor(request, { type: 'put-job', spec, isNew: true }, 201);
 }
 
@@ -73,7 +73,7 @@ async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise
   const fields = await request.readFields();
   const before = findJob(request, id);
   if (isRefusal(before)) return before;
-  const spec = specOf(fields, { id, before: before.spec });
+  const spec = specOf(request, fields, { id, before: before.spec });
   if (isRefusal(spec)) return spec;
   const schedules = hasSchedules ? spec.schedules : before.spec.schedules;
   return askFor(request, { type: 'put-job', spec: { ...spec, schedules } });
@@ -217,11 +217,12 @@ function findJob({ rights, services }: ApiRequest, id: string): Job | Refusal {
 
 /** Returns the complete, validated definition. */
 export function specOf(
+  { rights }: ApiRequest,
   fields: Fields | Refusal,
   { before, id }: { readonly id?: string; readonly before?: JobSpec | undefined },
 ): JobSpec | Refusal {
   if (isRefusal(fields)) return fields;
-  const read = readJob(id === undefined ? fields : { ...fields, id });
+  const read = readJob(id === undefined ? fields : { ...fields, id }, rights.defaults);
   if (isSpecErrors(read)) return new Refusal(422, read.message, { details: read.details });
   return before === undefined ? read : keptOfJob(read, before, fields);
 }

@@ -46,6 +46,51 @@ async function start({ acls: written = {}, forbidsRoot = false }: { acls?: objec
   return { port, services: port.services, accounts, audit, as, open, notify: () => notify() };
 }
 
+describe('the defaults of an account', () => {
+  const APP = { id: '/web', cmd: 'true' };
+  const POD = {
+    id: '/pod',
+    containers: [{ name: 'c', resources: { cpus: 1, mem: 32 }, exec: { command: { shell: 'true' } } }],
+  };
+  const JOB = { id: 'report', run: { cmd: 'true' } };
+
+  it('are its only role and its only user, on every route', async () => {
+    const { accounts, as, services } = await start();
+    accounts.set('ann', { level: 'operate', roles: ['a'], runAs: ['team-a'] });
+    const ann = as('ann');
+    expect([
+      await ann('POST', '/v2/apps', APP),
+      await ann('POST', '/v2/apps', { id: '/db', cmd: 'true', container: VOLUME }),
+      await ann('POST', '/v2/pods', POD),
+      await ann('POST', '/v2/groups', { id: '/team', apps: [{ id: 'api', cmd: 'true' }] }),
+      await ann('POST', '/v1/jobs', JOB),
+      await ann('PUT', '/mesoctl/v1/jobs/other', JOB),
+    ]).toEqual([201, 201, 201, 201, 201, 200]);
+    const specs = () => [
+      ...Array.from(services.apps.values(), ({ spec }) => spec),
+      ...Array.from(services.jobs.jobs.values(), ({ spec }) => spec.run),
+    ];
+    const created = specs();
+    expect(created.map(({ role, user }) => `${role} ${user}`)).toEqual(Array(6).fill('a team-a'));
+    expect([
+      await ann('PUT', '/v2/apps?partialUpdate=false', [APP]),
+      await ann('PUT', '/v2/pods/pod', POD),
+      await ann('PUT', '/v1/jobs/report', JOB),
+    ]).toEqual([200, 200, 200]);
+    expect(specs()).toEqual(created);
+    expect(await ann('POST', '/v2/apps', { ...APP, id: '/x', role: 'b' })).toBe(403);
+  });
+
+  it.each([{}, { roles: ['a', 'b'], runAs: ['x', 'y'] }, { roles: ['a/%'], runAs: ['nobody'] }])(
+    'are empty for the bounds %j',
+    async (bounds) => {
+      const { accounts, open } = await start();
+      accounts.set('ann', { level: 'operate', ...bounds });
+      expect(await (await open('ann', '/mesoctl/v1/defaults')).json()).toEqual({});
+    },
+  );
+});
+
 it('refuses an account of level framework everywhere', async () => {
   const { as, services } = await start();
   services.run({ id: '/web', cmd: 'true' });
