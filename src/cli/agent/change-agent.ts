@@ -47,11 +47,8 @@ export async function changeAgent(change: AgentChange, options: ChangeAgentOptio
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without an agent');
   const { dryRun } = options;
   if (!dryRun && !(await mayChange(agent, change, options, session))) return 1;
-  // Of the other changes the master is not asked before.
-  if (!dryRun || change.kind === 'drain') {
-    const look = sh`mesoctl agent show ${agent.agent_id.value}`;
-    await sendChange(callOf(agent, change), { dryRun, look }, session);
-  }
+  const look = sh`mesoctl agent show ${agent.agent_id.value}`;
+  await sendChange(callOf(agent, change), { dryRun, look }, session);
   const result: ChangeResult = {
     id: agent.agent_id.value,
     hostname: agent.hostname ?? null,

@@ -26,6 +26,8 @@ export async function sendChange(
     });
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
+    // A master of an earlier release can check only some types of calls.
+    if (dryRun && error.details.status === 501) return;
     if (error.code === 'BAD_INPUT' || error.code === 'NOT_FOUND')
       throw new MesoError('REFUSED', error.message, { cause: error, details: error.details, suggestions: [look] });
     throw error.code === 'OUTCOME_UNKNOWN' ? outcomeUnknown(`${call.type}`, error, look) : error;

@@ -8,6 +8,7 @@ import { isTerminal } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { FRAMEWORK_REFERENCE, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
+import { sendChange } from '../cluster/send-change.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 
@@ -47,7 +48,7 @@ export async function teardownFramework(options: TeardownOptions, session: Sessi
       suggestions: [sh`mesoctl framework show ${framework.framework_id.value}`],
     });
   if (!options.dryRun && !(await mayTearDown(framework, tasks, options, session))) return 1;
-  if (!options.dryRun) await tearDown(framework, session);
+  await (options.dryRun ? checkTeardown(framework, session) : tearDown(framework, session));
   await console.print(
     options.json ? `${JSON.stringify(resultOf(framework, options), null, 2)}\n` : textOf(framework, tasks, options),
   );
@@ -64,6 +65,11 @@ async function mayTearDown(
   const count = framework.usage?.tasks ?? 0;
   const text = `Tear down ${nameOf(framework)} and kill ${formatCounted(count, 'task')} on ${cluster}?`;
   return confirm({ text, items: liveTasks(tasks), total: count }, options, session);
+}
+
+function checkTeardown({ framework_id }: Framework, session: Session): Promise<void> {
+  const look = sh`mesoctl framework show ${framework_id.value}`;
+  return sendChange({ type: 'TEARDOWN', teardown: { framework_id } }, { dryRun: true, look }, session);
 }
 
 async function tearDown({ framework_id }: Framework, { client, timeoutMs }: Session): Promise<void> {

@@ -17,8 +17,8 @@ export interface Call {
   remove_member?: Call_RemoveMember | undefined;
   transfer_leadership?: Call_TransferLeadership | undefined;
   /**
-   * Of type UPDATE_QUOTA, UPDATE_MAINTENANCE_SCHEDULE, START_MAINTENANCE, STOP_MAINTENANCE or DRAIN_AGENT: judged as of now and answered
-   * as the call itself would be, but not carried out.
+   * Of type UPDATE_QUOTA, UPDATE_MAINTENANCE_SCHEDULE, START_MAINTENANCE, STOP_MAINTENANCE, DRAIN_AGENT, DEACTIVATE_AGENT,
+   * REACTIVATE_AGENT, MARK_AGENT_GONE or TEARDOWN: judged as of now and answered as the call itself would be, but not carried out.
    */
   check?: master.Call | undefined;
   framework_calls?: Call_FrameworkCalls | undefined;

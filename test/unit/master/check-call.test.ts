@@ -52,6 +52,15 @@ describe('CHECK', () => {
     ['a start out of the schedule', () => start],
     ['a stop of what is not down', () => stop],
     ['an agent that nobody knows', () => drain('nobody')],
+    [
+      'the reactivation of an active agent',
+      (value) => ({ type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id: { value } } }),
+    ],
+    [
+      'the deactivation of an unknown agent',
+      () => ({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: 'x' } } }),
+    ],
+    ['the teardown of an unknown framework', () => ({ type: 'TEARDOWN', teardown: { framework_id: { value: 'x' } } })],
   ])('says to %s what the call itself is told', (_, callFor) => {
     const { harness, agent } = cluster();
     const answer = harness.checkCall(callFor(agent.id));
@@ -69,9 +78,9 @@ describe('CHECK', () => {
     expect(harness.checkCall(stop)).toMatchObject({ status: 200 });
   });
 
-  it('is for changes of quota, maintenance and agents', () => {
+  it('answers 501 for a type of call that it cannot check', () => {
     const { harness } = cluster();
-    expect(harness.checkCall({ type: 'TEARDOWN', teardown: { framework_id: { value: 'f' } } })).toMatchObject({
+    expect(harness.checkCall({ type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [] } })).toMatchObject({
       status: 501,
     });
   });

@@ -22,8 +22,9 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
     context.outbox.respond(requestId, 200);
     return;
   }
-  if (!isKnown(context, agentId)) {
-    context.outbox.refuse(requestId, 404, reject('not-found', `agent '${agentId}' is not known`));
+  const error = checkMarkGone(context, agentId);
+  if (error !== undefined) {
+    context.outbox.refuse(requestId, error.status, error.rejection);
     return;
   }
   if (context.turns.isBusy(agentTurn(agentId))) {
@@ -55,11 +56,22 @@ export function drainAgent(context: Context, requestId: RequestId, call: master.
   });
 }
 
-/** What DRAIN_AGENT would be refused with now. */
-export function drainRefusal(context: Context, agentId: string): Complaint | undefined {
+/** Returns the error with which a call of this type would be refused now. */
+export function checkAgentChange(
+  context: Context,
+  type: 'DEACTIVATE_AGENT' | 'DRAIN_AGENT' | 'REACTIVATE_AGENT',
+  agentId: string,
+): Complaint | undefined {
   if (context.state.markingGone.has(agentId)) return beingMarkedGone(agentId);
-  const rejection = isKnown(context, agentId) ? drainObjection(context, agentId) : unknownAgent(agentId);
-  return complaintOf(rejection);
+  if (!isKnown(context, agentId)) return complaintOf(unknownAgent(agentId));
+  if (type === 'DEACTIVATE_AGENT') return undefined;
+  return complaintOf((type === 'DRAIN_AGENT' ? drainObjection : validateReactivation)(context, agentId));
+}
+
+/** Returns the error with which MARK_AGENT_GONE would be refused now. */
+export function checkMarkGone(context: Context, agentId: string): Complaint | undefined {
+  if (context.state.goneAgents.has(agentId) || isKnown(context, agentId)) return undefined;
+  return { status: 404, rejection: reject('not-found', `agent '${agentId}' is not known`) };
 }
 
 export function deactivateAgent(context: Context, requestId: RequestId, agent_id: mesos.AgentID): void {
@@ -82,18 +94,20 @@ export function reactivateAgent(context: Context, requestId: RequestId, agent_id
   change(context, requestId, {
     agentId,
     operation: { reactivate_agent: { agent_id } },
-    objection: () => {
-      const deactivation = context.state.deactivatedAgents.get(agentId);
-      if (deactivation === undefined) return invalid(`Agent '${agentId}' is not deactivated`);
-      return deactivation.drain?.state === 'DRAINING'
-        ? invalid(`Agent '${agentId}' is still draining: it can be reactivated when it is drained`)
-        : undefined;
-    },
+    objection: () => validateReactivation(context, agentId),
     apply: () => {
       context.outbox.log('info', 'agent reactivated', { agentId });
       reactivate(context, agentId);
     },
   });
+}
+
+function validateReactivation({ state }: Context, agentId: string): Rejection | undefined {
+  const deactivation = state.deactivatedAgents.get(agentId);
+  if (deactivation === undefined) return invalid(`Agent '${agentId}' is not deactivated`);
+  return deactivation.drain?.state === 'DRAINING'
+    ? invalid(`Agent '${agentId}' is still draining: it can be reactivated when it is drained`)
+    : undefined;
 }
 
 interface AgentChange {

@@ -11,7 +11,7 @@ import { type Complaint, complaintOf } from '../registry/change-in-turn.js';
 import { maintenanceObjection } from '../registry/maintenance.js';
 import { quotaObjection } from '../registry/quota.js';
 import type { Context } from '../step/context.js';
-import { drainRefusal } from './agent-calls.js';
+import { checkAgentChange, checkMarkGone } from './agent-calls.js';
 import { mayCall } from './call-rights.js';
 
 /** Validated. */
@@ -43,7 +43,19 @@ function verdictOn(context: Context, call: master.Call): Complaint | undefined {
       return complaintOf(maintenanceObjection(context, { stop_maintenance: { machine_ids } }));
     }
     case 'DRAIN_AGENT':
-      return call.drain_agent && drainRefusal(context, call.drain_agent.agent_id.value);
+      return call.drain_agent && checkAgentChange(context, call.type, call.drain_agent.agent_id.value);
+    case 'DEACTIVATE_AGENT':
+      return call.deactivate_agent && checkAgentChange(context, call.type, call.deactivate_agent.agent_id.value);
+    case 'REACTIVATE_AGENT':
+      return call.reactivate_agent && checkAgentChange(context, call.type, call.reactivate_agent.agent_id.value);
+    case 'MARK_AGENT_GONE':
+      return call.mark_agent_gone && checkMarkGone(context, call.mark_agent_gone.agent_id.value);
+    case 'TEARDOWN': {
+      const id = call.teardown?.framework_id.value ?? '';
+      return context.state.frameworks.has(id)
+        ? undefined
+        : complaintOf(reject('invalid', `framework '${id}' is not known`));
+    }
     default: {
       const message = `calls of type ${call.type ?? 'UNKNOWN'} cannot be checked`;
       return { status: 501, rejection: reject('unimplemented', message) };

@@ -8,7 +8,7 @@ import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 
 export interface Complaint {
-  readonly status: 400 | 409 | 501;
+  readonly status: 400 | 404 | 409 | 501;
   readonly rejection: Rejection;
 }
 
