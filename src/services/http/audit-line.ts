@@ -14,7 +14,7 @@ export function auditLineOf(exchange: Exchange, ids: readonly string[] = []): Au
   return {
     event: 'request',
     action: `${method} ${path.slice(0, MAX_CHARS)}${flags.length === 0 ? '' : `?${flags.join('&')}`}`,
-    object: [...ids.slice(0, MAX_IDS), ...more].join(' ') || undefined,
+    object: [...ids.slice(0, MAX_IDS).map((id) => id.slice(0, MAX_CHARS)), ...more].join(' ') || undefined,
     forwarded_for: exchange.header('x-forwarded-for')?.slice(-MAX_CHARS),
   };
 }

@@ -26,10 +26,11 @@ import { ping } from './marathon/ping.js';
 import { metricsAsJson, metricsAsText } from './metrics.js';
 import { answerMetronome } from './metronome/metronome-api.js';
 import { NameStreams } from './name-streams.js';
+import { namedIdsOf } from './named-ids.js';
 import { answerOwn } from './own-api.js';
 import { Permissions, type Workload } from './permissions.js';
 import { createRemoteAccessControl } from './remote-access-control.js';
-import { Refusal, type Reply } from './reply.js';
+import { isRefusal, Refusal, type Reply } from './reply.js';
 import { passOn, readiness, type StandbyOptions } from './standby.js';
 import { StreamRevocation } from './stream-revocation.js';
 
@@ -77,7 +78,7 @@ const FORM: AnswerForm = {
   message: (message) => ({ contentType: 'application/json', body: JSON.stringify({ message }) }),
 };
 const OPEN: Access = { realm: 'open', need: 'nothing' };
-/** Only the process that schedules knows the caller, so `#admit` checks the level and authorize-change.ts the object. */
+/** Only the process that schedules knows the caller, so `admit` checks the level and authorize-change.ts the object. */
 const KNOWN: Access = { realm: 'extension', need: 'nothing' };
 /** The caller of a request that is forwarded. This process does nothing else for it. */
 const NOT_ASKED: Caller = { proof: 'none' };
@@ -207,12 +208,13 @@ class ServicesPort {
       handle: async (exchange) => {
         const services = await this.#servicesFor(exchange);
         if (services === undefined) return;
-        const rights = this.#admit(exchange);
-        if (rights === undefined) return;
+        const rights = this.#permissionsOf(exchange);
         const request = new ApiRequest(exchange, services, rights, ({ body, subjects, type }) => {
           void services.whenDurable().then((isDurable) => isDurable && this.#events.tell(type, body, subjects));
         });
-        const reply = await durableReply(request, () => handler(request, pathBelow(at, exchange.path)));
+        const path = pathBelow(at, exchange.path);
+        if (!(await admit(request, at, path))) return;
+        const reply = await durableReply(request, () => handler(request, path));
         if (reply !== undefined) send(exchange, reply, this.#leaderHeader);
       },
     };
@@ -225,17 +227,6 @@ class ServicesPort {
 
   #permissionsOf({ caller }: Exchange): Permissions {
     return new Permissions(caller, this.#access.approver, this.#options.defaultUser);
-  }
-
-  /** Returns undefined after refusing a caller whose level is not enough for the request's method. */
-  #admit(exchange: Exchange): Permissions | undefined {
-    const permissions = this.#permissionsOf(exchange);
-    const isChange = exchange.method !== 'GET' && exchange.method !== 'HEAD';
-    if (isChange) exchange.tellAuditor(() => auditLineOf(exchange));
-    const whyNot = permissions.whyNotEnter(isChange);
-    if (whyNot === undefined) return permissions;
-    send(exchange, new Refusal(403, whyNot));
-    return undefined;
   }
 
   /** Of this process, when it is known who asks; undefined: the request is answered. */
@@ -283,6 +274,22 @@ class ServicesPort {
     this.#events.open(request, { hasOurs, headers: this.#leaderHeader });
     return undefined;
   }
+}
+
+/** Returns false after refusing a caller whose level is not enough for the request's method. */
+async function admit(request: ApiRequest, base: string, path: string): Promise<boolean> {
+  const { exchange, method, rights } = request;
+  const isChange = method !== 'GET';
+  const whyNot = rights.whyNotEnter(isChange);
+  const audit = (body?: unknown) =>
+    exchange.tellAuditor(() => auditLineOf(exchange, namedIdsOf({ base, body, method, path })));
+  if (isChange || whyNot !== undefined) audit();
+  if (whyNot === undefined) return true;
+  // A request that creates something names it only in its body.
+  const read = isChange ? await request.readJson() : undefined;
+  if (read !== undefined && !isRefusal(read)) audit(read.value);
+  exchange.sendMessage(403, whyNot);
+  return false;
 }
 
 function send(exchange: Exchange, { body, contentType = 'application/json', headers, status }: Reply, more = {}): void {
