@@ -15,6 +15,8 @@ import { isRefusal, notAnObject, Refusal } from './reply.js';
 /** A JSON object, as somebody sent it. */
 export type Fields = Readonly<Record<string, unknown>>;
 
+const APP_ID = /(?<!\S)\/[\w./-]*\w/g;
+
 export class ApiRequest {
   /** Set by `durableReply`. Routes pass it on with their change. */
   onAccepted: OnAccepted | undefined;
@@ -70,6 +72,14 @@ export class ApiRequest {
 
   authorizeJob(change: JobChange): Refusal | undefined {
     return this.#decide([jobIdOf(change)], whyNotChangeJob(this.rights, this.services.jobs, change));
+  }
+
+  /** Replaces the ids of apps that the caller may not see. The core knows no callers, so its errors can name any app, as in a dependency cycle. */
+  withoutHiddenIds(message: string): string {
+    return message.replace(APP_ID, (id) => {
+      const spec = this.services.view.apps.get(id)?.spec;
+      return spec === undefined || this.rights.maySee(spec) ? id : '(an app that you may not see)';
+    });
   }
 
   #decide(ids: readonly string[], whyNot: string | undefined): Refusal | undefined {

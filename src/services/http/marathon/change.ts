@@ -22,6 +22,7 @@ export async function change(
     if (isRefusal(planned)) return planned;
     const answer = request.authorize(planned) ?? (await ask(request, planned));
     if (isRefusal(answer)) return answer;
+    if (answer.type === 'refused') return write({ ...answer, message: request.withoutHiddenIds(answer.message) });
     if (answer.type !== 'stale') return write(answer);
   }
   return new Refusal(503, 'Others change the same apps all the time: try again');

@@ -8,9 +8,11 @@ import { isPodIn, writeStep } from '../../core/pod-actions.js';
 import type { AppChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import { giveServicePorts } from '../../placement/service-ports.js';
+import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
 
-export function dryRun(changes: readonly AppChange[], view: ServicesView): Reply {
+export function dryRun(changes: readonly AppChange[], request: ApiRequest): Reply {
+  const { view } = request.services;
   const wanted = new Map(changes.map(({ id, spec }) => [id, spec]));
   const needs = new Dependencies({
     spec: (id) => (wanted.has(id) ? (wanted.get(id) ?? undefined) : view.apps.get(id)?.spec),
@@ -20,7 +22,7 @@ export function dryRun(changes: readonly AppChange[], view: ServicesView): Reply
   const depths = new Map<string, number>();
   for (const { id } of changes) {
     const depth = needs.depthOf(id);
-    if (typeof depth === 'string') return new Refusal(422, depth);
+    if (typeof depth === 'string') return new Refusal(422, request.withoutHiddenIds(depth));
     depths.set(id, depth);
   }
   const outcomes = changes.flatMap((change) => outcomeOf(change, view) ?? []);

@@ -58,7 +58,7 @@ async function updateTree(request: ApiRequest, fields: Fields, base: string): Pr
   if (!request.flag('dryRun')) return change(request, plan);
   const { view } = request.services;
   const planned = plan(view);
-  return isRefusal(planned) ? planned : (request.authorize(planned) ?? dryRun(planned.apps, view));
+  return isRefusal(planned) ? planned : (request.authorize(planned) ?? dryRun(planned.apps, request));
 }
 
 /** Whether its apps have to take its role; nothing else can be changed so. */
