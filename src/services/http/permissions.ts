@@ -84,7 +84,8 @@ export class Permissions {
       const fix = `. Set --role, or "role" in the definition, to one of: ${this.caller.roles?.join(', ')}`;
       return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role) || fix}`;
     }
-    const whyNotAsUser = this.#whyNotAsUsers(workload);
+    const userFix = `. Set --user, or "user" in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
+    const whyNotAsUser = this.#whyNotAsUsers(workload, userFix);
     if (whyNotAsUser !== undefined) return whyNotAsUser;
     const hasRootPower =
       container?.type === 'DOCKER' || (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
@@ -108,12 +109,13 @@ export class Permissions {
     return this.#whyNot(['destroy_volumes', 'unreserve_resources'], object, `destroy volumes in role ${role}`);
   }
 
-  #whyNotAsUsers(workload: Workload): string | undefined {
+  /** `fix` is appended if the account's own users explain the refusal. */
+  #whyNotAsUsers(workload: Workload, fix = ''): string | undefined {
     const user = this.#usersOf(workload).find((one) => !this.#may('run_tasks', inRole(workload.role, one)));
     if (user === undefined) return undefined;
     const isOutOfBounds = this.caller.runAs?.includes(user) === false;
     const rules = isRootUser(user) ? '--no-root-submissions, and run_tasks in --acls' : 'run_tasks in --acls';
-    return `${this.#name} may not run tasks as ${user}${isOutOfBounds ? '' : ` (see ${rules})`}`;
+    return `${this.#name} may not run tasks as ${user}${isOutOfBounds ? fix : ` (see ${rules})`}`;
   }
 
   #whyNot(actions: readonly Action[], object: ActionObject, what: string): string | undefined {

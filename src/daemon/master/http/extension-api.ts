@@ -53,7 +53,10 @@ async function answer(
   if (call.type === 'WHY') {
     // The answer names whoever is in the way.
     if (site.sights.of(caller) !== undefined)
-      return reject('forbidden', 'Why something is not offered is for those who may see all of the cluster');
+      return reject(
+        'forbidden',
+        'Explaining offers needs an account that may see all roles and frameworks. For your own app or job, use mesoctl why app or mesoctl why job',
+      );
     const why = await askWhy(site, call.why ?? {}, () => exchange.isClosed);
     // Again: the question may have been worked on for long.
     if (!leadsOrAnswers(site, exchange)) return undefined;

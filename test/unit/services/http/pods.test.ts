@@ -187,8 +187,9 @@ it('keeps an account within its roles and users, in each container', async () =>
     const { json, status } = await port.ask('POST', '/v2/pods', body, as('ci'));
     return `${status} ${json.message}`;
   };
-  expect(await post({}, { user: 'root' })).toBe('403 ci may not run tasks as root');
-  expect(await post({ user: 'root' }, { user: 'nobody' })).toBe('403 ci may not run tasks as root');
+  const notAsRoot = '403 ci may not run tasks as root. Set --user, or "user" in the definition, to one of: nobody';
+  expect(await post({}, { user: 'root' })).toBe(notAsRoot);
+  expect(await post({ user: 'root' }, { user: 'nobody' })).toBe(notAsRoot);
   expect(await post({}, { linuxInfo: { seccomp: { unconfined: true } } })).toMatch(/^403 .*linuxInfo/);
   expect(await post({ role: '*' })).toBe(
     '403 ci may not use role *. Set --role, or "role" in the definition, to one of: shop',
