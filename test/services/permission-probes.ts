@@ -365,6 +365,8 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['POST /mesoctl/v1/jobs/JOB/runs/RUN/retry'],
   ['POST /mesoctl/v1/jobs/JOB/suspend'],
   ['POST /mesoctl/v1/jobs/JOB/resume'],
+  ['PUT /mesoctl/v1/dry-run/apps', apps],
+  ['PUT /mesoctl/v1/dry-run/jobs/JOB', job],
   ['GET /v1/jobs', 'JOB'],
   ['GET /v1/queue', 'JOB'],
   ['GET /v1/jobs/JOB'],

@@ -244,11 +244,28 @@ test("a bound account runs an app and reads its logs, but not another team's aft
   writeFileSync(tokenFile, tokens.get('ann')?.replace('Bearer ', '') ?? '', { mode: 0o600 });
   const caFile = join(cluster.master.workDir, 'security/ca.pem');
   const env = { MESOCTL_MASTER: cluster.addresses, MESOCTL_TOKEN_FILE: tokenFile, MESOCTL_CA_FILE: caFile };
-  const run = await commands.run(['app', 'run', 'mine', '--role', 'a', '--', 'echo my log; sleep 1000'], env);
+  const run = await commands.run(['app', 'run', 'mine', '--', 'echo my log; sleep 1000'], env);
   expect(run).toMatchObject({ status: 0 });
   expect(await commands.run(['app', 'logs', 'mine'], env)).toMatchObject({ stdout: expect.stringContaining('my log') });
 
+  const file = join(cluster.daemons.scratchDir, 'definitions.json');
+  const deploy = (definitions: object, ...flags: string[]) => {
+    writeFileSync(file, JSON.stringify(definitions));
+    return commands.run(['app', 'deploy', file, ...flags], env);
+  };
+  const [app, job] = [
+    { id: 'idle', cmd: 'true', instances: 0 },
+    { id: 'idle-job', run: { cmd: 'true' } },
+  ];
+  const refused = { status: 4, stderr: expect.stringContaining('may not use role b') };
+  expect(await deploy({ ...app, role: 'b' }, '--dry-run')).toMatchObject(refused);
+  expect(await deploy({ ...job, run: { ...job.run, role: 'b' } }, '--dry-run')).toMatchObject(refused);
+  expect(await deploy([app, job], '--dry-run')).toMatchObject({ status: 0 });
+  expect(await deploy([app, job])).toMatchObject({ status: 0, stderr: expect.stringContaining('idle-job: new job') });
+  expect((await deploy([app, job])).stderr).toBe('idle: nothing changes.\nidle-job: nothing changes.\n');
+
   const { frameworkId, taskId } = targetOf('b');
+  expect(await commands.run(['framework', 'teardown', frameworkId, '--dry-run'], env)).toMatchObject({ status: 4 });
   for (const path of ['/v2/apps/running-b', '/v2/groups/b?force=true', '/v1/jobs/job-b?stopCurrentJobRuns=true'])
     await prepare('services', 'DELETE', path);
   await until(

@@ -37,6 +37,11 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
       const { deployJobs } = await import('../job/deploy-jobs.js');
       await deployJobs(jobs, session, { defaults, isDry: flags['dry-run'] });
     }
+    const changed = plans.filter(({ isAny }) => isAny).map(({ json }) => json);
+    if (flags['dry-run'] && changed.length > 0)
+      await withinTimeout(timeoutMs, 'the answer', (signal) =>
+        session.services.checkApps(changed, { force: flags.force }, signal),
+      );
     // Who was interrupted and asks again must not hear that all is well while it is not.
     const due = plans.filter(({ before, isAny }) => isAny || (!flags.detach && underWay(before) !== undefined));
     if (flags['dry-run'] || due.length === 0) return printReports(session, plans, flags);

@@ -30,7 +30,11 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
     }
     const { isAny, text } = describeChange(report, after);
     console.say(`${shown}: ${text}`);
-    if (!isAny || flags['dry-run']) return undefined;
+    if (!isAny) return undefined;
+    if (flags['dry-run']) {
+      await services.checkApps([{ ...change, id }], { force: flags.force, isPartial: true }, signal);
+      return undefined;
+    }
     return await services.changeApp(id, change, { force: flags.force, version }, signal);
   });
 }

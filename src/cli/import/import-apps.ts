@@ -41,7 +41,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     const items = found.map((one) => planOf(one, present));
     const due = items.filter(({ fate }) => fate === 'new' || (fate === 'differs' && flags.force));
     if (!flags.json) await console.print(items.map((item) => `${lineOf(item, flags)}\n`).join(''));
-    if (!flags['dry-run']) await send(due, session, { force: flags.force, timeoutMs });
+    await send(due, session, { force: flags.force, isDryRun: flags['dry-run'], timeoutMs });
     if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
     console.say(sumOf(items, due, flags));
     const defaultUser = present.defaults.user ?? present.defaultUser;
@@ -58,14 +58,21 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
 async function send(
   due: readonly ImportItem[],
   { services }: ServicesSession,
-  { force, timeoutMs }: { readonly force: boolean; readonly timeoutMs: number },
+  { force, isDryRun, timeoutMs }: { readonly force: boolean; readonly isDryRun: boolean; readonly timeoutMs: number },
 ): Promise<void> {
-  const ask = <T>(request: (signal: AbortSignal) => Promise<T>) => withinTimeout(timeoutMs, 'the answer', request);
+  const ask = (request: (signal: AbortSignal) => Promise<unknown>) => withinTimeout(timeoutMs, 'the answer', request);
   const of = (kind: ImportItem['kind']) => due.filter((item) => item.kind === kind);
-  for (const { id, json } of of('group')) await ask((signal) => services.putGroup(id, json, force, signal));
+  for (const { id, json } of of('group'))
+    await ask((signal) =>
+      isDryRun ? services.checkGroup(id, json, force, signal) : services.putGroup(id, json, force, signal),
+    );
   const apps = [...of('app'), ...of('pod')].map(({ json }) => json);
-  if (apps.length > 0) await ask((signal) => services.putApps(apps, force, signal));
-  for (const { id, json } of of('job')) await ask((signal) => services.putJob(id, json, signal));
+  if (apps.length > 0)
+    await ask((signal) =>
+      isDryRun ? services.checkApps(apps, { force }, signal) : services.putApps(apps, force, signal),
+    );
+  for (const { id, json } of of('job'))
+    await ask((signal) => (isDryRun ? services.checkJob(id, json, signal) : services.putJob(id, json, signal)));
 }
 
 function namesNoUser({ json, kind }: ImportItem): boolean {

@@ -31,6 +31,7 @@ export async function deployJobs(
   for (const { id, json, known, spec } of jobs) {
     const hasChanged = known === undefined || !isSame(known.spec, spec);
     const what = known === undefined ? 'new job' : hasChanged ? 'changed job' : 'nothing changes';
+    if (isDry && hasChanged) await ask((signal) => services.checkJob(id, json, signal));
     const report = isDry || !hasChanged ? known : await ask((signal) => services.putJob(id, json, signal));
     const dueAt = isDry && hasChanged ? nextDueOf(spec, nowMs(), nextDue) : report?.nextDueAt;
     const next = dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, spec.schedules)}`;

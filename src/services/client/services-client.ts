@@ -83,6 +83,25 @@ export class ServicesClient {
     return this.#change({ path: `/v2/apps?partialUpdate=false&force=${force}`, method: 'PUT', json: apps }, signal);
   }
 
+  /** Rejects as `putApps` would, or as `changeApp` would if `isPartial` is set. Changes nothing. */
+  async checkApps(
+    apps: readonly object[],
+    { force, isPartial = false }: { readonly force: boolean; readonly isPartial?: boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#check(`/mesoctl/v1/dry-run/apps?partialUpdate=${isPartial}&force=${force}`, apps, signal);
+  }
+
+  /** Rejects as `putGroup` would. Changes nothing. */
+  async checkGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<void> {
+    await this.#check(`/v2/groups${pathOf(id)}?dryRun=true&force=${force}`, note, signal);
+  }
+
+  /** Rejects as `putJob` would. Changes nothing. */
+  async checkJob(id: string, job: object, signal: AbortSignal): Promise<void> {
+    await this.#check(`/mesoctl/v1/dry-run/jobs/${encodeURIComponent(id)}`, job, signal);
+  }
+
   /** That have something to say to their apps, and all others that are there. */
   async groups(signal: AbortSignal): Promise<readonly GroupNote[]> {
     return notesIn((await this.#ask({ path: '/v2/groups' }, signal)) as GroupJson);
@@ -219,10 +238,15 @@ export class ServicesClient {
     return (await this.#ask(request, signal)) as Deployed;
   }
 
+  /** Passes if the scheduler belongs to a release without the route. */
+  async #check(path: string, json: object, signal: AbortSignal): Promise<void> {
+    await this.#askForOne(path, signal, { method: 'PUT', json });
+  }
+
   /** undefined: there is none. */
-  async #askForOne(path: string, signal: AbortSignal): Promise<unknown> {
+  async #askForOne(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
     try {
-      return await this.#ask({ path }, signal);
+      return await this.#ask({ ...more, path }, signal);
     } catch (error) {
       if (error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
       throw error;

@@ -55,6 +55,8 @@ export function changeApps(context: Context, request: AppsChange, by: ChangeNote
   if (idClash !== undefined) return refuse(422, idClash);
   const depths = depthsOf(context, change, groups);
   if (typeof depths === 'string') return refuse(422, depths);
+  // Assigning service ports takes them, so a dry run ends here.
+  if (request.isDryRun === true) return { type: 'done' };
   const specs = giveServicePorts(context, change);
   if (typeof specs === 'string') return refuse(422, specs);
 

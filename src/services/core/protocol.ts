@@ -143,6 +143,8 @@ export type Change =
       readonly groups?: readonly GroupChange[] | undefined;
       /** Ends deployments that are in the way. */
       readonly force: boolean;
+      /** Changes nothing. The answer is `done` unless the change would be refused. */
+      readonly isDryRun?: boolean | undefined;
     }
   /** `scale`: and want as many fewer, by a deployment. `wipe`: with their volumes. Else they start again. */
   | {

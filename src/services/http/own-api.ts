@@ -2,6 +2,7 @@
 import { absoluteId } from '../spec/app-id.js';
 import type { ApiRequest } from './api-request.js';
 import { findWay, type Paths } from './find-way.js';
+import { updateApps } from './marathon/app-changes.js';
 import { change } from './marathon/change.js';
 import { listApps, listProblems, showApp, showHistory } from './own-apps.js';
 import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './own-jobs.js';
@@ -19,17 +20,26 @@ export const OWN_PATHS: Paths<Way> = [
   [/^problems$/, { get: listProblems }],
   [/^defaults$/, { get: ({ rights }) => json(rights.defaults) }],
   [/^jobs$/, { get: listJobs }],
-  [/^jobs\/([^/]+)$/, { get: showJob, put: putJob }],
+  [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],
   [/^jobs\/([^/]+)\/runs\/([^/]+)\/retry$/, { post: retryRun }],
   [/^jobs\/([^/]+)\/suspend$/, { post: (request, id) => switchJob(request, id, false) }],
   [/^jobs\/([^/]+)\/resume$/, { post: (request, id) => switchJob(request, id, true) }],
+  // Dry runs have their own paths, because an earlier release would ignore a query parameter and make the change.
+  [/^dry-run\/apps$/, { put: (request) => updateApps(withoutReceipt(request), { isDryRun: true }) }],
+  [/^dry-run\/jobs\/([^/]+)$/, { put: (request, id) => putJob(withoutReceipt(request), id, { isDryRun: true }) }],
 ];
 
 /** `path`: below `/mesoctl/v1`, without slashes at its ends. */
 export function answerOwn(request: ApiRequest, path: string): Reply | Promise<Reply> {
   const found = findWay(OWN_PATHS, { base: '/mesoctl/v1', method: request.method, path });
   return isRefusal(found) ? found : found.way(request, found.first, found.second);
+}
+
+/** A dry run can be repeated safely, so its reply is not stored. */
+function withoutReceipt(request: ApiRequest): ApiRequest {
+  request.onAccepted = undefined;
+  return request;
 }
 
 async function steerRollout(request: ApiRequest, id: string): Promise<Reply> {

@@ -26,12 +26,13 @@ function unknownJob(id: string): Refusal {
 }
 
 /** Whether there is one or not; what is not named gets its default. */
-export async function putJob(request: ApiRequest, id: string): Promise<Reply> {
+export async function putJob(request: ApiRequest, id: string, { isDryRun = false } = {}): Promise<Reply> {
   const fields = await request.readFields();
   const before = request.services.jobs.jobs.get(id);
   if (before !== undefined && !request.rights.maySee(before.spec.run)) return new Refusal(403, belongsToOthers(id));
   const spec = specOf(request, fields, { id, before: before?.spec });
   if (isRefusal(spec)) return spec;
+  if (isDryRun) return askFor(request, { type: 'put-job', spec, isDryRun });
   return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
 }
 

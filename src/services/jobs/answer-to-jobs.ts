@@ -23,11 +23,13 @@ export interface JobsDesk {
 /** What one run has in place of its job's command, and beside its variables. */
 type Given = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
 
+type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
+
 /** Live ones of one job. */
 export const MOST_LIVE = 1_000;
 
 export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
-  if (change.type === 'put-job') return putJob(change.spec, change.isNew === true, desk);
+  if (change.type === 'put-job') return putJob(change, desk);
   const job = desk.book.jobs.get(change.jobId);
   if (job === undefined) return { type: 'unknown', what: `Job '${change.jobId}'` };
   switch (change.type) {
@@ -44,7 +46,7 @@ export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
   }
 }
 
-function putJob(spec: JobSpec, isNew: boolean, { book, host, nextDue }: JobsDesk): JobAnswer {
+function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host, nextDue }: JobsDesk): JobAnswer {
   const now = host.now.unixMs;
   const before = book.jobs.get(spec.id);
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
@@ -57,6 +59,7 @@ function putJob(spec: JobSpec, isNew: boolean, { book, host, nextDue }: JobsDesk
   }
   const schedules = readSchedules(spec.schedules, now);
   if (isRejection(schedules)) return refuse(422, schedules.message);
+  if (isDryRun) return { type: 'done' };
   const kept = { ...spec, schedules };
   // A time that has just come is served, whoever changes something else meanwhile.
   const isSame = before !== undefined && timesOf(before.spec.schedules) === timesOf(schedules);
@@ -79,7 +82,7 @@ function switchJob(job: Job, isEnabled: boolean, desk: JobsDesk): JobAnswer {
   if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule: it runs only when asked to`);
   if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
   const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
-  return putJob({ ...spec, schedules }, false, desk);
+  return putJob({ type: 'put-job', spec: { ...spec, schedules } }, desk);
 }
 
 function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobsDesk): JobAnswer {

@@ -68,7 +68,13 @@ export type JobRecordName =
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
 export type JobChange =
-  | { readonly type: 'put-job'; readonly spec: JobSpec; readonly isNew?: boolean | undefined }
+  | {
+      readonly type: 'put-job';
+      readonly spec: JobSpec;
+      readonly isNew?: boolean | undefined;
+      /** Changes nothing. The answer is `done` unless the change would be refused. */
+      readonly isDryRun?: boolean | undefined;
+    }
   | { readonly type: 'delete-job'; readonly jobId: string; readonly stopsRuns: boolean }
   | {
       readonly type: 'run-job';

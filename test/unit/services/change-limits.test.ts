@@ -19,6 +19,20 @@ it('accepts a new app while more than 100 others fit nowhere', () => {
   expect(world.core.view.deployments.size).toBe(102);
 });
 
+it('changes nothing in a dry run, and refuses what the change itself would be refused for', () => {
+  const world = new World();
+  const check = (basedOn: string | null) => {
+    const apps = [{ id: '/web', spec: { ...appSpec('/web'), mem: 77 }, basedOn }];
+    const request = world.ask({ type: 'apps', apps, force: false, isDryRun: true });
+    world.advance(10);
+    return world.answers.get(request);
+  };
+  expect(check(null)).toEqual({ type: 'done' });
+  expect(world.core.view.apps.size).toBe(0);
+  change(world, '/web', appSpec('/web'));
+  expect(check(world.core.view.apps.get('/web')?.version ?? null)).toMatchObject({ type: 'locked' });
+});
+
 it('limits the archive of deleted apps, leaves one gap per remaining group, and keeps it across a takeover', () => {
   const world = new World({ core: { archiveBytes: () => 2_000 } });
   change(world, '/shop/web', appSpec('/shop/web'));

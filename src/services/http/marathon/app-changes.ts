@@ -74,7 +74,7 @@ export async function updateApp(request: ApiRequest, id: string): Promise<Reply>
 }
 
 /** Several at once: one deployment, or nothing of it happens. */
-export async function updateApps(request: ApiRequest): Promise<Reply> {
+export async function updateApps(request: ApiRequest, { isDryRun = false } = {}): Promise<Reply> {
   const read = await request.readJson();
   if (isRefusal(read)) return read;
   if (!Array.isArray(read.value)) return notAnObject('an array of apps');
@@ -92,7 +92,8 @@ export async function updateApps(request: ApiRequest): Promise<Reply> {
       if (isRefusal(planned)) return planned;
       changes.set(id, planned);
     }
-    return appsChange(request, [...changes.values()]);
+    const planned = appsChange(request, [...changes.values()]);
+    return isDryRun ? { ...planned, isDryRun } : planned;
   });
 }
 

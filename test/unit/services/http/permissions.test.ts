@@ -91,6 +91,49 @@ describe('the defaults of an account', () => {
   );
 });
 
+it('names the object in the audit line of a request whose level is too low', async () => {
+  const { as, audit } = await start();
+  const requests: readonly (readonly [object: string, method: string, path: string, body?: unknown])[] = [
+    ['/shop/web', 'DELETE', '/v2/apps/shop/web/tasks'],
+    ['/web', 'GET', '/v2/apps/web'],
+    ['/new', 'POST', '/v2/pods', { id: 'new' }],
+    ['/a /b', 'PUT', '/v2/apps', [{ id: '/a' }, null, { id: '/b' }]],
+    ['/web', 'POST', '/mesoctl/v1/rollouts/web', 'no JSON'],
+    ['report', 'POST', '/v1/jobs', { id: 'report' }],
+    ['report', 'POST', '/v1/jobs/report/schedules', { id: 'daily' }],
+  ];
+  for (const [, method, path, body] of requests) expect(await as('spark')(method, path, body)).toBe(403);
+  await expect.poll(() => audit).toMatchObject(requests.map(([object]) => ({ object, outcome: 'denied' })));
+});
+
+it('keeps hidden apps out of the error for a dependency cycle', async () => {
+  const { port, services } = await start();
+  services.run({ id: '/secret', cmd: 'true', role: 'b', dependencies: ['/mine/web'] });
+  const app = { id: '/mine/web', cmd: 'true', dependencies: ['/secret'] };
+  const message = 'dependencies go in a circle: /mine/web needs /secret needs /mine/web';
+  const hidden = message.replace('/secret', '(an app that you may not see)');
+  const errorFor = async (authorization: string, path: string, body: object) =>
+    (await port.ask('PUT', path, body, { authorization })).json.message;
+  expect(await errorFor('ann', '/v2/groups/mine?dryRun=true', { apps: [app] })).toBe(hidden);
+  services.answers.push({ type: 'refused', status: 422, message }, { type: 'refused', status: 422, message });
+  expect(await errorFor('ann', '/v2/apps', [app])).toBe(hidden);
+  expect(await errorFor('ops', '/v2/apps', [app])).toBe(message);
+});
+
+it('authorizes a dry run like the change itself', async () => {
+  const { as, services } = await start();
+  const check = async (role: string) => [
+    await as('ann')('PUT', '/mesoctl/v1/dry-run/apps', [{ id: '/web', cmd: 'true', role }]),
+    await as('ann')('PUT', '/mesoctl/v1/dry-run/jobs/report', { run: { cmd: 'true', role } }),
+  ];
+  expect(await check('b')).toEqual([403, 403]);
+  expect(await check('a')).toEqual([200, 200]);
+  expect([...services.asked.map(({ change }) => change), ...services.jobsAsked]).toMatchObject([
+    { isDryRun: true },
+    { isDryRun: true },
+  ]);
+});
+
 it('refuses an account of level framework everywhere', async () => {
   const { as, services } = await start();
   services.run({ id: '/web', cmd: 'true' });
