@@ -23,6 +23,8 @@ export interface LogRelayOptions {
   readonly write: (stream: 'stdout' | 'stderr', data: Uint8Array) => Promise<void>;
   /** Says what is missing from the output. */
   readonly warn: (text: string) => void;
+  /** Called if the agent keeps denying access. Without it, the relay retries until the task ends. */
+  readonly onDenied?: ((error: MesoError) => void) | undefined;
 }
 
 const LIVELY_POLL_MS = 60;
@@ -33,6 +35,8 @@ const FREE_READERS = 5;
 const LIVELY_FOR_MS = 2_000;
 /** What an unreachable agent gets to hand out the rest of the output of a task that ended. */
 const DRAIN_DEADLINE_MS = 15_000;
+/** An agent that is recovering may deny access for a moment. */
+const MAX_DENIALS = 5;
 const RETRY = { firstMs: 100, maxMs: 2_000 };
 
 export class LogRelay {
@@ -68,6 +72,7 @@ export class LogRelay {
   async #copy(name: 'stdout' | 'stderr'): Promise<void> {
     const follower = this.#options.starts?.[name] ?? new LogFollower(this.#source(), name);
     const retry = new BackOff(RETRY, systemRandom);
+    let denials = 0;
     let lastDataMs = nowMs();
     let drainStartedMs: number | undefined;
     while (!this.#leaving.signal.aborted) {
@@ -78,11 +83,14 @@ export class LogRelay {
         if (skipped) this.#lose(`some of the task's ${name} was rotated away before it could be read`);
         for (const part of data) await this.#options.write(name, part);
         retry.reset();
+        denials = 0;
         if (isFinal && isAtEnd) return;
         if (data.length > 0) lastDataMs = nowMs();
         else if (isAtEnd) await pause(this.#pollMs(nowMs() - lastDataMs), this.#ended.signal);
       } catch (error) {
         if (isFinal && isMissing(error)) return;
+        if (error instanceof MesoError && error.code === 'NOT_ALLOWED' && ++denials === MAX_DENIALS)
+          this.#options.onDenied?.(error);
         if (drainStartedMs !== undefined && nowMs() - drainStartedMs > DRAIN_DEADLINE_MS) {
           this.#lose(`the rest of the task's ${name} could not be read: ${messageOf(error)}`);
           return;

@@ -145,8 +145,22 @@ async function followLogs(job: LogJob): Promise<void> {
     if (interrupt.aborted) return;
     throw unreadableError(error, sandbox, session);
   }
-  const relay = new LogRelay({ agent: sandbox.agent, sandbox: sandbox.path, names, starts, write, warn: say });
-  const ended = await endOf(sandbox.task, session, interrupt);
+  const denied = new AbortController();
+  const onDenied = (error: unknown) => denied.abort(error);
+  const relay = new LogRelay({
+    agent: sandbox.agent,
+    sandbox: sandbox.path,
+    names,
+    starts,
+    write,
+    warn: say,
+    onDenied,
+  });
+  const ended = await endOf(sandbox.task, session, AbortSignal.any([interrupt, denied.signal]));
+  if (denied.signal.aborted) {
+    await relay.stop();
+    throw denied.signal.reason;
+  }
   if (interrupt.aborted) {
     say('stopped following; the task goes on');
     await relay.stop();
