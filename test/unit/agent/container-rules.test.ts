@@ -1,11 +1,13 @@
 // Who may have containers launched that are as good as root, whatever their user.
 import { expect, it } from 'vitest';
-import { refuseLaunch } from '../../../src/daemon/agent/access/container-rules.js';
+import { present } from '../../../src/base/assert.js';
+import { refuseAttaching, refuseLaunch } from '../../../src/daemon/agent/access/container-rules.js';
+import { containerIdOf } from '../../../src/daemon/agent/core/model/container-run.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
+import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
 const approver = createApprover({ hasAccounts: true });
 const POWERS: readonly mesos.ContainerInfo[] = [
@@ -74,4 +76,31 @@ it('refuses standalone and nested containers as root if the master has --no-root
     expect(launchAs('root')).toContain('--no-root-submissions');
     expect(launchAs('www')).toBeUndefined();
   }
+});
+
+it("authorizes a session in a task of a group by that task's user, not by the executor's", () => {
+  const agent = new CoreHarness();
+  const tasks = ['www', 'db'].map((user) => taskInfo(user, { command: { value: 'sleep 9', user } }));
+  const group = {
+    group: true,
+    launch_executor: true,
+    executor: { executor_id: { value: 'e' }, type: 'DEFAULT' },
+  } as const;
+  agent.frame(runTasks(tasks, { ...group, framework_info: { ...frameworkInfo(), user: 'nobody' } }));
+  const { view } = agent.core;
+  const containerOf = (taskId: string) =>
+    containerIdOf(present(view.frameworks.get(FRAMEWORK_ID)?.tasks.get(taskId), 'the task exists').container);
+  const exec = (runAs: string, taskId: string, value = 'shell') => {
+    const caller = operator(runAs)();
+    const asked = { caller, approves: approver.approves.bind(approver, caller) };
+    const container_id = { value, parent: containerOf(taskId) };
+    return [
+      refuseLaunch(asked, view, 'container_session', { container_id, command: { value: 'id' } }),
+      refuseAttaching(asked, view, 'input', container_id),
+    ].map((rejection) => rejection?.message ?? 'taken');
+  };
+  expect(exec('www', 'www')).toEqual(TAKEN);
+  expect(exec('www', 'db')).toEqual(REFUSED);
+  expect(exec('www', 'db', containerOf('www').value)).toEqual(REFUSED);
+  expect(exec('nobody', 'www')).toEqual(REFUSED);
 });

@@ -1,5 +1,5 @@
 /**
- * Who may do what to a container: rules know those of tasks and executors, with all that is in them, by the user of the outermost one and by the
+ * Who may do what to a container: rules know those of tasks and executors, with all that is in them, by the user of that task or executor and by the
  * framework's principal; of those that stand by themselves they only know that they do.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
@@ -10,6 +10,7 @@ import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { rootPowerOf } from '../../../wire/validation/root-power.js';
+import { outermost } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfContainer } from './objects.js';
 
@@ -68,7 +69,8 @@ export function refuseLaunch(
   what: 'container' | 'container_session',
   { command, container, container_id: id }: LaunchedContainer,
 ): Rejection | undefined {
-  const object = objectOfContainer(view, id);
+  // The new container inherits the user of its parent. An executor does not gain the rights of its tasks' users.
+  const object = objectOfContainer(view, asked.caller.claims === undefined ? (id.parent ?? id) : outermost(id));
   if (rootPowerOf(container) !== undefined && !mayBeRoot(asked, object?.value)) return FORBIDDEN;
   const user = command?.user || object?.value;
   if (view.forbidsRoot === true && isRootUser(user ?? accountName())) return ROOT_FORBIDDEN;

@@ -51,13 +51,25 @@ export function objectOfContainer(view: AgentView, id: mesos.ContainerID): Actio
   for (const framework of allFrameworks(view)) {
     const executors = [...framework.executors.values(), ...framework.completedExecutors];
     const executor = executors.find(({ container }) => container.id === rootContainer);
-    if (executor !== undefined) return objectOfExecutor(framework.info, executor);
+    if (executor !== undefined) {
+      const object = objectOfExecutor(framework.info, executor);
+      return { ...object, value: userOfGroupTask(framework, id) || object.value };
+    }
     const task = framework.completedTasks.find(
       ({ container }) => (container.parentId ?? container.id) === rootContainer,
     );
     if (task !== undefined) return { ...objectOfTask(framework.info, task), rootContainer };
   }
   return undefined;
+}
+
+/** A task of a group may name another user than its executor has, and whatever is launched in its container inherits that user. */
+function userOfGroupTask(framework: FrameworkView, id: mesos.ContainerID): string | undefined {
+  if (id.parent === undefined) return undefined;
+  if (id.parent.parent !== undefined) return userOfGroupTask(framework, id.parent);
+  const { completedTasks, tasks } = framework;
+  const isHost = ({ container }: TaskView) => container.parentId === id.parent?.value && container.id === id.value;
+  return [...tasks.values(), ...completedTasks].find(isHost)?.info.command?.user;
 }
 
 /** The parts of a path below the agent's directory of sandboxes. `containerId` is undefined above the directory of one run. */
