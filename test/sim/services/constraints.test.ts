@@ -238,3 +238,22 @@ it('stops the instance that breaks UNIQUE when a replaced instance returns', () 
   cluster.advance(MINUTE);
   expect(cluster.layout).toBe('n1 n2 n4');
 });
+
+it('keeps a ready instance that breaks UNIQUE until the instance that is starting is ready', () => {
+  const cluster = new TestCluster();
+  const unreachableStrategy = { inactiveAfterSeconds: 0, expungeAfterSeconds: 3600 };
+  cluster.drain('n3');
+  cluster.drain('n4');
+  cluster.put({ constraints: [['rack', 'UNIQUE']], instances: 3, unreachableStrategy });
+  cluster.restore('n3');
+  cluster.lose('n1');
+  cluster.advance(MINUTE);
+  cluster.hasSlowPull = true;
+  cluster.restore('n4');
+  cluster.advance(MINUTE);
+  cluster.restore('n1');
+  cluster.advance(MINUTE);
+  expect(cluster.layout).toBe('n1 n2 n3 n4');
+  cluster.advance(10 * MINUTE);
+  expect(cluster.layout).toBe('n1 n2 n4');
+});
