@@ -50,9 +50,18 @@ export function rollBackApp(name: string, version: string | undefined, flags: Ap
       version === undefined
         ? previousVersionOf(report, await services.history(report.id, signal))
         : versionFrom(report, version);
-    console.say(`${nameOfApp(report.id)}: back to ${target}.`);
     const options = { force: flags.force, keepInstances: true, version: report.version };
-    return services.changeApp(report.id, { version: target }, options, signal);
+    const shown = nameOfApp(report.id);
+    // The deployment in the way is usually the failed one, so waiting for it does not help.
+    const suggestions = [
+      `roll back anyway: ${sh`mesoctl app rollback ${shown} ${target} --force`}`,
+      `see the deployment: ${sh`mesoctl app show ${shown}`}`,
+    ];
+    const deployed = await services
+      .changeApp(report.id, { version: target }, options, signal)
+      .catch((error) => refuseLocked(error, shown, suggestions));
+    console.say(`${shown}: back to ${target}.`);
+    return deployed;
   });
 }
 

@@ -86,14 +86,14 @@ function faultsOf(details: unknown): string[] {
   });
 }
 
-/** Rethrows it with the name of the only app that was to change. */
-export function refuseLocked(error: unknown, name: string): never {
-  throw error instanceof MesoError ? nameLocked(error, name) : error;
+/** Rethrows it with the name of the only app that was to change. `suggestions` replace the general ones. */
+export function refuseLocked(error: unknown, name: string, suggestions?: readonly string[]): never {
+  throw error instanceof MesoError ? nameLocked(error, name, suggestions) : error;
 }
 
 /** Where it says that an app is being changed: which. */
-export function nameLocked(error: MesoError, name: string): MesoError {
+export function nameLocked(error: MesoError, name: string, suggestions = error.suggestions): MesoError {
   if (!error.message.startsWith(UNNAMED)) return error;
-  const { cause, code, details, message, suggestions } = error;
+  const { cause, code, details, message } = error;
   return new MesoError(code, message.replace(UNNAMED, name), { cause, details, suggestions });
 }
