@@ -23,7 +23,7 @@ export class Books implements ServicesView {
   readonly servicePorts = new ServicePorts();
   readonly reservations = new ReservationBook();
   readonly probed = new ProbedTasks();
-  readonly agents = new Map<string, AgentFacts>();
+  readonly agents = new Map<string, AgentFacts & { readonly awaySince?: number | undefined }>();
   /** Of the master that leads. */
   region: string | undefined;
   /** Of the framework. */
@@ -70,8 +70,12 @@ export class Books implements ServicesView {
     this.#books.delete(appId);
   }
 
-  get isProberCutOff(): boolean {
+  get areHealthKillsHeld(): boolean {
     return this.probed.isCutOff;
+  }
+
+  get isProberCutOff(): boolean {
+    return this.probed.isCutOff && !this.probed.isConfinedToOneAgent;
   }
 
   /** Of all apps, jobs and reservations. */
@@ -106,6 +110,15 @@ export class Books implements ServicesView {
 
   instancesOf(appId: string): ReadonlyMap<string, Instance> {
     return this.#books.get(appId)?.instances ?? NO_INSTANCES;
+  }
+
+  hasReadyInstance(appId: string): boolean {
+    const census = this.#books.get(appId)?.census;
+    return census !== undefined && [...census.versions()].some((version) => census.of(version).ready.size > 0);
+  }
+
+  awaySinceOf(agentId: string): number | undefined {
+    return this.agents.get(agentId)?.awaySince;
   }
 
   versionsOf(appId: string): readonly App[] {

@@ -26,7 +26,8 @@ export function changeAgents(
   if (event.isWhole) agents.clear();
   for (const agent of event.changed) {
     const before = known.get(agent.id);
-    agents.set(agent.id, agent);
+    const awaySince = agent.isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
+    agents.set(agent.id, { ...agent, awaySince });
     if (before?.unavailableAt !== agent.unavailableAt) foresee(context, agent);
     if (mayHaveBecomeUsable(before, agent)) context.placing.reconsiderOffers();
   }

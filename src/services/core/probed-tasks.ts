@@ -24,7 +24,8 @@ export class ProbedTasks {
   readonly #probed = new Set<string>();
   /** Probed instances that are or were healthy. The next four sets are subsets of it. */
   readonly #wasGood = new Set<string>();
-  readonly #failing = new Set<string>();
+  /** The value is the id of the instance's agent. */
+  readonly #failing = new Map<string, string>();
   readonly #unanswered = new Set<string>();
   /** Instances that were ready before a takeover and have never answered this process. */
   readonly #neverReached = new Set<string>();
@@ -33,6 +34,8 @@ export class ProbedTasks {
   #waitUntilMs: number | undefined;
   /** The size of `#wasGood`, by app. */
   readonly #apps = new Map<string, number>();
+  /** The size of `#failing`, by agent. */
+  readonly #failingAgents = new Map<string, number>();
   #nextTrialAtMs: number | undefined;
   /** The app whose restarted instance has not passed yet. */
   #trialAppId: string | undefined;
@@ -41,7 +44,7 @@ export class ProbedTasks {
   inherit(instanceId: string): void {
     this.#wasGood.add(instanceId);
     this.#pending.add(instanceId);
-    this.#count(appIdOf(instanceId), 1);
+    count(this.#apps, appIdOf(instanceId), 1);
   }
 
   begin(instanceId: string): void {
@@ -50,26 +53,27 @@ export class ProbedTasks {
 
   /** Returns whether it was probed. */
   end(instanceId: string): boolean {
-    for (const set of [this.#failing, this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
-    if (this.#wasGood.delete(instanceId)) this.#count(appIdOf(instanceId), -1);
+    this.#clearFailure(instanceId);
+    for (const set of [this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
+    if (this.#wasGood.delete(instanceId)) count(this.#apps, appIdOf(instanceId), -1);
     this.#resetIfRecovered();
     return this.#probed.delete(instanceId);
   }
 
-  record({ id, hasBeenReady }: Instance, outcome: ProbeOutcome): void {
+  record({ id, hasBeenReady, place }: Instance, outcome: ProbeOutcome): void {
     if (this.#pending.delete(id)) this.#neverReached.add(id);
     if (!this.#wasGood.has(id)) {
       if (outcome !== 'passed' && hasBeenReady !== true) return;
       this.#wasGood.add(id);
       this.#neverReached.add(id);
-      this.#count(appIdOf(id), 1);
+      count(this.#apps, appIdOf(id), 1);
       if (outcome === 'passed' && hasBeenReady !== true && this.#trialAppId !== undefined) {
         this.#trialAppId = undefined;
         this.#nextTrialAtMs = 0;
       }
     }
-    if (outcome === 'passed') this.#failing.delete(id);
-    else this.#failing.add(id);
+    if (outcome === 'passed') this.#clearFailure(id);
+    else this.#addFailure(id, place?.agentId ?? '');
     if (outcome === 'unanswered') this.#unanswered.add(id);
     else for (const set of [this.#unanswered, this.#neverReached]) set.delete(id);
     this.#resetIfRecovered();
@@ -81,6 +85,11 @@ export class ProbedTasks {
     if (this.#unanswered.size <= passing) return false;
     // A single task that stops answering is an ordinary failure.
     return this.#unanswered.size > 1 || this.#neverReached.size > 0 || this.#trialAppId !== undefined;
+  }
+
+  /** True if all failures are on one agent while other instances pass. That points to the agent rather than to the scheduler's network. */
+  get isConfinedToOneAgent(): boolean {
+    return this.#failingAgents.size === 1 && this.#passing > 0;
   }
 
   /** Decides whether an instance that has failed too often may be killed. A true result may begin a trial. `nowMs` is monotonic. */
@@ -117,9 +126,22 @@ export class ProbedTasks {
     this.#trialAppId = undefined;
   }
 
-  #count(appId: string, change: number): void {
-    const left = (this.#apps.get(appId) ?? 0) + change;
-    if (left === 0) this.#apps.delete(appId);
-    else this.#apps.set(appId, left);
+  #addFailure(instanceId: string, agentId: string): void {
+    if (this.#failing.has(instanceId)) return;
+    this.#failing.set(instanceId, agentId);
+    count(this.#failingAgents, agentId, 1);
   }
+
+  #clearFailure(instanceId: string): void {
+    const agentId = this.#failing.get(instanceId);
+    if (agentId === undefined) return;
+    this.#failing.delete(instanceId);
+    count(this.#failingAgents, agentId, -1);
+  }
+}
+
+function count(counts: Map<string, number>, key: string, change: number): void {
+  const left = (counts.get(key) ?? 0) + change;
+  if (left === 0) counts.delete(key);
+  else counts.set(key, left);
 }

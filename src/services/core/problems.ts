@@ -6,6 +6,7 @@ import { formatCounted } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import { isOver } from '../jobs/run.js';
 import { whyWaiting } from '../jobs/why-waiting.js';
+import { isAgentAway, isStateUnknown } from './absent-agents.js';
 import { failedCheckOf } from './failed-check.js';
 import type { App, Instance, Rollout } from './model.js';
 import { hasEnded } from './rollouts.js';
@@ -101,7 +102,7 @@ interface AppSnapshot {
 export function appStatusOf(view: ServicesView, app: App, now: number, isInDeployment = false): AppStatus {
   const { id } = app.spec;
   const live = [...view.instancesOf(id).values()].filter(({ phase }) => phase !== 'stopping');
-  const ready = live.filter(({ isReady, phase }) => isReady && phase === 'running');
+  const ready = live.filter((one) => one.isReady && one.phase === 'running' && !isStateUnknown(view, one, now));
   if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
   const rollout = view.rolloutOf(id);
   const isRollingOut = isActive(rollout);
@@ -134,16 +135,28 @@ function steadyStateOf({ app, outdated, ready, rollout, wait }: AppSnapshot): Ap
 }
 
 function diagnoseCapacity(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, live, ready, wait } = snapshot;
+  const { app, ready, view, wait } = snapshot;
   const isFailing = wait !== undefined && wait.delayLeftMs > FAILING_MS;
   if (!isFailing && (ready.length >= app.spec.instances || isShortageExpected(snapshot))) return undefined;
-  const missing = live.filter(({ isReady, phase }) => !isReady || phase !== 'running');
-  const since = missing.reduce((first, { phaseSince }) => Math.min(first, phaseSince), Number.POSITIVE_INFINITY);
+  const since = missingOf(snapshot).reduce(
+    (first, instance) => Math.min(first, missingSince(view, instance)),
+    Number.POSITIVE_INFINITY,
+  );
   const count = `${ready.length} of ${formatCounted(app.spec.instances, 'instance')} ready`;
   const details = { cause: causeOfShortage(snapshot), since: Number.isFinite(since) ? since : Date.parse(app.version) };
   if (ready.length === 0) return { code: 'down', summary: `is down: ${count}`, ...details };
   if (isFailing) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
   return { code: 'degraded', summary: `is degraded: ${count}`, ...details };
+}
+
+function missingOf({ live, ready }: AppSnapshot): readonly Instance[] {
+  const counted = new Set(ready);
+  return live.filter((instance) => !counted.has(instance));
+}
+
+function missingSince(view: ServicesView, { health, phaseSince, place }: Instance): number {
+  const lastSuccessAt = health.find(({ isAlive }) => !isAlive)?.lastSuccessAt;
+  return lastSuccessAt ?? (place && view.awaySinceOf(place.agentId)) ?? phaseSince;
 }
 
 /** A deployment that makes progress may be short of instances, but it may not take an app that was running down to none. */
@@ -171,6 +184,8 @@ function causeOfShortage(snapshot: AppSnapshot): string | undefined {
       return `its volumes are on ${place.host}, which ${OBSTACLES[obstacle]}`;
   const unreachable = live.find(({ phase }) => phase === 'unreachable')?.place;
   if (unreachable !== undefined) return `${unreachable.host} is unreachable`;
+  const away = missingOf(snapshot).find((instance) => isAgentAway(view, instance))?.place;
+  if (away !== undefined) return `its agent ${away.host} is not connected to the master`;
   if (rollout?.state === 'blocked') return rollout.reason ?? 'it waits for the apps that it depends on';
   if (wait !== undefined)
     return wait.delayLeftMs > 0 ? lastFailureText(snapshot) : (recentFailureText(snapshot) ?? placementText(wait));
@@ -192,9 +207,13 @@ function lastFailureText({ app, view }: AppSnapshot): string | undefined {
   return failure && (failure.message || failure.state);
 }
 
+/** The failure of a version that no instance runs any more, such as one that was rolled back, explains nothing. */
 function recentFailureText(snapshot: AppSnapshot): string | undefined {
-  const failure = snapshot.view.lastFailureOf(snapshot.app.spec.id);
-  return failure !== undefined && snapshot.now - failure.at < RECENT_FAILURE_MS ? lastFailureText(snapshot) : undefined;
+  const { app, live, now, view } = snapshot;
+  const failure = view.lastFailureOf(app.spec.id);
+  if (failure === undefined || now - failure.at >= RECENT_FAILURE_MS) return undefined;
+  const isInUse = failure.version === app.lastConfigChangeAt || live.some(({ version }) => version === failure.version);
+  return isInUse ? lastFailureText(snapshot) : undefined;
 }
 
 function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {

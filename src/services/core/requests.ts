@@ -114,7 +114,7 @@ function steer(context: Context, appId: string, action: Action, by: ChangeNote):
     book.delays.reset();
     setRollout(context, book, { ...rest, state: pausedFrom, progressAt });
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!turnBack(context, book, rollout, 'aborted')) return refuseAbort(appId);
+  else if (!turnBack(context, book, rollout, 'aborted', by.principal)) return refuseAbort(appId);
   return { type: 'done' };
 }
 

@@ -155,14 +155,20 @@ function fail(context: Context, book: AppBook, rollout: Rollout, reason: string)
     setRollout(context, book, { ...rollout, state: 'failed', reason });
 }
 
-/** To the configuration of before, whose tasks are still the same ones. False: there is none. */
-export function turnBack(context: Context, book: AppBook, rollout: Rollout, reason: string): boolean {
+/** To the configuration of before, whose tasks are still the same ones. False: there is none. `principal` is the user who asked for it. */
+export function turnBack(
+  context: Context,
+  book: AppBook,
+  rollout: Rollout,
+  reason: string,
+  principal?: string,
+): boolean {
   const { from, to } = rollout;
   const before = from === undefined || from === to ? undefined : book.appOf(from);
   if (before === undefined || from === undefined) return false;
   const version = context.newVersion();
   const spec = withInstances(before.spec, book.app.spec.instances);
-  const by = { message: `back from ${book.app.version}: ${reason}` };
+  const by = { principal, message: `back from ${book.app.version}: ${reason}` };
   const app: App = { ...book.app, spec, version, lastConfigChangeAt: from, isUnproven: before.isUnproven === true, by };
   const progressAt = context.now.unixMs;
   book.delays.reset();

@@ -130,7 +130,8 @@ function becomeRunning(context: Context, book: AppBook, before: Instance, after:
   const running = put(context, book, {
     ...after,
     phase: 'running',
-    phaseSince: context.now.unixMs,
+    // A takeover loads every placed instance as running. The stored time is that of this phase only if the instance has been ready.
+    phaseSince: before.phase === 'running' && before.hasBeenReady === true ? before.phaseSince : context.now.unixMs,
     isReady: before.phase === 'running' && before.isReady,
     readiness: isAwaited ? { name: readiness.name, isReady: false } : after.readiness,
   });

@@ -14,7 +14,7 @@ import { drainMsOf, killLater } from './instances.js';
 import { type HealthResult, type Instance, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
 import { loadReservation } from './reservations.js';
-import { beginRollout } from './rollouts.js';
+import { beginRollout, hasEnded } from './rollouts.js';
 import { tell } from './tell.js';
 import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
@@ -71,7 +71,8 @@ function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind
   book.lastFailure = lastFailure;
   if (!app.isDeleting) context.books.servicePorts.add(app.spec);
   context.sawVersion(app.version);
-  book.rollout = rollout && { ...rollout, progressAt: context.now.unixMs };
+  // An ended rollout keeps its time, which the problem list reports.
+  book.rollout = rollout === undefined || hasEnded(rollout) ? rollout : { ...rollout, progressAt: context.now.unixMs };
   context.changed.add(app.spec.id);
 }
 

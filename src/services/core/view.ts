@@ -7,7 +7,9 @@ export interface ServicesView {
   /** False until the store is read: nothing below says anything. */
   readonly isLoaded: boolean;
   readonly framework: { readonly id?: string | undefined; readonly isConnected: boolean };
-  /** Most health checks fail at once: that says nothing of the tasks. */
+  /** True while the guard against mass kills holds back the kills for failed health checks. */
+  readonly areHealthKillsHeld: boolean;
+  /** True if most health checks fail at once and no single agent explains it, so the likely cause is the scheduler's network. */
   readonly isProberCutOff: boolean;
   /** By id. */
   readonly apps: ReadonlyMap<string, App>;
@@ -19,6 +21,10 @@ export interface ServicesView {
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** By instance id, in the order in which they were made. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
+  /** Counts only instances that a status update has confirmed and whose agent is not going into maintenance. */
+  hasReadyInstance(appId: string): boolean;
+  /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
+  awaySinceOf(agentId: string): number | undefined;
   /** Newest first, today's included. */
   versionsOf(appId: string): readonly App[];
   /** Of an app that changes, or whose last change failed. */

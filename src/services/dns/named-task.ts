@@ -55,9 +55,9 @@ export function changeOfInstance(view: ServicesView, instance: Instance): TaskCh
   return { key, task, isGuess };
 }
 
-/** While the scheduler's probes reach almost no task, failed checks say nothing, so instances that were ready keep their records. */
-function isServing({ isProberCutOff }: ServicesView, { hasBeenReady, isReady }: Instance): boolean {
-  return isReady || (isProberCutOff && hasBeenReady === true);
+/** DNS fails open: while the scheduler's own network is suspect, an app without a ready instance keeps the records of those that were ready. */
+function isServing(view: ServicesView, { appId, hasBeenReady, isReady }: Instance): boolean {
+  return isReady || (view.isProberCutOff && hasBeenReady === true && !view.hasReadyInstance(appId));
 }
 
 /** A run has no ports and is published with its agent's address. It gets no record if an app has its name; `appLabels` are the names of all apps. */

@@ -52,6 +52,7 @@ export async function* feedTasks(services: Services, isWanted: () => boolean): A
         isProberCutOff = !isProberCutOff;
         yield* inParts(allTasks(services), isWanted);
       }
+      if (isProberCutOff) touchSiblings(services, touched);
       if (haveAppsChanged) for (const { id } of runningRuns(services)) touched.set(id, lookAtRun);
       haveAppsChanged = false;
       if (touched.size > 0) yield* inParts(takeTouched(services, touched), isWanted);
@@ -70,6 +71,12 @@ function note(touched: Map<string, Look>, { body: { instanceId, runId, taskId },
     const name = parseTaskId(String(taskId));
     if (name !== undefined) touched.set(name.instanceId, lookAtInstance);
   }
+}
+
+/** While the prober is cut off, the record of an instance depends on whether another instance of its app is ready. */
+function touchSiblings({ view }: Services, touched: Map<string, Look>): void {
+  const appIds = new Set([...touched].flatMap(([key, look]) => (look === lookAtInstance ? appIdOf(key) : [])));
+  for (const appId of appIds) for (const id of view.instancesOf(appId).keys()) touched.set(id, lookAtInstance);
 }
 
 function lookAtInstance({ view }: Services, key: string): TaskChange {

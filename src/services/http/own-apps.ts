@@ -2,6 +2,7 @@
 
 import { hostAndPort } from '../../net/address.js';
 import { appFilter, compareApps } from '../client/app-order.js';
+import { isAgentAway, isStateUnknown } from '../core/absent-agents.js';
 import { type App, type Instance, taskIdOf } from '../core/model.js';
 import { appStatusOf, compareProblems, jobProblemOf, type ServiceProblem } from '../core/problems.js';
 import { endpointOf } from '../core/task-addresses.js';
@@ -58,19 +59,27 @@ export function showApp({ rights, services }: ApiRequest, id: string): Reply {
   const { view } = services;
   const app = view.apps.get(id);
   if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
-  const instances = Array.from(view.instancesOf(id).values(), (instance) => ({
-    ...instance,
-    taskId: taskIdOf(instance),
-    address: addressOf(view, app, instance),
-  }));
+  const now = Date.now();
   // Those of an app that had this id before may be of another role.
   const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
   return json({
-    ...reportOf(view, app, deploymentsByApp(view).get(id)),
-    instances,
+    ...reportOf(view, app, deploymentsByApp(view).get(id), now),
+    instances: instanceReportsOf(view, app, now),
+    areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
     endedTasks: view.endedTasksOf(id),
   } satisfies AppReport);
+}
+
+export function instanceReportsOf(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
+  return Array.from(view.instancesOf(app.spec.id).values(), (instance) => ({
+    ...instance,
+    // A failed check is still known, but an earlier success is out of date.
+    ...(instance.isReady && isStateUnknown(view, instance, now) ? { isReady: false, isHealthy: undefined } : {}),
+    isAgentAway: isAgentAway(view, instance) || undefined,
+    taskId: taskIdOf(instance),
+    address: addressOf(view, app, instance),
+  }));
 }
 
 /** It may have had a role that the caller does not see. */

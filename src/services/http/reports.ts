@@ -10,6 +10,8 @@ interface InstanceReport extends Instance {
   readonly taskId: string;
   /** HOST:PORT at which other machines reach its first port. Earlier releases do not report it. */
   readonly address?: string | undefined;
+  /** True if its agent is not connected to the leading master. Earlier releases do not report it. */
+  readonly isAgentAway?: true | undefined;
 }
 
 /** GET /mesoctl/v1/apps: `{apps: AppReport[]}`, without `instances` and `reservations`. GET /mesoctl/v1/apps/ID: one, with them. */
@@ -34,6 +36,8 @@ export interface AppReport {
   readonly instances?: readonly InstanceReport[] | undefined;
   /** The most recently ended tasks, newest first. Present together with `instances`. */
   readonly endedTasks?: readonly EndedTask[] | undefined;
+  /** True while the guard against mass kills holds back the kills for failed health checks. Present only together with `instances`. */
+  readonly areHealthKillsHeld?: true | undefined;
   readonly reservations?: readonly SeenReservation[] | undefined;
 }
 

@@ -84,9 +84,9 @@ export class World {
     this.#events.push(...events);
   }
 
-  ask(change: Change): number {
+  ask(change: Change, by: { readonly principal?: string } = {}): number {
     const id = ++this.#requests;
-    this.post({ kind: 'request', id, change, by: {} });
+    this.post({ kind: 'request', id, change, by });
     return id;
   }
 

@@ -19,10 +19,19 @@ interface Situation {
   readonly rollout?: Partial<Rollout>;
   readonly wait?: Partial<Wait>;
   readonly failedAgoMs?: number;
+  readonly failedVersion?: string;
   readonly obstacle?: SeenReservation['obstacle'];
 }
 
-function viewOf({ failedAgoMs, instances, obstacle, rollout, wait, wanted = instances.length }: Situation) {
+function viewOf({
+  failedAgoMs,
+  failedVersion = VERSION,
+  instances,
+  obstacle,
+  rollout,
+  wait,
+  wanted = instances.length,
+}: Situation) {
   const spec = specOf({ instances: wanted });
   const app: App = { spec, version: VERSION, lastScalingAt: VERSION, lastConfigChangeAt: VERSION, isDeleting: false };
   const ready = {
@@ -33,10 +42,11 @@ function viewOf({ failedAgoMs, instances, obstacle, rollout, wait, wanted = inst
     health: [],
     place: PLACE,
   };
-  const failure: Partial<TaskFailure> = { message: 'exit 3', version: VERSION, at: NOW - (failedAgoMs ?? 0) };
+  const failure: Partial<TaskFailure> = { message: 'exit 3', version: failedVersion, at: NOW - (failedAgoMs ?? 0) };
   const view = {
     apps: new Map([[spec.id, app]]),
     instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
+    awaySinceOf: () => undefined,
     rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
     lastFailureOf: () => (failedAgoMs === undefined ? undefined : failure),
@@ -54,6 +64,12 @@ const DRAINED: Situation = { instances: [WAITING], wait: {}, obstacle: 'draining
 const UPDATE = { from: OLD, instancesBefore: 1 };
 
 describe('an app', () => {
+  test('is degraded since its check last passed, and not because a version failed that no longer runs', () => {
+    const health = [{ isAlive: false, consecutiveFailures: 1, lastSuccessAt: NOW - 2_000 }];
+    const { problem } = statusOf({ instances: [{}, { isReady: false, health }], failedAgoMs: 0, failedVersion: OLD });
+    expect(problem).toMatchObject({ code: 'degraded', cause: undefined, since: NOW - 2_000 });
+  });
+
   test('is down at once when the agent of its persistent volume is drained', () => {
     expect(statusOf(DRAINED).problem).toEqual({
       kind: 'app',

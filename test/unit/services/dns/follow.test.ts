@@ -90,19 +90,22 @@ describe.each(['schedules', 'does not schedule'])('a process that %s', (role) =>
   });
 });
 
-test('those that were well keep their names while it is the prober that is cut off', async () => {
+test('keeps failing instances published only while the prober is cut off and their app has no ready one', async () => {
   const services = new FakeServices();
   services.run(APP);
   const failing = { isAlive: false, consecutiveFailures: 1 };
-  services.start('/a/b');
+  const last = services.start('/a/b', { hasBeenReady: true });
   services.start('/a/b', { isHealthy: false, isReady: false, hasBeenReady: true, health: [failing] });
   services.start('/a/b', { isHealthy: false, isReady: false, health: [failing] });
   const zone = follow({ services: () => services });
   await ports(zone, [31_000]);
   services.isProberCutOff = true;
-  await ports(zone, [31_000, 31_001]);
+  for (const isReady of [false, true, false]) {
+    change(services, last, { isReady }, 'instance_ready_changed_event');
+    await ports(zone, isReady ? [31_000] : [31_000, 31_001]);
+  }
   services.isProberCutOff = false;
-  await ports(zone, [31_000]);
+  await says(zone, '_http._b-a._tcp.marathon', 'NXDOMAIN', 'SRV');
 });
 
 test('a run has the name of its job while it runs', async () => {

@@ -55,6 +55,7 @@ export class FakeServices implements Services {
       get isProberCutOff() {
         return services.isProberCutOff;
       },
+      areHealthKillsHeld: false,
       get archiveStart() {
         return services.archiveStart;
       },
@@ -64,6 +65,8 @@ export class FakeServices implements Services {
       archive: this.archive,
       deployments: this.deployments,
       instancesOf: (id) => this.instances.get(id) ?? new Map(),
+      hasReadyInstance: (id) => [...this.view.instancesOf(id).values()].some(({ isReady }) => isReady),
+      awaySinceOf: () => undefined,
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lastFailureOf: (id) => this.failures.get(id),
