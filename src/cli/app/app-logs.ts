@@ -7,6 +7,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { LabelledLines } from '../launch/labelled-lines.js';
@@ -15,7 +16,7 @@ import { openOutput } from '../task/output.js';
 import { type LogName, type LogTarget, logNamesOf, readLogs } from '../task/task-logs.js';
 import { findAppAndInstance, nameOfApp } from './app-name.js';
 import { AppWatch } from './app-watch.js';
-import { failedSince, type LogTask, labelWidthOf, lastEndedTasks, logTasksOf } from './log-tasks.js';
+import { absentHostsOf, failedSince, type LogTask, labelWidthOf, lastEndedTasks, logTasksOf } from './log-tasks.js';
 import { refuseUnknownContainer } from './pod-containers.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
@@ -71,6 +72,13 @@ class AppLogs {
   async print(report: AppReport): Promise<void> {
     const tasks = this.#chosen(logTasksOf(report, this.#instance));
     const { lastFailure } = report;
+    const absent = absentHostsOf(report, this.#instance);
+    if (absent.length > 0) {
+      const message = `cannot read the logs of ${nameOfApp(report.id)} on ${sanitize(absent.join(', '))}: not connected to the master`;
+      if (tasks.length === 0)
+        throw new MesoError('AGENT_UNREACHABLE', message, { suggestions: ['mesoctl agent list'] });
+      this.#out.say(message);
+    }
     if (tasks.length === 0) {
       const ended = this.#chosen(lastEndedTasks(report, this.#instance));
       // An older scheduler reports the last failure only.

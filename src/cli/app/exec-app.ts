@@ -27,10 +27,27 @@ export function execInApp(
     });
     refuseUnknownContainer(report, flags.container);
     const chosen = chooseInstance(report, meant);
-    const task = await findContainer({ reference: taskIn(chosen, flags.container), framework: undefined }, cluster);
+    const task = await findContainer(
+      { reference: taskIn(chosen, flags.container), framework: undefined },
+      cluster,
+    ).catch((error) => {
+      throw explainMissingTask(error, chosen);
+    });
     if (meant === undefined && (report.instances?.length ?? 0) > 1)
       console.say(`mesoctl: in ${nameOfApp(report.id)}/${uuidOf(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
     return runInContainer(options, task, cluster);
+  });
+}
+
+/** A new leader does not know the tasks of an agent that has not re-registered, so its NOT_FOUND becomes AGENT_UNREACHABLE. */
+export function explainMissingTask(error: unknown, { isAgentAway, place, taskId }: Instance): unknown {
+  if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || isAgentAway !== true || place === undefined)
+    return error;
+  const host = sanitize(place.host);
+  return new MesoError('AGENT_UNREACHABLE', `${sanitize(taskId)} is on ${host}, which is not connected to the master`, {
+    cause: error,
+    details: { task: taskId, agent: place.agentId },
+    suggestions: [sh`mesoctl agent show ${host}`],
   });
 }
 
@@ -42,7 +59,8 @@ export function chooseInstance(
   const name = nameOfApp(id);
   if (meant === undefined) {
     const running = instances.filter(({ phase }) => phase === 'running');
-    const [best] = running.sort((a, b) => Number(b.isReady) - Number(a.isReady) || (a.id < b.id ? -1 : 1));
+    const rank = ({ isAgentAway, isReady }: Instance): number => (isAgentAway === true ? 2 : Number(!isReady));
+    const [best] = running.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1));
     if (best !== undefined) return best;
     throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [sh`mesoctl why app ${name}`] });
   }

@@ -31,6 +31,15 @@ export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, mea
   });
 }
 
+/** The hosts of the instances that `logTasksOf` leaves out because their agent has not re-registered since a takeover. */
+export function absentHostsOf({ instances = [] }: Pick<AppReport, 'instances'>, meant: string | undefined): string[] {
+  const absent = instances.filter(
+    ({ id, isAgentAway, task, taskId }) =>
+      isAgentAway === true && task === undefined && ifMeant(id, taskId, meant).length > 0,
+  );
+  return [...new Set(absent.flatMap(({ place }) => place?.host ?? []))];
+}
+
 /** The tasks of the instance that ended last, among those that `meant` matches. */
 export function lastEndedTasks(
   { endedTasks = [] }: Pick<AppReport, 'endedTasks'>,

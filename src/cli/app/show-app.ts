@@ -140,11 +140,11 @@ function waitText(
 
 function instanceLines(instances: readonly Instance[], now: number): readonly string[] {
   if (instances.length === 0) return [];
-  const rows = instances.map(({ id, isHealthy, isReady, phase, phaseSince, place }) => [
+  const rows = instances.map(({ id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }) => [
     uuidOf(id).slice(0, 8),
     phase === 'running' && !isReady ? 'not ready' : phase,
     isHealthy === undefined ? '' : isHealthy ? 'good' : 'bad',
-    place === undefined ? '' : place.host,
+    place === undefined ? '' : `${place.host}${isAgentAway === true ? ' (not connected)' : ''}`,
     place?.ports.filter((port) => port !== null).join(' ') ?? '',
     formatAgeOf(phaseSince / 1000, now),
   ]);

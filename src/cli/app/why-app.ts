@@ -15,6 +15,7 @@ import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.j
 import { findApp, nameOfApp } from './app-name.js';
 import { explainVolumes } from './app-volumes.js';
 import { askForApp } from './explain-wait.js';
+import { findSilentAgents } from './silent-agents.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -50,7 +51,8 @@ async function explainApp(report: AppReport, session: ServicesSession, signal: A
   const { id, wait } = report;
   const ofVolumes = explainVolumes(report);
   if (ofVolumes !== undefined) return ofVolumes;
-  if (wait === undefined || wait.delayLeftMs > 0) return explainState(report);
+  if (wait === undefined || wait.delayLeftMs > 0)
+    return explainState(report, await findSilentAgents(session.cluster.client, report, signal));
   const answer = await askForApp(session, report, signal);
   const what = `${formatCounted(wait.count, 'instance')} of ${nameOfApp(id)} ${wait.count === 1 ? 'waits' : 'wait'} for an agent`;
   return { ...answer, summary: `${what}. ${leavingText(report)}${answer.summary}` };
@@ -70,8 +72,8 @@ function toAnswer(summary: string, first_step: string, ...commands: string[]): W
 
 const READ_LOG = 'See in its log why.';
 
-/** Pure. */
-export function explainState(report: AppReport): WhyAnswer {
+/** `silentAgentIds` is the result of `findSilentAgents`. Pure. */
+export function explainState(report: AppReport, silentAgentIds: readonly string[] = []): WhyAnswer {
   const { id, lastFailure, ready, state, wait, wanted } = report;
   const name = nameOfApp(id);
   if (state === 'deleting')
@@ -79,7 +81,11 @@ export function explainState(report: AppReport): WhyAnswer {
   if (state === 'suspended')
     return toAnswer(`${name} has no instances, as was asked for.`, 'Start it again.', sh`mesoctl app scale ${name} 1`);
   if (wait === undefined)
-    return explainRollout(report) ?? (ready >= wanted ? explainReady(report) : explainUnready(report));
+    return (
+      explainRollout(report) ??
+      explainAgent(report, silentAgentIds) ??
+      (ready >= wanted ? explainReady(report) : explainUnready(report))
+    );
   const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
   const again = `${formatCounted(wait.count, 'instance')} of ${name} ${wait.count === 1 ? 'starts' : 'start'} again in ${formatAge(wait.delayLeftMs / 1000)}`;
   return toAnswer(`${again}, because its tasks keep ending${cause}.`, READ_LOG, sh`mesoctl app logs ${name}`);
@@ -104,6 +110,37 @@ function explainRollout(report: AppReport): WhyAnswer | undefined {
   if (rollout?.state === 'blocked')
     return toAnswer(`${name}: ${facts}`, 'Check the apps that it depends on.', 'mesoctl app list');
   return undefined;
+}
+
+/** Explains instances that are not ready because their agent is absent. Their logs are out of reach too. Undefined if there are none. */
+function explainAgent(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer | undefined {
+  const { id, instances = [], ready, wanted } = report;
+  const missing = instances.filter((one) => isUnready(one) || (ready < wanted && !one.isReady));
+  // `explainUnready` covers an agent that the master has marked unreachable.
+  if (missing.some(({ phase }) => phase === 'unreachable')) return undefined;
+  const absent = missing.find(
+    ({ isAgentAway, phase, place }) =>
+      phase !== 'replaced' && (isAgentAway === true || silentAgentIds.includes(place?.agentId ?? '')),
+  );
+  if (absent?.place === undefined) return undefined;
+  const { agentId, host } = absent.place;
+  const affected = missing.filter(({ place }) => place?.agentId === agentId).length;
+  const state =
+    absent.isAgentAway === true
+      ? 'which is not connected to the master'
+      : 'which answers neither health checks nor this command. The master has not noticed that yet';
+  return toAnswer(
+    `${ready} of ${wanted} instances of ${nameOfApp(id)} are ready; ${affected === 1 ? 'one is' : `${affected} are`} on ${host}, ${state}.${heldKillsText(report)}`,
+    'Check that machine, its network and its agent. Otherwise its instances are replaced after the master marks the agent unreachable.',
+    sh`mesoctl agent show ${host}`,
+  );
+}
+
+/** With a leading space; '' unless the guard against mass kills is active. */
+function heldKillsText({ areHealthKillsHeld }: AppReport): string {
+  return areHealthKillsHeld === true
+    ? ' Most health checks in the cluster fail at once, so the scheduler holds back the kills for them.'
+    : '';
 }
 
 /** Enough instances are ready, but a deployment may be stuck, and tasks may have failed. */
@@ -136,12 +173,22 @@ function explainUnready(report: AppReport): WhyAnswer {
     const summary = `${name} starts: ${ready} of ${wanted} ready.${text || lastFailureText(report)}`;
     return toAnswer(summary, firstStep, sh`mesoctl app show ${name}`);
   }
+  if (bad.task?.state === 'TASK_KILLING' && bad.place !== undefined)
+    return toAnswer(
+      `${count}; one on ${bad.place.host} is being killed, for example because that agent is draining.`,
+      'Wait: it is replaced when its task has ended.',
+      sh`mesoctl agent show ${bad.place.host}`,
+    );
   const cause = failedCheckCauseOf(bad);
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;
   const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
   // An instance has no results during its grace period, so the failure of its predecessor says more.
   const before = cause === undefined && report.lastFailure?.version === bad.version ? lastFailureText(report) : '';
-  return toAnswer(`${count}; one${where} ${check}.${before}`, READ_LOG, sh`mesoctl app logs ${name}`);
+  return toAnswer(
+    `${count}; one${where} ${check}.${before}${heldKillsText(report)}`,
+    READ_LOG,
+    sh`mesoctl app logs ${name}`,
+  );
 }
 
 function isUnready({ isReady, phase }: NonNullable<AppReport['instances']>[number]): boolean {

@@ -132,3 +132,12 @@ test.each([
   } as const;
   expect(dueTimeText(Date.parse(at), [{ ...schedule, timezone }])).toBe(text);
 });
+
+test('why does not blame the health check of a task that is being killed', () => {
+  const health = [{ isAlive: false, consecutiveFailures: 1, lastFailureCause: 'connect ECONNREFUSED' }];
+  const instances = [instanceOf(1, { isReady: false, health, task: { state: 'TASK_KILLING', addresses: [] } })];
+  expect(explainState(reportOf({}, { ready: 0, instances }))).toMatchObject({
+    summary: expect.stringContaining('one on node-1 is being killed'),
+    commands: ['mesoctl agent show node-1'],
+  });
+});

@@ -1,0 +1,49 @@
+/**
+ * Distinguishes a hung task from an agent that is down or cut off. The master notices a cut-off agent only when its pings time out, and until then
+ * the only symptom is a health check without an answer.
+ */
+import { MesoError } from '../../base/error.js';
+import { openAgent } from '../../client/agent-place.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { failedCheckOf } from '../../services/core/failed-check.js';
+import type { AppReport } from '../../services/http/reports.js';
+
+type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
+
+const MAX_AGENTS = 5;
+const AGENT_TIMEOUT_MS = 1_500;
+/** A refused connection or an HTTP status proves that the machine is up. */
+const NO_ANSWER = /no answer within|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/;
+
+/** Returns the ids of the agents that answer neither the scheduler's checks of the app nor a request from this process. */
+export async function findSilentAgents(
+  client: Client,
+  { instances = [], lastFailure }: AppReport,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const suspects = instances.flatMap((instance) => {
+    // An instance that is being killed has no check results any more.
+    const cause = instance.taskId === lastFailure?.taskId ? lastFailure.message : failedCheckOf(instance)?.cause;
+    return instance.isAgentAway !== true && NO_ANSWER.test(cause ?? '') ? (instance.place?.agentId ?? []) : [];
+  });
+  const agentIds = [...new Set(suspects)].slice(0, MAX_AGENTS);
+  const results = await Promise.all(agentIds.map((id) => isSilent(client, id, signal)));
+  return agentIds.filter((_, index) => results[index]);
+}
+
+async function isSilent(client: Client, agentId: string, signal: AbortSignal): Promise<boolean> {
+  // The caller may not be allowed to see agents.
+  const found = await client.find({ kind: 'AGENTS', reference: agentId, limit: 1 }, { signal }).catch(() => undefined);
+  const { ip: host, port } = found?.matches?.[0]?.agent ?? {};
+  if (host === undefined || port === undefined) return false;
+  const connection = openAgent(client, { agentId, host, port });
+  const timeout = AbortSignal.timeout(AGENT_TIMEOUT_MS);
+  try {
+    await connection.call({ type: 'GET_HEALTH' }, AbortSignal.any([signal, timeout]));
+    return false;
+  } catch (error) {
+    return timeout.aborted || (error instanceof MesoError && error.code === 'CONNECTION_LOST');
+  } finally {
+    connection.close();
+  }
+}

@@ -1,0 +1,42 @@
+/** `why app` for an instance whose health check gets no answer while the master still takes its agent for connected. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { findSilentAgents } from '../../../src/cli/app/silent-agents.js';
+import { explainState } from '../../../src/cli/app/why-app.js';
+import { instanceOf } from '../../harness/fake-services.js';
+import { reportOf } from './fixtures.js';
+
+async function explain(lastFailureCause: string, doesAgentAnswer: boolean) {
+  const server = createServer((_, response) => doesAgentAnswer && response.end()).listen(0, '127.0.0.1');
+  onTestFinished(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const agent = { agent_id: { value: 'S1' }, state: 'ACTIVE', ip: '127.0.0.1', port } as const;
+  const client = { accessToAgent: () => undefined, find: () => Promise.resolve({ matches: [{ agent }] }) };
+  const health = [{ isAlive: false, consecutiveFailures: 4, lastFailureCause }];
+  const instances = [instanceOf('/web', 0, { isReady: false, health })];
+  const report = reportOf({}, { ready: 0, instances, areHealthKillsHeld: true });
+  return explainState(report, await findSilentAgents(client, report, new AbortController().signal));
+}
+
+test('blames the agent, and suggests no logs, if the agent does not answer either', async () => {
+  expect(await explain('no answer within 2 s', false)).toMatchObject({
+    summary: expect.stringMatching(/answers neither health checks nor this command.*holds back the kills/),
+    commands: ['mesoctl agent show node-017.example.org'],
+  });
+});
+
+test.each([
+  ['the agent answers', 'no answer within 2 s', true],
+  ['the task answered the check', 'status 404', false],
+])('blames the check if %s', async (_, cause, doesAgentAnswer) => {
+  expect(await explain(cause, doesAgentAnswer)).toMatchObject({
+    summary: expect.stringContaining(`does not pass its checks: ${cause}`),
+    commands: ['mesoctl app logs web'],
+  });
+});
