@@ -22,7 +22,11 @@ const {
 export const jobFlags = {
   ...flags,
   ...userFlag,
-  role: Flags.string({ summary: 'role whose resources it uses (*)', helpValue: 'ROLE', default: '*' }),
+  role: Flags.string({
+    summary: 'role whose resources it uses (*, or the only role of your account)',
+    helpValue: 'ROLE',
+    default: '*',
+  }),
   gpus: Flags.integer({ summary: 'GPUs that it has to itself', helpValue: 'N', min: 1, max: 1000 }),
   retries: Flags.integer({
     summary: 'start it again so often after a failure (0)',

@@ -51,7 +51,11 @@ export default class AppRun extends BaseCommand {
       multipleNonGreedy: true,
     }),
     instances: Flags.integer({ char: 'n', summary: 'how many (1)', helpValue: 'N', min: 0, max: 100_000 }),
-    role: Flags.string({ summary: 'role whose resources it uses (*)', helpValue: 'ROLE', default: '*' }),
+    role: Flags.string({
+      summary: 'role whose resources it uses (*, or the only role of your account)',
+      helpValue: 'ROLE',
+      default: '*',
+    }),
     gpus: Flags.integer({ summary: 'GPUs that each has to itself', helpValue: 'N', min: 1, max: 1000 }),
     'health-http': Flags.string({
       summary: 'ready while this answers 200 to 399: /health, admin/ready; PORT is a name or a number (the first)',
