@@ -133,11 +133,12 @@ function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, m
 
 /**
  * A ready instance that breaks a constraint is chosen before unready ones. If the minimum capacity needs it, it keeps running until the
- * instances that are starting are ready. If none is starting, the constraint takes precedence, because the others may never find an agent.
+ * instances that are starting or unconfirmed are ready. If there are none, the constraint takes precedence, because the waiting instances may
+ * never find an agent.
  */
 function keepMinimum(spec: AppSpec, all: readonly Standings[], victims: readonly Instance[]): readonly Instance[] {
   const starting = victims.filter(({ id }) => all.some(({ coming, up }) => coming.has(id) || up.has(id)));
-  if (count(all, 'coming') + count(all, 'up') === starting.length) return victims;
+  if (count(all, 'coming') + count(all, 'up') + count(all, 'unheard') === starting.length) return victims;
   let spare = count(all, 'ready') - leastReady(spec);
   return victims.filter(({ isReady }) => !isReady || spare-- > 0);
 }

@@ -141,8 +141,13 @@ export class Invariants implements Observer {
    * the minimum capacity, unless an instance that is starting could restore that capacity first.
    */
   #mustYieldToConstraint({ agent, appId, configuration }: Task): boolean {
-    for (const { isReady, leavingAt, phase } of this.getCluster().world.core.view.instancesOf(appId).values())
-      if (!isReady && leavingAt === undefined && ['placed', 'starting', 'running'].includes(phase)) return false;
+    const cluster = this.getCluster();
+    for (const instance of cluster.world.core.view.instancesOf(appId).values()) {
+      const { isReady, leavingAt, phase } = instance;
+      if (isReady || leavingAt !== undefined || !['placed', 'starting', 'running'].includes(phase)) continue;
+      // An instance without a task was placed in this step, after the core had decided what to stop.
+      if (cluster.task(taskIdOf(instance)) !== undefined) return false;
+    }
     const peers = [...this.#serving.values()]
       .filter((other) => other.appId === appId && other.configuration === configuration)
       .map((other) => other.agent)
