@@ -14,12 +14,13 @@ import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
 import { handleHealth, judge, recordUnhealthyKill } from './health.js';
 import { storeApp } from './history.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
-import { backOff, forget, orderKills, put, waitAgain, watchStart } from './instances.js';
+import { backOff, forget, orderKills, put, stop, waitAgain, watchStart } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
 import { beginProbes, endProbes } from './probes.js';
 import { hasEnded } from './rollouts.js';
 import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
 import { tell, tellStatus } from './tell.js';
+import { breaksConstraintOnReturn } from './victims.js';
 
 export function handleStatus(context: Context, status: mesos.TaskStatus): void {
   const jobs = context.options.jobs;
@@ -89,8 +90,16 @@ function handleLife(
     if (meaning === 'unreachable') loseStopping(context, book, after, status);
     else put(context, book, after);
   } else if (meaning === 'unreachable') becomeUnreachable(context, book, after, status);
+  else if (isDisplaced(book, before)) stop(context, book, { ...after, phase: 'running', isRetired: true }, 0);
   else if (meaning === 'coming') handleComing(context, book, after);
   else handleRunning(context, book, before, after, status);
+}
+
+/** True if the instance was unreachable, and others have taken what its constraints allow. It serves no requests yet, so it is the one to stop. */
+function isDisplaced(book: AppBook, instance: Instance): boolean {
+  if (instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
+  const spec = book.appOf(instance.version)?.spec;
+  return spec !== undefined && breaksConstraintOnReturn(spec, book.census.of(instance.version), instance);
 }
 
 /** Every update restarts the launch timeout: the agent repeats TASK_STARTING while a download makes progress. */

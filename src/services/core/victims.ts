@@ -31,7 +31,18 @@ export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: n
   return [...first, ...idle, ...evenly(ready, fields, left - idle.length)];
 }
 
-/** An instance that returns after it was replaced can share a value with its replacement. Of those that do, the last candidates may stay. */
+/** Whether an instance that returns from an unreachable agent breaks UNIQUE or MAX_PER together with those that were placed meanwhile. */
+export function breaksConstraintOnReturn(spec: AppSpec, standings: Standings, returning: Instance): boolean {
+  if (!spec.constraints.some(([, operator]) => operator === 'UNIQUE' || operator === 'MAX_PER')) return false;
+  const { coming, ready, unheard, up } = standings;
+  const others = [coming, up, ready, unheard].flatMap((instances) => [...instances.values()]);
+  return violatorsOf(spec, [returning, ...others]).has(returning);
+}
+
+/**
+ * Returns the candidates that exceed a limit. Of those that share a value, the last ones may stay. A replaced instance that returns during a
+ * takeover looks like any other, so it can run next to its replacement.
+ */
 function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]): ReadonlySet<Instance> {
   const violators = new Set<Instance>();
   for (const [field, operator, limit] of constraints) {

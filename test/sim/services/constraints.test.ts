@@ -236,10 +236,10 @@ it('stops the instance that breaks UNIQUE when a replaced instance returns', () 
   cluster.advance(MINUTE);
   cluster.restore('n1');
   cluster.advance(MINUTE);
-  expect(cluster.layout).toBe('n1 n2 n4');
+  expect(cluster.layout).toBe('n2 n3 n4');
 });
 
-it('keeps a ready instance that breaks UNIQUE until the instance that is starting is ready', () => {
+it('keeps a ready instance that breaks UNIQUE after a takeover until the starting instance is ready', () => {
   const cluster = new TestCluster();
   const unreachableStrategy = { inactiveAfterSeconds: 0, expungeAfterSeconds: 3600 };
   cluster.drain('n3');
@@ -252,6 +252,7 @@ it('keeps a ready instance that breaks UNIQUE until the instance that is startin
   cluster.restore('n4');
   cluster.advance(MINUTE);
   cluster.restore('n1');
+  cluster.takeOver();
   cluster.advance(MINUTE);
   expect(cluster.layout).toBe('n1 n2 n3 n4');
   cluster.advance(10 * MINUTE);

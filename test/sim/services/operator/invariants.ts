@@ -4,7 +4,7 @@ import type { ServicesEffect } from '../../../../src/services/core/protocol.js';
 import { type Definition, definitionOf, idOf, isGood, isSameRelease, nameOfRelease } from './definitions.js';
 import type { LiveCluster, Observer, Task } from './live-cluster.js';
 import { brokenConstraint, hasCapacity, minimumReady, type ReferenceModel, Violation } from './reference-model.js';
-import { AGENT_NAMES, AGENTS, type AgentName, type AppName, type Policy } from './scenario.js';
+import { AGENT_NAMES, type AgentName, type AppName, type Policy } from './scenario.js';
 
 /** A fault can make a good update miss its deadline for this long after it is over. */
 const AFTERMATH_MS = 150_000;
@@ -113,7 +113,7 @@ export class Invariants implements Observer {
     const cluster = this.getCluster();
     const definition = this.model.definitions.get(name);
     const instances = cluster.world.core.view.instancesOf(idOf(name));
-    const stops: Task[] = [];
+    let stopped: Task | undefined;
     let left = 0;
     for (const instance of instances.values()) {
       const task = instance.isReady ? cluster.task(taskIdOf(instance)) : undefined;
@@ -124,9 +124,8 @@ export class Invariants implements Observer {
       const phase = cluster.task(task.id) && instances.get(task.instanceId)?.phase;
       if (phase === 'running') left++;
       else this.#serving.delete(task.id);
-      if (phase === 'stopping' && !this.#hasOwnReasonToStop(task)) stops.push(task);
+      if (phase === 'stopping' && !this.#hasOwnReasonToStop(task)) stopped = task;
     }
-    const stopped = stops.find((task) => !this.#mustYieldToConstraint(task));
     if (stopped === undefined || definition === undefined) return;
     const minimum = minimumReady(this.policy, definition);
     if (left < minimum)
@@ -134,25 +133,6 @@ export class Invariants implements Observer {
         'minimum capacity',
         `${stopped.id} was stopped, which left ${left} of at least ${minimum} serving`,
       );
-  }
-
-  /**
-   * An instance that returns after it was replaced can break a constraint together with its replacement. The constraint takes precedence over
-   * the minimum capacity, unless an instance that is starting could restore that capacity first.
-   */
-  #mustYieldToConstraint({ agent, appId, configuration }: Task): boolean {
-    const cluster = this.getCluster();
-    for (const instance of cluster.world.core.view.instancesOf(appId).values()) {
-      const { isReady, leavingAt, phase } = instance;
-      if (isReady || leavingAt !== undefined || !['placed', 'starting', 'running'].includes(phase)) continue;
-      // An instance without a task was placed in this step, after the core had decided what to stop.
-      if (cluster.task(taskIdOf(instance)) !== undefined) return false;
-    }
-    const peers = [...this.#serving.values()]
-      .filter((other) => other.appId === appId && other.configuration === configuration)
-      .map((other) => other.agent)
-      .filter((other) => AGENTS[other].rack === AGENTS[agent].rack);
-    return brokenConstraint(this.policy, [agent, ...peers]) !== undefined;
   }
 
   #hasOwnReasonToStop({ agent, flapsUntilMs = Number.NEGATIVE_INFINITY, id, wasLost }: Task): boolean {

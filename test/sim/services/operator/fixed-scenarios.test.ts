@@ -1,0 +1,44 @@
+/** Shrunk scenarios in which the operator model has found a fault. */
+import { expect, it } from 'vitest';
+import { play } from './find-violation.js';
+import type { Policy, Scenario } from './scenario.js';
+
+const TWO_PER_RACK: Policy = {
+  placement: 'two-per-rack',
+  minimumHealthCapacity: 1,
+  maximumOverCapacity: 1,
+  canary: 'none',
+  onFailure: 'none',
+  stopSeconds: 0,
+  waitsForUnreachable: true,
+  hasDependency: false,
+};
+
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'keeps the minimum capacity when replaced instances return to a full rack': {
+    policy: TWO_PER_RACK,
+    instances: 6,
+    checks: 'none',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'drain', agent: 'n2', thenSeconds: 20 },
+      { do: 'lose', agent: 'n1', thenSeconds: 60 },
+    ],
+  },
+  'restores MAX_PER when a replaced instance returns and the app has no surplus': {
+    policy: { ...TWO_PER_RACK, minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5, stopSeconds: 70 },
+    instances: 3,
+    checks: 'readiness',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'put-group', edits: { a: 'good', b: 'good', c: 'good' }, force: false, thenSeconds: 0 },
+      { do: 'lose', agent: 'n2', thenSeconds: 3 },
+      { do: 'lose', agent: 'n1', thenSeconds: 8 },
+      { do: 'run-job', thenSeconds: 60 },
+    ],
+  },
+};
+
+it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
+  expect(await play(scenario)).toBeUndefined();
+});
