@@ -6,6 +6,8 @@ import type { SeenReservation, Wait } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
+export { failedCheckCauseOf } from '../core/failed-check.js';
+
 interface InstanceReport extends Instance {
   readonly taskId: string;
   /** HOST:PORT at which other machines reach its first port. Earlier releases do not report it. */

@@ -1,8 +1,8 @@
 /** Apps, jobs and what runs of them as the web UI and `top` show them. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
 import { hostAndPort } from '../../net/address.js';
-import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
+import { failedCheckCauseOf } from '../../services/http/reports.js';
 import { hasPersistentData, noteOfApp, rolloutText, severityOfApp } from './app.js';
 import { rankOf } from './health.js';
 import { isLive, isSuspended, scheduleText, severityOfRun } from './job.js';
