@@ -76,7 +76,7 @@ export const SYSTEM_TIERS = [
     folders: ['vm'],
     needs: [...GUEST, ...DOCKER, 'lxc', 'xfsprogs', 'e2fsprogs'],
     sources: ['src/runtime/cgroups/', 'src/runtime/isolators/', 'src/runtime/disk/', 'src/runtime/devices/'],
-    seconds: 340,
+    seconds: 220,
   },
   {
     name: 'simulation',
