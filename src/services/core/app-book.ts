@@ -20,6 +20,8 @@ export class AppBook {
   readonly shunned = new Set<string>();
   /** By instance: the monotonic time at which this process saw its task running. The grace period of its checks begins then. */
   readonly runningSinceMs = new Map<string, number>();
+  /** Instances that were stored as unreachable and have not been reported alive since the takeover. They are loaded as running. */
+  readonly storedAsUnreachable = new Set<string>();
   app: App;
   /** The definition from which the running timers of its instances were set. */
   timerSettings: AppSpec;
@@ -58,6 +60,7 @@ export class AppBook {
     this.census.replace(this.instances.get(instance.id), undefined);
     this.instances.delete(instance.id);
     this.runningSinceMs.delete(instance.id);
+    this.storedAsUnreachable.delete(instance.id);
     this.revision++;
   }
 }

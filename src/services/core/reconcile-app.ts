@@ -127,20 +127,8 @@ function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, m
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
   return {
     launch: launches(lastConfigChangeAt, spec.instances - youngLive),
-    end: keepMinimum(spec, [young], surplus).map((instance) => ({ instance, why: 'surplus' })),
+    end: surplus.map((instance) => ({ instance, why: 'surplus' })),
   };
-}
-
-/**
- * A ready instance that breaks a constraint is chosen before unready ones. If the minimum capacity needs it, it keeps running until the
- * instances that are starting or unconfirmed are ready. If there are none, the constraint takes precedence, because the waiting instances may
- * never find an agent.
- */
-function keepMinimum(spec: AppSpec, all: readonly Standings[], victims: readonly Instance[]): readonly Instance[] {
-  const starting = victims.filter(({ id }) => all.some(({ coming, up }) => coming.has(id) || up.has(id)));
-  if (count(all, 'coming') + count(all, 'up') + count(all, 'unheard') === starting.length) return victims;
-  let spare = count(all, 'ready') - leastReady(spec);
-  return victims.filter(({ isReady }) => !isReady || spare-- > 0);
 }
 
 /** New ones start where there is room, old ones go as new ones get ready. */
@@ -224,8 +212,7 @@ function endSurplus(
   if (state !== 'failed' && state !== 'cancelled') return [];
   const all = [young, ...old];
   const surplus = youngLive + oldLive - count(all, 'unheard') - spec.instances;
-  const victims = chooseVictims(spec, all, Math.min(most, surplus));
-  return keepMinimum(spec, all, victims).map((instance) => ({ instance, why: 'surplus' }));
+  return chooseVictims(spec, all, Math.min(most, surplus)).map((instance) => ({ instance, why: 'surplus' }));
 }
 
 /** During a canary or a pause: what an interrupted update left behind, and what exceeds a reduced instance count. */

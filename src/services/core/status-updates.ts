@@ -97,7 +97,8 @@ function handleLife(
 
 /** True if the instance was unreachable, and others have taken what its constraints allow. It serves no requests yet, so it is the one to stop. */
 function isDisplaced(book: AppBook, instance: Instance): boolean {
-  if (instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
+  const wasUnreachable = book.storedAsUnreachable.delete(instance.id) && instance.task === undefined;
+  if (!wasUnreachable && instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
   const spec = book.appOf(instance.version)?.spec;
   return spec !== undefined && breaksConstraintOnReturn(spec, book.census.of(instance.version), instance);
 }

@@ -108,6 +108,7 @@ function loadInstance(context: Context, stored: Instance): void {
   const checks = book.appOf(version)?.spec.healthChecks ?? [];
   const hasBeenReady = isReady || stored.hasBeenReady;
   if (!isResting && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
+  if (phase === 'unreachable' || phase === 'replaced') book.storedAsUnreachable.add(id);
   book.replace({
     id,
     appId,

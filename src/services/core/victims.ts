@@ -36,13 +36,10 @@ export function breaksConstraintOnReturn(spec: AppSpec, standings: Standings, re
   if (!spec.constraints.some(([, operator]) => operator === 'UNIQUE' || operator === 'MAX_PER')) return false;
   const { coming, ready, unheard, up } = standings;
   const others = [coming, up, ready, unheard].flatMap((instances) => [...instances.values()]);
-  return violatorsOf(spec, [returning, ...others]).has(returning);
+  return violatorsOf(spec, [returning, ...others.filter(({ id }) => id !== returning.id)]).has(returning);
 }
 
-/**
- * Returns the candidates that exceed a limit. Of those that share a value, the last ones may stay. A replaced instance that returns during a
- * takeover looks like any other, so it can run next to its replacement.
- */
+/** Returns the candidates that exceed the limit of UNIQUE or MAX_PER. Of those that share a value, the last ones may stay. */
 function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]): ReadonlySet<Instance> {
   const violators = new Set<Instance>();
   for (const [field, operator, limit] of constraints) {

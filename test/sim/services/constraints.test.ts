@@ -226,7 +226,10 @@ it('uses an agent at once when its maintenance is called off', () => {
   expect(cluster.layout).toBe('n2');
 });
 
-it('stops the instance that breaks UNIQUE when a replaced instance returns', () => {
+it.each([
+  ['returns', false],
+  ['returns during a takeover', true],
+])('stops a replaced instance that breaks UNIQUE when it %s', (_, hasTakeover) => {
   const cluster = new TestCluster();
   const unreachableStrategy = { inactiveAfterSeconds: 0, expungeAfterSeconds: 3600 };
   cluster.drain('n3');
@@ -235,26 +238,7 @@ it('stops the instance that breaks UNIQUE when a replaced instance returns', () 
   cluster.lose('n1');
   cluster.advance(MINUTE);
   cluster.restore('n1');
+  if (hasTakeover) cluster.takeOver();
   cluster.advance(MINUTE);
   expect(cluster.layout).toBe('n2 n3 n4');
-});
-
-it('keeps a ready instance that breaks UNIQUE after a takeover until the starting instance is ready', () => {
-  const cluster = new TestCluster();
-  const unreachableStrategy = { inactiveAfterSeconds: 0, expungeAfterSeconds: 3600 };
-  cluster.drain('n3');
-  cluster.drain('n4');
-  cluster.put({ constraints: [['rack', 'UNIQUE']], instances: 3, unreachableStrategy });
-  cluster.restore('n3');
-  cluster.lose('n1');
-  cluster.advance(MINUTE);
-  cluster.hasSlowPull = true;
-  cluster.restore('n4');
-  cluster.advance(MINUTE);
-  cluster.restore('n1');
-  cluster.takeOver();
-  cluster.advance(MINUTE);
-  expect(cluster.layout).toBe('n1 n2 n3 n4');
-  cluster.advance(10 * MINUTE);
-  expect(cluster.layout).toBe('n1 n2 n4');
 });
