@@ -1,30 +1,37 @@
 /**
  * Distinguishes a hung task from an agent that is down or cut off. The master notices a cut-off agent only when its pings time out, and until then
- * the only symptom is a health check without an answer.
+ * the only symptom is a request without an answer.
  */
 import { MesoError } from '../../base/error.js';
 import { openAgent } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { hasSchedulerProtocol } from '../../services/core/check-targets.js';
 import { failedCheckOf } from '../../services/core/failed-check.js';
 import type { AppReport } from '../../services/http/reports.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
-const MAX_AGENTS = 5;
+const MAX_AGENTS = 20;
 const AGENT_TIMEOUT_MS = 1_500;
 /** A refused connection or an HTTP status proves that the machine is up. */
 const NO_ANSWER = /no answer within|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/;
 
-/** Returns the ids of the agents that answer neither the scheduler's checks of the app nor a request from this process. */
+/**
+ * Returns the ids of the agents that answer neither the scheduler's checks of the app nor a request from this process.
+ * For ready instances that the scheduler does not probe, the request from this process is the only evidence.
+ */
 export async function findSilentAgents(
   client: Client,
-  { instances = [], lastFailure }: AppReport,
+  { instances = [], lastFailure, spec }: AppReport,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  // The agent runs the other kinds of checks, so their results stop silently when it is cut off.
+  const isProbed = spec.healthChecks.some(hasSchedulerProtocol);
   const suspects = instances.flatMap((instance) => {
     // An instance that is being killed has no check results any more.
     const cause = instance.taskId === lastFailure?.taskId ? lastFailure.message : failedCheckOf(instance)?.cause;
-    return instance.isAgentAway !== true && NO_ANSWER.test(cause ?? '') ? (instance.place?.agentId ?? []) : [];
+    const isSuspect = NO_ANSWER.test(cause ?? '') || (!isProbed && instance.isReady);
+    return instance.isAgentAway !== true && isSuspect ? (instance.place?.agentId ?? []) : [];
   });
   const agentIds = [...new Set(suspects)].slice(0, MAX_AGENTS);
   const results = await Promise.all(agentIds.map((id) => isSilent(client, id, signal)));

@@ -84,7 +84,7 @@ export function explainState(report: AppReport, silentAgentIds: readonly string[
     return (
       explainRollout(report) ??
       explainAgent(report, silentAgentIds) ??
-      (ready >= wanted ? explainReady(report) : explainUnready(report))
+      (ready >= wanted ? explainReady(report, silentAgentIds) : explainUnready(report))
     );
   const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
   const again = `${formatCounted(wait.count, 'instance')} of ${name} ${wait.count === 1 ? 'starts' : 'start'} again in ${formatAge(wait.delayLeftMs / 1000)}`;
@@ -144,10 +144,17 @@ function heldKillsText({ areHealthKillsHeld }: AppReport): string {
 }
 
 /** Enough instances are ready, but a deployment may be stuck, and tasks may have failed. */
-function explainReady(report: AppReport): WhyAnswer {
+function explainReady(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer {
   const { id, instances = [], problem, ready, rollout, wanted } = report;
   const name = nameOfApp(id);
   if (instances.some(isUnready)) return explainUnready(report);
+  const silent = instances.find(({ place }) => silentAgentIds.includes(place?.agentId ?? ''))?.place;
+  if (silent !== undefined)
+    return toAnswer(
+      `${name} was last reported with ${ready} of ${wanted} ready, but ${silent.host} does not answer this command, so the instances there may be down.`,
+      'Check that machine, unless a firewall separates you from the agents. The master replaces the instances once its pings time out.',
+      sh`mesoctl agent show ${silent.host}`,
+    );
   const launch = explainLaunch(report);
   const change = rollout === undefined ? '' : ` ${sentence(rolloutText(rollout))}`;
   const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;

@@ -8,7 +8,8 @@ import { explainState } from '../../../src/cli/app/why-app.js';
 import { instanceOf } from '../../harness/fake-services.js';
 import { reportOf } from './fixtures.js';
 
-async function explain(lastFailureCause: string, doesAgentAnswer: boolean) {
+/** Without `lastFailureCause`, the instance is ready and has no check. */
+async function explain(lastFailureCause: string | undefined, doesAgentAnswer: boolean) {
   const server = createServer((_, response) => doesAgentAnswer && response.end()).listen(0, '127.0.0.1');
   onTestFinished(() => {
     server.closeAllConnections();
@@ -20,7 +21,10 @@ async function explain(lastFailureCause: string, doesAgentAnswer: boolean) {
   const client = { accessToAgent: () => undefined, find: () => Promise.resolve({ matches: [{ agent }] }) };
   const health = [{ isAlive: false, consecutiveFailures: 4, lastFailureCause }];
   const instances = [instanceOf('/web', 0, { isReady: false, health })];
-  const report = reportOf({}, { ready: 0, instances, areHealthKillsHeld: true });
+  const report =
+    lastFailureCause === undefined
+      ? reportOf({}, { ready: 1, wanted: 1, instances: [instanceOf('/web', 0, { isReady: true, health: [] })] })
+      : reportOf({}, { ready: 0, instances, areHealthKillsHeld: true });
   return explainState(report, await findSilentAgents(client, report, new AbortController().signal));
 }
 
@@ -29,6 +33,14 @@ test('blames the agent, and suggests no logs, if the agent does not answer eithe
     summary: expect.stringMatching(/answers neither health checks nor this command.*holds back the kills/),
     commands: ['mesoctl agent show node-017.example.org'],
   });
+});
+
+test('contacts the agents of an app without checks before it reports that all is well', async () => {
+  expect(await explain(undefined, false)).toMatchObject({
+    summary: expect.stringContaining('node-017.example.org does not answer this command'),
+    commands: ['mesoctl agent show node-017.example.org'],
+  });
+  expect(await explain(undefined, true)).toMatchObject({ first_step: 'Nothing.' });
 });
 
 test.each([
