@@ -17,7 +17,9 @@ export function addTicketReviewRoute(router: Router, site: MasterSite): void {
 
 async function review(site: MasterSite, exchange: Exchange): Promise<void> {
   if (peerOf(exchange.request.socket) === undefined)
-    return exchange.reject(reject('forbidden', 'Cannot review tickets: the request needs the certificate of a node'));
+    return exchange.reject(
+      reject('unauthenticated', 'Cannot review tickets: the request needs the certificate of a node'),
+    );
   const body = await exchange.readBody(MAX_BODY_BYTES);
   if (isRejection(body)) return exchange.reject(body);
   const tickets = decodeTicketReview(body.toString('utf8'));
