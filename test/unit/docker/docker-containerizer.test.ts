@@ -1,5 +1,6 @@
 /** Containers of a Docker engine, from their launch to their end, whoever is restarted meanwhile. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -81,7 +82,8 @@ beforeEach(async () => {
 afterEach(async () => {
   await agent.containers.close();
   await engine.stop();
-  rmSync(dir, { recursive: true });
+  // A container that a test took away from the engine can still write its exit record.
+  await rm(dir, { recursive: true, maxRetries: 5 });
 });
 
 /** As the agent writes it down of programs that are in cgroups of their container. */
