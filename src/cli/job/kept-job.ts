@@ -12,7 +12,7 @@ export function keptJob(
   nowMs: number,
   { before, defaults }: { readonly before?: JobSpec | undefined; readonly defaults?: AccountDefaults | undefined } = {},
 ): JobSpec | SpecErrors {
-  const spec = readJob(json, defaults);
+  const spec = readJob(json, defaults, before?.run);
   if (isSpecErrors(spec)) return spec;
   const schedules = readSchedules(spec.schedules, nowMs);
   return isRejection(schedules)

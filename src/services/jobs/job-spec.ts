@@ -1,4 +1,5 @@
 /** A job as it is kept: what runs (named as in Metronome's JSON, defaults filled in), and when. Seconds are numbers, sizes are MB. */
+import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { AppContainer, AppNetwork, Constraint, FetchUri, SecretReference } from '../spec/app-spec.js';
 
 export interface JobSpec {
@@ -25,6 +26,8 @@ export interface RunSpec {
   readonly constraints: readonly Constraint[];
   readonly user?: string | undefined;
   readonly role: string;
+  /** The role and the user that came from the defaults of a bound account. They also apply to later definitions that name none. */
+  readonly accountDefaults?: AccountDefaults | undefined;
   /** After a failure; 0: a command never starts twice. */
   readonly retries: number;
   /** Of the whole run; undefined: none. */

@@ -3,3 +3,30 @@ export interface AccountDefaults {
   readonly role?: string | undefined;
   readonly user?: string | undefined;
 }
+
+interface Owned {
+  readonly role: string;
+  readonly user?: string | undefined;
+  readonly accountDefaults?: AccountDefaults | undefined;
+}
+
+/** A caller without defaults of its own uses those of the account that deployed the object. An administrator can therefore redeploy a team's file. */
+export function effectiveDefaults(ofCaller: AccountDefaults | undefined, existing: Owned | undefined): AccountDefaults {
+  const stored = existing?.accountDefaults;
+  return { role: ofCaller?.role ?? stored?.role, user: ofCaller?.user ?? stored?.user };
+}
+
+/** Returns the field that records which defaults an object uses. It changes only with the role or the user, so it never causes a restart by itself. */
+export function recordDefaults(
+  { role, user }: Owned,
+  defaults: AccountDefaults,
+  existing: Owned | undefined,
+): Pick<Owned, 'accountDefaults'> {
+  if (existing !== undefined && existing.role === role && existing.user === user)
+    return existing.accountDefaults === undefined ? {} : { accountDefaults: existing.accountDefaults };
+  const used = {
+    ...(role === defaults.role && { role }),
+    ...(user !== undefined && user === defaults.user && { user }),
+  };
+  return Object.keys(used).length === 0 ? {} : { accountDefaults: used };
+}

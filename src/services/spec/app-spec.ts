@@ -4,6 +4,7 @@
  *
  * Seconds are numbers, sizes are MB.
  */
+import type { AccountDefaults } from './account-defaults.js';
 import type { PodSpec } from './pod-spec.js';
 
 export interface AppSpec {
@@ -25,6 +26,8 @@ export interface AppSpec {
   readonly labels: Readonly<Record<string, string>>;
   readonly acceptedResourceRoles?: readonly string[] | undefined;
   readonly role: string;
+  /** The role and the user that came from the defaults of a bound account. They also apply to later definitions that name none. */
+  readonly accountDefaults?: AccountDefaults | undefined;
   readonly constraints: readonly Constraint[];
   readonly fetch: readonly FetchUri[];
   readonly networks: readonly AppNetwork[];

@@ -3,7 +3,7 @@
  * rules. Pure.
  */
 
-import type { AccountDefaults } from './account-defaults.js';
+import { type AccountDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
 import { faultsOfApp } from './app-rules.js';
@@ -34,7 +34,8 @@ export interface ReadAppOptions {
 const UNCHECKED_SECONDS = 10;
 
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
-  const { existing, isPartial, base = '/', enforceRole = false, defaults } = options;
+  const { existing, isPartial, base = '/', enforceRole = false } = options;
+  const defaults = effectiveDefaults(options.defaults, existing);
   const read = readShape<AppJson>(sent, json);
   if (isFaults(read)) return new SpecErrors('type', read);
   const id = options.id ?? read.id ?? existing?.id;
@@ -43,17 +44,18 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const whole =
     isPartial && existing !== undefined
       ? { ...keptFor(app, existing), ...app }
-      : { ...app, user: app.user ?? defaults?.user };
+      : { ...app, user: app.user ?? defaults.user };
   const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
   const { role, roles } = rolesFor(absoluteId(id, base), whole, {
     enforceRole,
     existing,
     isResident,
-    accountRole: defaults?.role,
+    accountRole: defaults.role,
   });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
   const spec: AppSpec = {
     ...complete,
+    ...recordDefaults(complete, defaults, existing),
     rollout: rolloutOf(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
   };
   const all = [...faults, ...faultsOfApp(spec, roles), ...(existing ? residentChangeFaults(spec, existing) : [])];

@@ -1,7 +1,7 @@
 /** A job as Metronome's clients and people write it, to the one form that everything else works with. Pure. */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { JobSpec, RunSpec, Schedule } from '../jobs/job-spec.js';
-import type { AccountDefaults } from './account-defaults.js';
+import { type AccountDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
@@ -12,9 +12,14 @@ import { type Fault, SpecErrors } from './spec-errors.js';
 /** As often as it takes: Metronome knows no number, only an end of the time. */
 const ALWAYS = 1_000_000;
 
-export function readJob(json: unknown, defaults?: AccountDefaults): JobSpec | SpecErrors {
+/** `existing` is the run of the job that this definition replaces. */
+export function readJob(json: unknown, ofCaller?: AccountDefaults, existing?: RunSpec): JobSpec | SpecErrors {
   const read = readShape<JobJson>(sentJob, json);
-  return Array.isArray(read) ? new SpecErrors('type', read) : completeJob(read as JobJson, defaults);
+  if (Array.isArray(read)) return new SpecErrors('type', read);
+  const defaults = effectiveDefaults(ofCaller, existing);
+  const spec = completeJob(read as JobJson, defaults);
+  if (spec instanceof SpecErrors) return spec;
+  return { ...spec, run: { ...spec.run, ...recordDefaults(spec.run, defaults, existing) } };
 }
 
 export function completeJob(job: JobJson, defaults: AccountDefaults = {}): JobSpec | SpecErrors {

@@ -1,4 +1,5 @@
 /** A pod as JSON to the one form that everything else works with: an app with `pod`. Pure. */
+import { effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
 import type { AppJson } from './app-shape.js';
@@ -20,16 +21,18 @@ const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
 
 export function readPod(
   json: unknown,
-  { defaults, existing, enforceRole = false }: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole'> = {},
+  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole'> = {},
 ): AppSpec | SpecErrors {
+  const { existing, enforceRole = false } = options;
+  const defaults = effectiveDefaults(options.defaults, existing);
   const read = readShape<PodJson>(sentPod, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
   const needsUser = pod.containers.some(({ user }) => user === undefined);
-  const keys = { ...appKeysOf(pod, existing), user: pod.user ?? (needsUser ? defaults?.user : undefined) };
+  const keys = { ...appKeysOf(pod, existing), user: pod.user ?? (needsUser ? defaults.user : undefined) };
   const isResident = keys.container !== undefined;
-  const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident, accountRole: defaults?.role });
+  const { role, roles } = rolesFor(id, keys, { enforceRole, existing, isResident, accountRole: defaults.role });
   const app = completeApp(keys, { id, base: '/', role, isPod: true });
   const { executorResources, legacySharedCgroups } = pod;
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>
@@ -37,7 +40,11 @@ export function readPod(
   );
   const containers = pod.containers.map((container) => withHostPorts(container, app.networks));
   const whole = podAsApp(app, { containers, volumes, executorResources, legacySharedCgroups });
-  const spec = { ...whole, rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }) };
+  const spec = {
+    ...whole,
+    ...recordDefaults(whole, defaults, existing),
+    rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
+  };
   const faults = [...faultsOfPod(pod, spec, roles), ...(existing ? podChangeFaults(spec, existing) : [])];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }

@@ -222,7 +222,7 @@ export function specOf(
   { before, id }: { readonly id?: string; readonly before?: JobSpec | undefined },
 ): JobSpec | Refusal {
   if (isRefusal(fields)) return fields;
-  const read = readJob(id === undefined ? fields : { ...fields, id }, rights.defaults);
+  const read = readJob(id === undefined ? fields : { ...fields, id }, rights.defaults, before?.run);
   if (isSpecErrors(read)) return new Refusal(422, read.message, { details: read.details });
   return before === undefined ? read : keptOfJob(read, before, fields);
 }

@@ -54,7 +54,7 @@ describe('the defaults of an account', () => {
   };
   const JOB = { id: 'report', run: { cmd: 'true' } };
 
-  it('are its only role and its only user, on every route', async () => {
+  it('are its only role and its only user, on every route, and outlast a deployment by an administrator', async () => {
     const { accounts, as, services } = await start();
     accounts.set('ann', { level: 'operate', roles: ['a'], runAs: ['team-a'] });
     const ann = as('ann');
@@ -77,6 +77,16 @@ describe('the defaults of an account', () => {
       await ann('PUT', '/v2/pods/pod', POD),
       await ann('PUT', '/v1/jobs/report', JOB),
     ]).toEqual([200, 200, 200]);
+    expect(specs()).toEqual(created);
+    accounts.set('boss', { level: 'admin' });
+    const boss = as('boss');
+    expect([
+      await boss('PATCH', '/v2/apps/web', { instances: 1 }),
+      await boss('PUT', '/v2/apps?partialUpdate=false', [APP, { id: '/db', cmd: 'true', container: VOLUME }]),
+      await boss('PUT', '/v2/pods/pod', POD),
+      await boss('PUT', '/v2/groups/team', { id: '/team', apps: [{ id: 'api', cmd: 'true' }] }),
+      await boss('PUT', '/v1/jobs/report', JOB),
+    ]).toEqual([200, 200, 200, 200, 200]);
     expect(specs()).toEqual(created);
     expect(await ann('POST', '/v2/apps', { ...APP, id: '/x', role: 'b' })).toBe(403);
   });
