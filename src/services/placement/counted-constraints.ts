@@ -45,6 +45,8 @@ export class CountedConstraints {
   }
 
   add(values: Values): void {
+    // An instance that breaks a constraint, such as a second value for CLUSTER, can make other agents allowed again.
+    if (this.#spread !== undefined && !this.allow(values)) this.#spread.invalidate();
     for (const counter of this.#counters) counter.add(values[counter.field]);
     this.#spread?.add(values);
   }

@@ -13,7 +13,7 @@ export interface SpreadInput {
   readonly placed: readonly { readonly values: Values }[];
   /** The values of the agents that may take an instance. */
   readonly candidates: readonly Values[];
-  /** Whether the app's other constraints allow an agent. Once it is false for an agent, it must stay false. */
+  /** Whether the app's other constraints allow an agent. Once it is false for an agent, it must stay false until `invalidate` is called. */
   isAllowed(values: Values): boolean;
 }
 
@@ -42,6 +42,10 @@ export class Spread {
       const value = values[field];
       if (value !== undefined) counts.set(value, (counts.get(value) ?? 0) + 1);
     }
+  }
+
+  invalidate(): void {
+    this.#lowest = undefined;
   }
 
   #loadOf(values: Values): Load {

@@ -134,6 +134,17 @@ describe('placement', () => {
               expect(counted.accept({ hostname, rack })).toBe(recounted.accept({ hostname, rack }));
         }
       }),
+      {
+        examples: [
+          [
+            [
+              ['rack', 'CLUSTER'],
+              ['rack', 'GROUP_BY'],
+            ],
+            ['r2', 'r2', 'r1'].map((rack) => ({ hostname: 'a', rack })),
+          ],
+        ],
+      },
     );
   });
 });
