@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { isKept } from '../../../src/services/core/reservation-book.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { type PlantedBug, plant } from './planted-bugs.js';
+import { bug, plant } from './planted-bugs.js';
 import { residentPodSpec, residentSpec } from './resident-world.js';
 import { VolumeChaos, VolumeRules } from './volume-chaos.js';
 
@@ -57,11 +57,6 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
   expect(world.cluster.reserved().isEmpty).toBe(true);
   return effects >= crashAt;
 }
-
-const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
-  name,
-  change: { file, from, to },
-});
 
 const BUGS = [
   bug(
