@@ -299,7 +299,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
         containerInfo: { type: 'MESOS', volumes },
       };
     };
-    const reader = await agent.shell('until [ -e ours/word ]; do sleep 0.01; done; cat ours/word', member(undefined));
+    const reader = await agent.shell('until [ -s ours/word ]; do sleep 0.01; done; cat ours/word', member(undefined));
     await run('echo said > /mnt/mesos/sandbox/ours/word', member(rootOf(dir, layers)));
     await agent.ended(reader.containerId);
     expect(agent.log(reader, 'stdout')).toBe('said\n');
