@@ -327,7 +327,10 @@ export class LiveCluster {
     if (wasHealthy === undefined && this.nowMs - runningSinceMs < CHECK_TIMING.gracePeriodSeconds * 1000) return;
     const failure = { healthy: false, reason: 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED' } as const;
     this.#update(task, 'TASK_RUNNING', failure);
-    if (++task.agentCheckFailures > CHECK_TIMING.maxConsecutiveFailures) this.#stop(task, { healthy: false });
+    if (++task.agentCheckFailures <= CHECK_TIMING.maxConsecutiveFailures) return;
+    // The flapping now lasts until the task has ended, because a task that is being stopped is not checked again.
+    if (task.flapsUntilMs !== undefined && task.flapsUntilMs > this.nowMs) task.flapsUntilMs = Number.POSITIVE_INFINITY;
+    this.#stop(task, { healthy: false });
   }
 }
 
