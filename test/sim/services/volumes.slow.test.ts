@@ -7,7 +7,7 @@ import { residentPodSpec, residentSpec } from './resident-world.js';
 import { VolumeChaos, VolumeRules } from './volume-chaos.js';
 
 const DEADLINE_MS = 300_000;
-const SEEDS = 40;
+const SEEDS = 150;
 const DB = '/db';
 
 /** The life of an app, with one crash before the effect of that number. Returns whether there was such an effect. */
