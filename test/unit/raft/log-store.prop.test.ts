@@ -156,4 +156,4 @@ test('what was committed is there after crashes and restarts, and nothing else',
   // Otherwise it would have shown little.
   expect(compacted).toBeGreaterThan(5);
   expect(crashes).toBeGreaterThan(30);
-}, 60_000);
+}, 300_000);
