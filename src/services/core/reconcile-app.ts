@@ -225,6 +225,9 @@ function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tal
     ...coming.values(),
     ...up.values(),
   ]);
+  // A canary that returns from an unreachable agent may have been replaced. Only one of the two may start again.
+  const extraCanaries = tally.youngLive - tally.young.unheard.size - countCanaries(spec);
+  if (from !== to) idle.push(...firstOf([tally.young.waiting], extraCanaries, byAge('OLDEST_FIRST')));
   if (idle.length > 0 && rollout.isPromoted === false) return idle.map((instance) => ({ instance, why: 'rollout' }));
   const canSpareAbandoned = count(abandoned, 'ready') > 0 && census.of(from).ready.size >= instancesBefore;
   const oldSurplus = tally.oldLive - count(tally.old, 'unheard') - instancesBefore;
@@ -236,6 +239,10 @@ function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tal
   ]
     .filter(({ isReady }) => !isReady || spare-- > 0)
     .map((instance) => ({ instance, why: 'surplus' }));
+}
+
+function countCanaries({ instances, rollout }: AppSpec): number {
+  return Math.min(rollout?.canary ?? 0, instances);
 }
 
 /** What was lost is replaced, each in its own configuration. */
@@ -250,6 +257,6 @@ function refill(spec: AppSpec, rollout: Rollout, tally: Tally): Decision['launch
     const allowed = from === to ? spec.instances : instancesBefore - tally.oldLive;
     return launches(from, Math.min(allowed, Math.max(spec.instances - live, restored?.count ?? 0)));
   }
-  const canaries = rollout.pausedFrom === 'rolling' ? 0 : Math.min(spec.rollout?.canary ?? 0, spec.instances);
+  const canaries = rollout.pausedFrom === 'rolling' ? 0 : countCanaries(spec);
   return [...launches(from, instancesBefore - tally.oldLive), ...launches(to, canaries - tally.youngLive)];
 }

@@ -37,6 +37,22 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'run-job', thenSeconds: 60 },
     ],
   },
+  'does not restart a replaced canary that returns from an unreachable agent': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0,
+      canary: 'manual',
+    },
+    instances: 2,
+    checks: 'command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'deploy', app: 'a', program: 'sick', force: true, thenSeconds: 60 },
+      { do: 'lose', agent: 'n1', thenSeconds: 60 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
