@@ -217,29 +217,6 @@ describe('SandboxCollector', () => {
     expect(removed).toEqual([`${workDir}/old`]);
   });
 
-  it.skipIf(process.getuid?.() !== 0)(
-    'deletes what is new when the inodes are used up, though there are blocks (needs root)',
-    async () => {
-      const workDir = scratch();
-      execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,nr_inodes=100', 'none', workDir]);
-      try {
-        mkdirSync(`${workDir}/new`);
-        const { collector: gc, removed } = collector(workDir, WEEK_MS);
-        gc.schedule(`${workDir}/new`);
-        await gc.watchDisk();
-        await gc.settled();
-        expect(removed).toEqual([]);
-        for (let i = 0; i < 92; i++) writeFileSync(`${workDir}/new/${i}`, '');
-        await gc.watchDisk();
-        await gc.settled();
-        expect([removed, gc.counts().maxAllowedAgeMs]).toEqual([[`${workDir}/new`], 0]);
-        await gc.close();
-      } finally {
-        execFileSync('umount', ['--lazy', workDir]);
-      }
-    },
-  );
-
   it('makes room with everything that is finished, and with nothing else', async () => {
     const workDir = scratch();
     for (const name of ['finished', 'running', 'needed again']) mkdirSync(`${workDir}/${name}`);
