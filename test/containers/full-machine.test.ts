@@ -15,11 +15,10 @@ import { type AgentOptions, type Cluster, startCluster } from '../harness/cluste
 import { until } from '../harness/process.mjs';
 
 const missing = RealDisks.missing();
-if (missing !== undefined) console.log(`full machines: skipped, ${missing}`);
 
 const DEADLINE = { deadlineMs: 120_000 };
 
-describe.skipIf(missing !== undefined)('an agent on a machine that is full', { timeout: 400_000 }, () => {
+describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop devices)', { timeout: 400_000 }, () => {
   let disks: RealDisks;
   let cluster: Cluster;
   let framework: Framework;
