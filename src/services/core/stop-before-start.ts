@@ -5,9 +5,10 @@
  * its previous task has ended, was given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
  */
 import { isSingleInstance } from '../spec/app-traits.js';
-import { type Census, countLive, type Standings } from './census.js';
+import { type Census, countLive, LIVE, type Standings } from './census.js';
 import type { App } from './model.js';
 import type { Decision } from './reconcile-app.js';
+import { byAge } from './victims.js';
 
 export function stopBeforeStart(app: App, census: Census, decision: Decision): Decision {
   if (isSingleInstance(app.spec)) return limitToOneTask(app, census, decision);
@@ -15,7 +16,28 @@ export function stopBeforeStart(app: App, census: Census, decision: Decision): D
     const restarting = countRestarting(census.of(version));
     return { version, count: count - restarting };
   });
-  return { ...decision, launch: launch.filter(({ count }) => count > 0) };
+  return {
+    launch: launch.filter(({ count }) => count > 0),
+    end: [...decision.end, ...withdrawEarlyLaunches(app, census, decision)],
+  };
+}
+
+/**
+ * A launch can already be waiting when its reason goes away, for example when maintenance is cancelled or the app is scaled down.
+ * It must not take the place of an instance that restarts.
+ */
+function withdrawEarlyLaunches({ spec, lastConfigChangeAt }: App, census: Census, { end }: Decision): Decision['end'] {
+  const current = census.of(lastConfigChangeAt);
+  const restarting = countRestarting(current);
+  if (current.waiting.size === 0 || restarting === 0 || countLive(current) + restarting <= spec.instances) return [];
+  const ended = new Set(end.map(({ instance }) => instance));
+  const staying = LIVE.flatMap((standing) => [...current[standing].values()]).filter((it) => !ended.has(it));
+  const excess = Math.min(restarting, staying.length + restarting - spec.instances);
+  return staying
+    .filter(({ phase }) => phase === 'waiting')
+    .sort(byAge('YOUNGEST_FIRST'))
+    .slice(0, Math.max(0, excess))
+    .map((instance) => ({ instance, why: 'surplus' }));
 }
 
 /** Counts the stopping instances that launch again when their task has ended. */

@@ -53,6 +53,24 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'lose', agent: 'n1', thenSeconds: 60 },
     ],
   },
+  'withdraws a waiting launch when maintenance is cancelled while a killed task stops': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'two-racks',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0.5,
+      stopSeconds: 70,
+      waitsForUnreachable: false,
+    },
+    instances: 6,
+    checks: 'command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'lose', agent: 'n3', thenSeconds: 8 },
+      { do: 'kill-task', app: 'a', thenSeconds: 8 },
+      { do: 'maintain', agent: 'n1', thenSeconds: 0 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
