@@ -42,7 +42,8 @@ export class Delays {
     return ms;
   }
 
-  killedAsUnhealthy(version: string): void {
+  /** Counts a task that was killed because it failed its health check or did not start in time. */
+  killedAsUnready(version: string): void {
     const attempts = this.attemptsOf(version);
     this.#attempts.set(version, { ...attempts, unhealthy: attempts.unhealthy + 1 });
   }

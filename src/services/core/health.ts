@@ -154,7 +154,7 @@ export function recordUnhealthyKill(context: Context, book: AppBook, instance: I
   const index = Math.max(0, failures.indexOf(Math.max(...failures)));
   const check = book.appOf(version)?.spec.healthChecks[index];
   const reason = health[index]?.lastFailureCause ?? 'health checks failed';
-  book.delays.killedAsUnhealthy(version);
+  book.delays.killedAsUnready(version);
   book.lastFailure = {
     appId,
     taskId,

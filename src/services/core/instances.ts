@@ -94,8 +94,7 @@ function abandonLaunch(context: Context, book: AppBook, instance: Instance): voi
   const { appId, place, task, version } = instance;
   const taskId = taskIdOf(instance);
   context.outbox.log('warn', 'a task did not start in time', { task_id: taskId });
-  // The rollout counts it like a task that never passes its health check.
-  book.delays.killedAsUnhealthy(version);
+  book.delays.killedAsUnready(version);
   book.lastFailure = {
     appId,
     taskId,

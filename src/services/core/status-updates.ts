@@ -93,11 +93,12 @@ function handleLife(
   else if (isDisplaced(book, before)) stop(context, book, { ...after, phase: 'running', isRetired: true }, 0);
   else if (meaning === 'coming') handleComing(context, book, after);
   else handleRunning(context, book, before, after, status);
+  if (meaning !== 'unreachable') book.storedAsUnreachable.delete(before.id);
 }
 
 /** True if the instance was unreachable, and others have taken what its constraints allow. It serves no requests yet, so it is the one to stop. */
 function isDisplaced(book: AppBook, instance: Instance): boolean {
-  const wasUnreachable = book.storedAsUnreachable.delete(instance.id) && instance.task === undefined;
+  const wasUnreachable = book.storedAsUnreachable.has(instance.id) && instance.task === undefined;
   if (!wasUnreachable && instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
   const spec = book.appOf(instance.version)?.spec;
   return spec !== undefined && breaksConstraintOnReturn(spec, book.census.of(instance.version), instance);
