@@ -10,16 +10,18 @@ export interface Diversion {
 
 export interface Sorting {
   readonly diversions: readonly Diversion[];
-  /** For the first line, ms. */
+  /** For the first byte, and then for the rest of the first line, ms. */
   readonly timeoutMs: number;
   readonly onTooSlow: (socket: Socket) => void;
+  /** Returns whether a connection that has sent nothing may stay open past the timeout. */
+  readonly tryExempt: (socket: Socket) => boolean;
 }
 
 const POST = 'POST /';
 const MAX_LINE_BYTES = 512;
 
 export function sortConnection(socket: Socket, serve: (socket: Socket) => void, sorting: Sorting): void {
-  const { diversions, timeoutMs, onTooSlow } = sorting;
+  const { diversions, timeoutMs, onTooSlow, tryExempt } = sorting;
   let seen: Buffer | undefined;
   const letGo = () => {
     clearTimeout(timer);
@@ -28,6 +30,7 @@ export function sortConnection(socket: Socket, serve: (socket: Socket) => void, 
   const look = () => {
     const bytes = socket.read() as Buffer | null;
     if (bytes === null) return;
+    if (seen === undefined) timer.refresh();
     seen = seen === undefined ? bytes : Buffer.concat([seen, bytes]);
     const start = seen.toString('latin1', 0, MAX_LINE_BYTES);
     const isPost = start.startsWith(POST) || POST.startsWith(start);
@@ -39,6 +42,7 @@ export function sortConnection(socket: Socket, serve: (socket: Socket) => void, 
     else diversion.take(socket);
   };
   const timer = setTimeout(() => {
+    if (seen === undefined && tryExempt(socket)) return;
     letGo();
     onTooSlow(socket);
   }, timeoutMs);

@@ -19,6 +19,7 @@ import { BodyPart, bytesOf, joinParts } from './body-parts.js';
 import type { AnswerHeaders, Carrier, RequestHead } from './carrier.js';
 import { refusalAtDoor } from './door.js';
 import type { HttpLimits } from './http-limits.js';
+import type { IdleConnections } from './idle-connections.js';
 import type { CallDecoder } from './large/call-decoder.js';
 import { NodeCarrier } from './node-carrier.js';
 import type { StreamLimits, StreamObserver, StreamWriter } from './stream-writer.js';
@@ -70,6 +71,7 @@ export interface Target {
 export interface ExchangeOptions {
   readonly limits: HttpLimits;
   readonly calls: CallDecoder;
+  readonly idle: Pick<IdleConnections, 'addSubscription'>;
   /** Says what the caller may do. */
   readonly approver: Approver;
   /** undefined: nobody keeps an audit log. */
@@ -254,13 +256,17 @@ export class Exchange {
     readonly headers?: Readonly<Record<string, string>> | undefined;
     readonly limits: StreamLimits;
     readonly observer: StreamObserver;
+    /** While the stream is open, other connections from the client's address are exempt from the idle timeouts (idle-connections.ts). */
+    readonly keepsIdleConnections?: boolean | undefined;
   }): StreamWriter | undefined {
     assert(!this.#answered, 'an exchange is answered once');
     this.#answered = true;
     this.#options.auditor?.note(this, 200, this.#auditLine);
     if (this.isClosed) return undefined;
     const headers = { 'Content-Type': options.contentType, ...this.#form.headers, ...options.headers };
-    return this.#streams.openStream(headers, options);
+    const writer = this.#streams.openStream(headers, options);
+    if (options.keepsIdleConnections === true) this.#options.idle.addSubscription(this.request.socket, writer);
+    return writer;
   }
 
   /** Calls back once when the client went away before the exchange was over. Not for streams: they have an observer. */

@@ -1,6 +1,6 @@
 /** Every bound and deadline of the HTTP server in one place. Each exists because its absence lets one client stop all. */
 export interface HttpLimits {
-  /** From the first byte of a connection or request to the end of its headers, ms. Slow-loris protection. */
+  /** Time for the first byte of a connection, and from the first byte of a request to the end of its headers, ms. Slow-loris protection. */
   readonly headersTimeoutMs: number;
   /** How often Node looks for connections past `headersTimeoutMs`, ms. */
   readonly connectionCheckIntervalMs: number;
@@ -8,6 +8,10 @@ export interface HttpLimits {
   readonly bodyTimeoutMs: number;
   /** Idle time of a kept connection, ms. Longer than what common clients keep theirs (Go: 90 s), or they race. */
   readonly keepAliveTimeoutMs: number;
+  /** How many idle connections an address may keep past the two timeouts above, for each subscription that it holds (idle-connections.ts). */
+  readonly idleConnectionsPerSubscription: number;
+  /** Open connections; further ones are closed at once. undefined: as many as the limit of open files allows. */
+  readonly maxConnections?: number | undefined;
   /** Largest request body that is read whole, bytes, also after decompression. Decoding it holds everything else up. */
   readonly maxBodyBytes: number;
   /** Sum over all requests being read, bytes; above it new bodies are answered 503. */
@@ -28,6 +32,9 @@ export interface HttpLimits {
 /** Connections that wait to be accepted; the most that Linux allows by default (`net.core.somaxconn`). */
 export const ACCEPT_QUEUE = 4_096;
 
+/** Silence after which the kernel probes a connection that has no idle timeout, ms. */
+export const TCP_KEEP_ALIVE_MS = 30_000;
+
 /**
  * What an operator's call may have: an entry of the masters' log takes 4 MiB as protobuf, which are about twice as many bytes
  * of JSON. More could never be carried out.
@@ -39,6 +46,7 @@ export const DEFAULT_HTTP_LIMITS: HttpLimits = {
   connectionCheckIntervalMs: 2_000,
   bodyTimeoutMs: 60_000,
   keepAliveTimeoutMs: 120_000,
+  idleConnectionsPerSubscription: 8,
   maxBodyBytes: 16 * 1024 * 1024,
   maxBodyBytesInFlight: 512 * 1024 * 1024,
   drainTimeoutMs: 10_000,

@@ -5,11 +5,9 @@ import type { Rejection } from '../base/rejection.js';
 import { type BodyBudget, readBody } from './body.js';
 import { type BodyPart, writeParts } from './body-parts.js';
 import type { AnswerHeaders, Carrier } from './carrier.js';
-import type { HttpLimits } from './http-limits.js';
+import { type HttpLimits, TCP_KEEP_ALIVE_MS } from './http-limits.js';
 import { type StreamLimits, type StreamObserver, StreamWriter } from './stream-writer.js';
 import { readStreamedBody } from './streamed-body.js';
-
-const KEEP_ALIVE_MS = 30_000;
 
 /** Connections on which an answer has said `Connection: close`. */
 const closing = new WeakSet<Socket>();
@@ -30,6 +28,8 @@ export class NodeCarrier implements Carrier {
   readonly request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #options: NodeCarrierOptions;
+  /** Whether a handler has begun to read the body. */
+  #isBodyRequested = false;
 
   constructor(request: IncomingMessage, response: ServerResponse, options: NodeCarrierOptions) {
     this.request = request;
@@ -53,7 +53,7 @@ export class NodeCarrier implements Carrier {
   streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<typeof readStreamedBody> {
     this.#askForBody();
     // Nobody else would notice that the client's machine is gone.
-    this.request.socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    this.request.socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
     return readStreamedBody(this.request, take, stop);
   }
 
@@ -112,6 +112,7 @@ export class NodeCarrier implements Carrier {
   }
 
   #askForBody(): void {
+    this.#isBodyRequested = true;
     if (this.#options.expectsContinue) this.#response.writeContinue();
   }
 
@@ -120,7 +121,7 @@ export class NodeCarrier implements Carrier {
     response.statusCode = status;
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
     response.setTimeout(this.#options.limits.responseStallMs, () => response.destroy());
-    if (this.#isRead) return;
+    if (this.#isRead || this.#canSkipBody) return;
     // Closing now would reset the connection and the client would never see the answer: send it, throw the rest of the
     // request away for a while, then close.
     response.setHeader('Connection', 'close');
@@ -130,6 +131,16 @@ export class NodeCarrier implements Carrier {
   /** Whether the body of the request was read to its end. */
   get #isRead(): boolean {
     return this.request.complete || isBodiless(this.request);
+  }
+
+  /**
+   * Whether the connection stays open after a response that came before the body, such as 307, 401 or 503. It does in Mesos, whose v1 libraries drop their
+   * subscription when a connection closes. It does not if the body is too large, was abandoned halfway, or may never be sent.
+   */
+  get #canSkipBody(): boolean {
+    const { expectsContinue, limits } = this.#options;
+    const announcedBytes = Number(this.request.headers['content-length'] ?? 0);
+    return !this.#isBodyRequested && !expectsContinue && announcedBytes <= limits.maxBodyBytes;
   }
 
   #end(): void {

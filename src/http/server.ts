@@ -24,16 +24,18 @@ import { type Auditor, lineOfRequest } from './audit/auditor.js';
 import { type Asking, type Authenticator, type Proven, Unproven } from './authenticator.js';
 import { BodyBudget } from './body.js';
 import type { Carrier } from './carrier.js';
-import { type Diversion, sortConnection } from './diversion.js';
+import { type Diversion, type Sorting, sortConnection } from './diversion.js';
 import { refusalAtDoor } from './door.js';
 import { type AnswerForm, Exchange, type ExchangeOptions, type Target, TEXT_PLAIN } from './exchange.js';
 import type { HostGuard } from './host-guard.js';
 import { ACCEPT_QUEUE, DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
+import { IdleConnections } from './idle-connections.js';
 import { Lanes } from './lanes/lanes.js';
 import type { LaneRule } from './lanes/plain-head.js';
 import { CallDecoder } from './large/call-decoder.js';
 import { describeListener } from './listener-owner.js';
 import { isBehindLastAnswer, NodeCarrier } from './node-carrier.js';
+import { NodeConnections } from './node-connections.js';
 import type { Route, Router } from './router.js';
 import { FOREIGN_PAGE, isForeignPage, type Wish } from './site-guard.js';
 
@@ -81,6 +83,9 @@ export interface HttpServerOptions {
   readonly form?: AnswerForm | undefined;
 }
 
+/** The realms of the calls that subscribed schedulers and executors make. */
+const CALL_REALMS: ReadonlySet<Realm> = new Set<Realm>(['scheduler', 'executor']);
+
 export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #limits: HttpLimits;
@@ -88,6 +93,9 @@ export class HttpServer {
   readonly #ofExchanges: ExchangeOptions;
   readonly #lanes: Lanes | undefined;
   readonly #server: Server;
+  readonly #sorting: Sorting;
+  readonly #idle: IdleConnections;
+  readonly #nodeConnections = new NodeConnections();
   readonly #sockets = new Set<Socket>();
   /** Of connections whose last request waits until it is known who sends it, or until those before it are. */
   readonly #identifying = new WeakMap<Socket, Promise<void>>();
@@ -99,7 +107,10 @@ export class HttpServer {
     this.#limits = { ...DEFAULT_HTTP_LIMITS, ...options.limits };
     this.#bodies = new BodyBudget(this.#limits.maxBodyBytesInFlight);
     const { approver = ALLOWS_EVERYTHING, auditor, diversion, form, lane, logger, secure } = options;
-    this.#ofExchanges = { limits: this.#limits, calls: new CallDecoder(logger), approver, auditor, form };
+    const idle = new IdleConnections(this.#limits);
+    const tryExempt = (socket: Socket) => idle.tryExempt(socket);
+    this.#idle = idle;
+    this.#ofExchanges = { limits: this.#limits, calls: new CallDecoder(logger), idle, approver, auditor, form };
     this.#lanes =
       lane &&
       new Lanes({
@@ -107,10 +118,11 @@ export class HttpServer {
         limits: this.#limits,
         onRequest: (carrier) => this.#onRequest(carrier),
         onTooSlow: endAsTooSlow,
-        serve: (socket) => this.serve(socket),
+        tryExempt,
+        serve: (socket) => serveSocket(this.#server, socket),
       });
     const diversions = [this.#lanes, diversion].filter((one) => one !== undefined);
-    const sorting = { diversions, timeoutMs: this.#limits.headersTimeoutMs, onTooSlow: endAsTooSlow };
+    this.#sorting = { diversions, timeoutMs: this.#limits.headersTimeoutMs, onTooSlow: endAsTooSlow, tryExempt };
     this.#server = createHttpServer(
       {
         connectionsCheckingInterval: this.#limits.connectionCheckIntervalMs,
@@ -121,12 +133,21 @@ export class HttpServer {
       },
       (request, response) => this.#onNodeRequest(request, response, false),
       secure,
-      diversions.length === 0 ? undefined : (socket, serve) => sortConnection(socket, serve, sorting),
+      (socket, serve) => {
+        // With TLS, this is another socket than that of the `connection` event.
+        idle.noteConnection(socket);
+        sortConnection(socket, serve, this.#sorting);
+      },
+      this.#sorting,
     );
+    // With this listener, Node no longer closes a connection on a timeout. Responses have timeout listeners of their own.
+    this.#server.on('timeout', (socket: Socket) => {
+      if (this.#nodeConnections.isIdle(socket) && !tryExempt(socket)) socket.destroy();
+    });
     this.#server.on('checkContinue', (request, response) => this.#onNodeRequest(request, response, true));
     this.#server.on('upgrade', (request, socket, head) => this.#onUpgrade(request, socket, head));
     this.#server.on('clientError', (error, socket) => this.#onClientError(error, socket));
-    const most = maxConnections();
+    const most = this.#limits.maxConnections ?? maxConnections();
     if (most !== undefined) this.#server.maxConnections = most;
     this.#server.on('drop', () => this.#onTooMany());
     const sockets = this.#sockets;
@@ -136,6 +157,7 @@ export class HttpServer {
     }
     this.#server.on('connection', (socket) => {
       this.#acceptedCount += 1;
+      idle.noteConnection(socket);
       sockets.add(socket.on('close', forget));
       options.authenticator?.onConnection?.(socket);
     });
@@ -172,13 +194,14 @@ export class HttpServer {
 
   /** Has requests of a connection answered that was an upgrade before. */
   serve(socket: Socket): void {
-    serveSocket(this.#server, socket);
+    sortConnection(socket, () => serveSocket(this.#server, socket), { ...this.#sorting, diversions: [] });
   }
 
   /** No new connections; idle ones close now, the others get `graceMs` to finish and are then cut. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    this.#closeIdle();
+    this.#closeIdle(() => false);
+    this.#idle.close();
     const timer = setTimeout(() => {
       for (const socket of this.#sockets) socket.destroy();
     }, graceMs);
@@ -191,14 +214,14 @@ export class HttpServer {
     this.#ofExchanges.calls.close();
   }
 
-  #closeIdle(): void {
-    this.#server.closeIdleConnections();
-    this.#lanes?.closeIdle();
+  #closeIdle(isExempt: (socket: Socket) => boolean): void {
+    for (const socket of this.#nodeConnections.idle()) if (!isExempt(socket)) socket.destroy();
+    this.#lanes?.closeIdle(isExempt);
   }
 
   /** The one that came is closed already; the next finds room if somebody only keeps a connection. */
   #onTooMany(): void {
-    this.#closeIdle();
+    this.#closeIdle(this.#sorting.tryExempt);
     if (this.#toldOfTooMany) return;
     this.#toldOfTooMany = true;
     this.#options.logger.warn(
@@ -212,6 +235,7 @@ export class HttpServer {
       request.resume();
       return;
     }
+    this.#nodeConnections.addRequest(request.socket, response);
     this.#onRequest(
       new NodeCarrier(request, response, { limits: this.#limits, bodies: this.#bodies, expectsContinue }),
     );
@@ -275,6 +299,7 @@ export class HttpServer {
 
   #handle(exchange: Exchange, route: Route, caller: Caller): void {
     exchange.caller = caller;
+    if (CALL_REALMS.has(route.access.realm)) this.#idle.noteCall(exchange.request.socket);
     const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
     if (route.methodCheck !== 'handler' && !(route.methods as readonly string[]).includes(method)) {
       exchange.refuseMethod(route.methods);
@@ -307,6 +332,7 @@ export class HttpServer {
     const socket = duplex as Socket;
     // No closure: it would keep the request as long as the connection, and there are thousands that stay.
     socket.on('error', cut);
+    this.#nodeConnections.remove(socket);
     const upgrade = this.#options.upgrades?.get((request.headers.upgrade ?? '').toLowerCase());
     if (!this.#options.hostGuard.allows(request.headers.host))
       endWith(socket, { status: 403, message: foreignHost(request.headers.host).message });

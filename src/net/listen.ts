@@ -10,7 +10,7 @@ import {
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { messageOf } from '../base/error.js';
 import type { Endpoint } from './address.js';
-import { SecureDoor, type SecurePort } from './secure-port.js';
+import { SecureDoor, type SecurePort, type SilencePolicy } from './secure-port.js';
 import { PLAIN_REFUSAL } from './trust.js';
 
 /** For answers that are written by hand. */
@@ -25,13 +25,14 @@ export function createSocketServer(onSocket: (socket: Socket) => void, secure?: 
 
 /**
  * `secure`: the server gets decrypted requests, and its `connection` event the sockets below them. `sort` sees each connection first, decrypted, and
- * hands those to `serve` that are the server's.
+ * hands those to `serve` that are the server's. `silence` applies to a TLS port before it knows whether a client speaks TLS.
  */
 export function createHttpServer(
   options: ServerOptions,
   onRequest: RequestListener,
   secure?: SecurePort,
   sort?: (socket: Socket, serve: (socket: Socket) => void) => void,
+  silence?: SilencePolicy,
 ): HttpServer {
   const server = createNodeHttpServer({ noDelay: true, ...options }, onRequest);
   const [readRequests] = server.listeners('connection') as ((socket: Socket) => void)[];
@@ -42,7 +43,7 @@ export function createHttpServer(
   server.removeAllListeners('connection');
   const onSocket = sort === undefined ? serve : (socket: Socket) => sort(socket, serve);
   if (secure === undefined) return server.on('connection', onSocket);
-  const door = new SecureDoor({ secure, onSocket, refusePlain });
+  const door = new SecureDoor({ secure, onSocket, refusePlain, silence });
   return server.on('connection', (socket) => door.receive(socket)).once('close', () => door.close());
 }
 

@@ -2,7 +2,7 @@
  * A port that speaks TLS. The first byte of a connection tells whether its client does: 22 begins a handshake, and nothing that a port takes
  * plainly begins with it. What comes out is an ordinary socket, so servers do not know the difference.
  *
- * Invariants: a client is served when its handshake is over, and not before; it has `HANDSHAKE_MS` to begin and as long to end it. Its
+ * Invariants: a client is served when its handshake is over, and not before; it has `HANDSHAKE_MS` to end it, and by default as long to begin. Its
  * certificate is asked for and not judged here (peer.ts).
  */
 import type { Socket } from 'node:net';
@@ -25,7 +25,16 @@ export interface SecurePort {
   readonly rules?: TlsRules | undefined;
 }
 
+/** What happens to a connection that has not sent its first byte. */
+export interface SilencePolicy {
+  readonly timeoutMs: number;
+  /** Returns whether the connection may stay open past the timeout. */
+  readonly tryExempt: (socket: Socket) => boolean;
+}
+
 export interface DoorOptions {
+  /** undefined: a silent connection is closed after `HANDSHAKE_MS`. */
+  readonly silence?: SilencePolicy | undefined;
   readonly secure: SecurePort;
   /** Decrypted, or plain where that is taken. */
   readonly onSocket: (socket: Socket) => void;
@@ -45,6 +54,7 @@ export class SecureDoor {
   /** Listeners for all sockets: closures for each would stay as long as the connection. */
   readonly #forget: (this: Socket) => void;
   readonly #look: (this: Socket) => void;
+  readonly #onSilence: (this: Socket) => void;
   readonly #stopRenewals: readonly ((() => void) | undefined)[];
   #shown: OwnCertificate | undefined;
 
@@ -60,6 +70,9 @@ export class SecureDoor {
     this.#look = function look(this: Socket) {
       door.#onFirstBytes(this);
     };
+    this.#onSilence = function onSilence(this: Socket) {
+      if (options.silence?.tryExempt(this) !== true) this.destroy();
+    };
     const renew = () => {
       this.#server = this.#prepare();
     };
@@ -74,7 +87,7 @@ export class SecureDoor {
 
   receive(socket: Socket): void {
     socket.on('error', ignore).on('close', this.#forget).once('readable', this.#look);
-    socket.setTimeout(HANDSHAKE_MS, cut);
+    socket.setTimeout(this.#options.silence?.timeoutMs ?? HANDSHAKE_MS, this.#onSilence);
   }
 
   /** Of the port: renewed keys do not concern it any more. */
@@ -88,15 +101,14 @@ export class SecureDoor {
       socket.destroy();
       return;
     }
-    socket.unshift(bytes);
+    socket.setTimeout(0, this.#onSilence).unshift(bytes);
     const { onSocket, refusePlain, secure } = this.#options;
     if (bytes[0] === FIRST_BYTE_OF_TLS) {
       // A client that ends while it still shakes hands would be waited for otherwise; HTTPS servers of Node have it so, too.
       socket.allowHalfOpen = false;
-      this.#handshakes.add(socket);
+      this.#handshakes.add(socket.setTimeout(HANDSHAKE_MS, cut));
       return;
     }
-    socket.setTimeout(0, cut);
     socket.off('error', ignore).off('close', this.#forget);
     if (secure.plain === 'taken') onSocket(socket);
     else refusePlain(socket);

@@ -21,6 +21,8 @@ export interface LaneOptions {
   readonly texts: AnswerTexts;
   onRequest(carrier: Carrier): void;
   onTooSlow(socket: Socket): void;
+  /** Returns whether an idle connection may stay open past its timeout. */
+  tryExempt(socket: Socket): boolean;
   /** Has `node:http` go on with it. */
   serve(socket: Socket): void;
   /** Closed, or given away. */
@@ -91,14 +93,15 @@ export class Lane {
     process.nextTick(() => this.#write());
   }
 
-  closeIfIdle(): void {
+  closeIfIdle(isExempt: (socket: Socket) => boolean): void {
+    if (this.#unanswered.length > 0 || this.#reader.held !== 'nothing' || isExempt(this.socket)) return;
     // Paused: the last answers may take long to leave, and what came meanwhile could not be answered.
-    if (this.#unanswered.length === 0 && this.#reader.held === 'nothing') this.socket.pause().destroySoon();
+    this.socket.pause().destroySoon();
   }
 
   /** The deadlines that `node:http` and body.ts have for other connections. */
   closeIfOverdue(nowMs: number): void {
-    const { limits, onTooSlow } = this.#options;
+    const { limits, onTooSlow, tryExempt } = this.#options;
     const { socket } = this;
     const { held } = this.#reader;
     const waitedMs = nowMs - this.#sinceMs;
@@ -106,7 +109,7 @@ export class Lane {
       if (waitedMs > limits.responseStallMs) socket.destroy();
     } else if (this.#unanswered.length > 0) this.#sinceMs = nowMs;
     else if (held === 'nothing') {
-      if (waitedMs > limits.keepAliveTimeoutMs) socket.destroy();
+      if (waitedMs > limits.keepAliveTimeoutMs && !tryExempt(socket)) socket.destroy();
     } else if (waitedMs > (held === 'part-of-body' ? limits.bodyTimeoutMs : limits.headersTimeoutMs)) {
       socket.off('data', this.#onData);
       onTooSlow(socket);

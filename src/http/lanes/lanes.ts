@@ -39,8 +39,8 @@ export class Lanes implements Diversion {
     this.#timer ??= setInterval(sweepSoon, this.#options.limits.connectionCheckIntervalMs);
   }
 
-  closeIdle(): void {
-    for (const lane of this.#open) lane.closeIfIdle();
+  closeIdle(isExempt: (socket: Socket) => boolean): void {
+    for (const lane of this.#open) lane.closeIfIdle(isExempt);
   }
 
   #sweep(): void {

@@ -214,6 +214,7 @@ describe('what lanes hold', () => {
       texts: new AnswerTexts(1000),
       onRequest: (request) => seen.requests.push(request),
       onTooSlow: () => undefined,
+      tryExempt: () => false,
       serve: () => Object.assign(seen, { isGivenAway: true }),
       onEnd: () => undefined,
     });
@@ -257,7 +258,7 @@ describe('what lanes hold', () => {
     const { answerAll, lane, seen, send } = laneOf(new BodyBudget(1_000_000), { isRead: false });
     await send(CALL);
     await answerAll();
-    lane.closeIfIdle();
+    lane.closeIfIdle(() => false);
     await send(CALL);
     expect(seen.requests).toHaveLength(0);
   });

@@ -146,8 +146,23 @@ test('a body that comes packed is not packed again', async () => {
 
 describe('request bodies', () => {
   test.each([
+    ['Content-Length: 3', 'one'],
+    ['Transfer-Encoding: chunked', '3\r\none\r\n0\r\n\r\n'],
+  ])('a response that comes before the body leaves the connection open (%s)', async (header, body) => {
+    const redirect: TestRoute = { methods: ['POST'], handle: (exchange) => exchange.redirect('//1.2.3.4:5050/') };
+    const { port } = await start({ '/echo': echo, '/redirect': redirect });
+    const head = (to: string) => `POST ${to} HTTP/1.1\r\nHost: 1.2.3.4\r\n${header}\r\n\r\n`;
+    const client = rawClient(port, head('/nothing'));
+    await until('the refusal', () => client.text().includes('\r\n\r\n'));
+    expect(client.text()).not.toContain('Connection: close');
+    client.socket.write(`${body}${head('/redirect')}${body}${head('/echo')}${body}`);
+    await until('the echo', () => client.text().endsWith('one'));
+    expect(client.text().match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['404', '307', '200']);
+  });
+
+  test.each([
     ['is too large', '/echo', 413],
-    ['is for nobody', '/nothing', 404],
+    ['is too large and has no route', '/nothing', 404],
   ])('after a body that %s the connection ends, and what was sent behind it is not done', async (_, path, status) => {
     let done = 0;
     const counted: TestRoute = {

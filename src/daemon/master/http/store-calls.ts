@@ -72,6 +72,11 @@ export function refusalByLease(
   return typeof isCurrent === 'boolean' ? judge(isCurrent) : isCurrent.then(judge, toRejection);
 }
 
+/** Returns whether the request comes from the master's own services process, by the lease that it names. */
+export function namesServicesLease(exchange: Exchange): boolean {
+  return parseLease(exchange.header(LEASE_HEADER) ?? '')?.namespace === SERVICES_NAMESPACE;
+}
+
 async function answerOf(
   site: MasterSite,
   call: StoreCall,
