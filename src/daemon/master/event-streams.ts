@@ -21,6 +21,7 @@ import { CONTENT_TYPE_OF } from '../../wire/media-type.js';
 import type { MessageType } from '../../wire/schema.js';
 import { encodeEvent } from '../http/send-message.js';
 import type { ConnectionId } from './core/protocol.js';
+import { namesServicesLease } from './http/store-calls.js';
 import type { PendingExchange } from './pending-exchanges.js';
 
 export interface StreamEvents {
@@ -107,6 +108,8 @@ export class EventStreams {
       headers: forScheduler ? { 'Mesos-Stream-Id': purpose.streamId } : {},
       limits: forScheduler ? this.#schedulerLimits : this.#operatorLimits,
       observer: stream,
+      // The services process needs no exemption, and would extend it to every client on the master's machine.
+      keepsIdleConnections: purpose.kind !== 'watch-stream' && !namesServicesLease(exchange),
     });
     if (stream.writer === undefined) stream.onClosed('client-closed');
   }

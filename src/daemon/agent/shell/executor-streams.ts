@@ -44,7 +44,12 @@ export class ExecutorStreams {
         if (this.#open.delete(id)) this.#post({ kind: 'executor-stream-closed', id });
       };
       const contentType = CONTENT_TYPE_OF[format];
-      const writer = exchange.openStream({ contentType, limits: SCHEDULER_STREAM_LIMITS, observer: { onClosed } });
+      const writer = exchange.openStream({
+        contentType,
+        limits: SCHEDULER_STREAM_LIMITS,
+        observer: { onClosed },
+        keepsIdleConnections: true,
+      });
       if (writer === undefined) this.#post({ kind: 'executor-stream-closed', id });
       else this.#open.set(id, { writer, format });
     }
