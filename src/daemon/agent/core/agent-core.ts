@@ -282,7 +282,9 @@ function createContext(options: AgentCoreOptions): Context {
       endedTasks: new Map(),
       launchErrors: 0,
       preemptions: 0,
+      endedExecutors: 0,
       reportedUpdates: 0,
+      droppedUpdates: 0,
       ignoredMessages: 0,
       passedMessages: 0,
     },
@@ -328,6 +330,13 @@ function createView({ state, streams }: TaskContext, registration: Registration)
     get launchErrors() {
       return state.launchErrors;
     },
+    get endedExecutors() {
+      return state.endedExecutors;
+    },
+    get droppedUpdates() {
+      return state.droppedUpdates;
+    },
+    findUnacknowledged: (frameworkId, taskId) => streams.findHead(frameworkId, taskId),
     get reportedUpdates() {
       return state.reportedUpdates;
     },

@@ -1,5 +1,6 @@
 /** What others may read of an agent core between two steps. Nothing here may be changed by a reader. */
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 
 import type { OperationView } from './operation.js';
@@ -38,13 +39,20 @@ export interface AgentView {
   readonly launchErrors: number;
   /** Executors that had to give back what they were lent, since the agent started. */
   readonly preemptions: number;
-  /** Status updates made since the agent started. */
+  /** Number of executors that have terminated since the agent started, including those of command tasks. */
+  readonly endedExecutors: number;
+  /** Number of status updates that were queued for a scheduler since the agent started. */
   readonly reportedUpdates: number;
-  /** Messages of schedulers that no executor heard, and those that one did. */
+  /** Number of status updates that were not sent because their framework is being shut down. */
+  readonly droppedUpdates: number;
+  /** Number of messages between schedulers and executors, in either direction, that were dropped. */
   readonly ignoredMessages: number;
+  /** Number of such messages that were forwarded. */
   readonly passedMessages: number;
   /** Updates that wait for an acknowledgement. */
   readonly pendingUpdates: number;
+  /** Returns the oldest update of the task that its scheduler has not acknowledged. */
+  findUnacknowledged(frameworkId: string, taskId: string): mesos.TaskStatus | undefined;
 }
 
 export interface FrameworkView {
@@ -103,4 +111,6 @@ export interface ContainerView {
   readonly pid: number | undefined;
   /** Of its own, with its addresses, once it has them; undefined: it has the network of the machine, or none yet. */
   readonly networks: readonly mesos.NetworkInfo[] | undefined;
+  /** Set once the container is being killed. */
+  readonly kill?: { readonly cause: checkpoint.KillIntent_Cause } | undefined;
 }

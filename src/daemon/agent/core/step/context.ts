@@ -74,9 +74,15 @@ export interface AgentState {
   launchErrors: number;
   /** Executors that had to give back what they were lent. */
   preemptions: number;
+  /** Number of executors that have terminated, including those of command tasks. */
+  endedExecutors: number;
+  /** Number of status updates that were queued for a scheduler. */
   reportedUpdates: number;
-  /** Of schedulers to executors: that no program heard, and that one did. */
+  /** Number of status updates that were not sent because their framework is being shut down. */
+  droppedUpdates: number;
+  /** Number of messages between schedulers and executors, in either direction, that were dropped. */
   ignoredMessages: number;
+  /** Number of such messages that were forwarded. */
   passedMessages: number;
 }
 

@@ -126,7 +126,6 @@ function leave(context: Context, agent: AgentRecord, cause: RemovalCause): void 
 /** The registry holds it as gone: whatever it still runs is to be killed, and it never comes back. */
 export function departGone(context: Context, agent: AgentRecord): void {
   shutDownAgent(context, agent, 'an operator marked this agent gone');
-  context.counters.add('slave_removals');
   depart(context, agent, { ...GONE, operations: 'OPERATION_GONE_BY_OPERATOR' });
   tell(context, { type: 'agent-removed', agentId: agent.id, reason: 'GONE', hostname: agent.info.hostname });
 }
