@@ -19,6 +19,7 @@ interface Entry {
   readonly key: string;
   readonly path: string;
   bytes: number;
+  mode?: number | undefined;
   users: number;
   state: 'filling' | 'filled' | 'dropped';
   /** When it is filled or dropped. */
@@ -30,10 +31,12 @@ export interface CacheLease {
   readonly path: string;
   /** False: the task that has it puts the file there. */
   readonly isFilled: boolean;
+  /** The value that was passed to `fill`. */
+  readonly mode: number | undefined;
   /** Whether there is room for so many bytes; they are counted from then on. */
   reserve(bytes: number): boolean;
-  /** The file is complete. */
-  fill(): void;
+  /** Marks the file as complete. `mode` holds the permission bits of its source, if that is a local file. */
+  fill(mode?: number): void;
   release(): void;
 }
 
@@ -107,9 +110,11 @@ export class FetchCache {
     return {
       path: entry.path,
       isFilled,
+      mode: entry.mode,
       reserve: (bytes) => isHeld && this.#reserve(entry, bytes),
-      fill: () => {
+      fill: (mode) => {
         if (!isHeld) return;
+        entry.mode = mode;
         entry.state = 'filled';
         entry.settled.resolve();
       },

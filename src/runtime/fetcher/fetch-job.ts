@@ -3,7 +3,8 @@
  * opened outside of the sandbox with the agent's rights, places of the cache, is opened at the beginning; then only the user's rights are left.
  */
 import { createHash } from 'node:crypto';
-import { closeSync, constants, fstatSync, openSync } from 'node:fs';
+import { closeSync, constants, fchmodSync, fstatSync, openSync } from 'node:fs';
+import { basename } from 'node:path';
 import { formatSpan } from '../../base/text/format.js';
 import type { Bytes } from '../archive/byte-reader.js';
 import { isForWantOfRoom } from '../archive/disk-reserve.js';
@@ -23,7 +24,7 @@ export interface FetchSurroundings {
   onProgress(progress: FetchProgress): void;
   /** Whether the cache has room for a file. */
   mayCache(path: string, bytes: number): Promise<boolean>;
-  onCached(path: string): void;
+  onCached(path: string, mode: number | undefined): void;
   /** Whether the disk, which is full, has more room now. */
   makeRoom(): Promise<boolean>;
   /** Something that the operator may want to know. */
@@ -34,12 +35,16 @@ export interface FetchSurroundings {
 interface Place {
   readonly descriptor: number;
   /** The same for all items that share the file. */
-  readonly entry: { isFilled: boolean };
+  readonly entry: { isFilled: boolean; mode: number | undefined };
   /** Whoever has it puts the file there. */
   readonly isOurs: boolean;
 }
 
 const GZIP_SUFFIX = /\.gz$/i;
+const DEFAULT_MODE = 0o644;
+const EXECUTABLE_MODE = 0o755;
+/** The bits that `cp` keeps under umask 022. Setuid, setgid and sticky are not among them. */
+const COPIED_MODE_BITS = 0o755;
 
 /** Throws a FetchFailure that names the URI, the reason and how long it took. */
 export async function runFetchJob(job: FetchJob, surroundings: FetchSurroundings): Promise<void> {
@@ -82,9 +87,9 @@ function openPlaces(items: readonly JobItem[]): ReadonlyMap<JobItem, Place> {
   const places = new Map<JobItem, Place>();
   for (const item of items) {
     if (item.cache === undefined) continue;
-    const { isFilled, path } = item.cache;
+    const { isFilled, mode, path } = item.cache;
     const known = entries.get(path);
-    const entry = known ?? { isFilled };
+    const entry = known ?? { isFilled, mode };
     const isOurs = !isFilled && known === undefined;
     entries.set(path, entry);
     const descriptor = openPlace(path, isOurs);
@@ -123,6 +128,8 @@ interface ItemContext {
 class ItemFetch {
   readonly #item: JobItem;
   readonly #context: ItemContext;
+  /** Permission bits of a local source, once it is open or found in the cache. Undefined for a download. */
+  #sourceMode: number | undefined;
 
   constructor(item: JobItem, context: ItemContext) {
     this.#item = item;
@@ -138,6 +145,7 @@ class ItemFetch {
       return this.#finish(file, place?.isOurs === true && (await this.#keep(file, place)));
     }
     const { descriptor } = place;
+    this.#sourceMode = place.entry.mode;
     const cached = { descriptor, size: fstatSync(descriptor).size };
     await this.#verify(cached);
     if (treatment === 'unpack' && isArchiveWanted !== true) await unpackArchive(cached, tree);
@@ -149,13 +157,32 @@ class ItemFetch {
     const { isArchiveWanted, path, treatment } = this.#item;
     const { tree } = this.#context;
     try {
+      fchmodSync(file.descriptor, treatment === 'executable' ? EXECUTABLE_MODE : (this.#sourceMode ?? DEFAULT_MODE));
       if (treatment === 'unpack') {
         if (isCached && isArchiveWanted !== true) tree.remove(path);
         await this.#unpack(file);
-      } else if (treatment === 'gunzip')
-        closeSync((await this.#save(gunzipped(file), path.replace(GZIP_SUFFIX, ''))).descriptor);
+      } else if (treatment === 'gunzip') await this.#gunzip(file);
     } finally {
       closeSync(file.descriptor);
+    }
+  }
+
+  /** Mesos puts the result at the top of the sandbox. Earlier releases put it beside the compressed file, so it gets both names. */
+  async #gunzip(file: OpenFile): Promise<void> {
+    const path = this.#item.path.replace(GZIP_SUFFIX, '');
+    const name = basename(path);
+    const { descriptor } = await this.#save(gunzipped(file), path);
+    try {
+      fchmodSync(descriptor, DEFAULT_MODE);
+    } finally {
+      closeSync(descriptor);
+    }
+    if (name === path) return;
+    try {
+      this.#context.tree.makeSecondName(name, path);
+    } catch (error) {
+      // A directory can have that name, as with `app/app.gz`.
+      this.#context.surroundings.onNote(`${path} is not linked into the top of the sandbox: ${reasonOf(error)}`);
     }
   }
 
@@ -181,6 +208,9 @@ class ItemFetch {
       onSize: (size) => {
         totalBytes = size;
       },
+      onMode: (mode) => {
+        this.#sourceMode = mode & COPIED_MODE_BITS;
+      },
     });
     try {
       return await this.#save(
@@ -197,10 +227,10 @@ class ItemFetch {
     }
   }
 
-  /** Returns it open. */
+  /** Returns the file open. It is private until the caller sets its mode, because its source may be private. */
   async #save(source: Bytes, path = this.#item.path): Promise<OpenFile> {
     const { tree } = this.#context;
-    const descriptor = tree.createFile(path, this.#item.treatment === 'executable' ? 0o755 : 0o644);
+    const descriptor = tree.createFile(path, 0o600);
     let size = 0;
     try {
       for await (const chunk of source) {
@@ -240,7 +270,8 @@ class ItemFetch {
       return false;
     }
     place.entry.isFilled = true;
-    surroundings.onCached(path);
+    place.entry.mode = this.#sourceMode;
+    surroundings.onCached(path, this.#sourceMode);
     return true;
   }
 }

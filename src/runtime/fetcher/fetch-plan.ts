@@ -2,6 +2,7 @@
  * What a task's URIs ask for: where each file comes from, what it is called in the sandbox and what is done with it there. The rules are
  * those of Mesos (docs/protocol.md#fetching-files); beyond them, `#sha256=...` at the end of a URI is the sum that the file must have. Pure.
  */
+import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
@@ -98,9 +99,9 @@ function fileOf(path: string, home: string | undefined): FetchSource | Rejection
 
 /** What follows the last slash, a query included. */
 function pathOf(uri: string, outputFile: string | undefined): string | Rejection {
-  const path = outputFile ?? uri.replace(SCHEME_AND_HOST, '').split('/').at(-1) ?? '';
+  const path = posix.normalize(outputFile ?? uri.replace(SCHEME_AND_HOST, '').split('/').at(-1) ?? '');
   const isPlain = !path.startsWith('/') && !path.includes('\0') && !path.split('/').includes('..');
-  if (path !== '' && !path.endsWith('/') && path !== '.' && isPlain) return path;
+  if (!path.endsWith('/') && path !== '.' && isPlain) return path;
   return reject(
     'invalid',
     outputFile === undefined

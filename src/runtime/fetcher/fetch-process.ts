@@ -25,7 +25,7 @@ export interface FetchListener {
   mayCache(path: string, bytes: number): boolean;
   /** Whether there is more room on the disk now. Never rejects. */
   makeRoom(): Promise<boolean>;
-  onCached(path: string): void;
+  onCached(path: string, mode: number | undefined): void;
   onNote(text: string): void;
 }
 
@@ -108,7 +108,7 @@ function converse(
       if (report.kind === 'done') end();
       else if (report.kind === 'failed') end(report.message);
       else if (report.kind === 'progress') listener.onProgress(report.progress);
-      else if (report.kind === 'cached') listener.onCached(report.path);
+      else if (report.kind === 'cached') listener.onCached(report.path, report.mode);
       else if (report.kind === 'note') listener.onNote(report.text);
       else if (report.kind === 'may-cache')
         tell(child, { kind: 'answer', isYes: listener.mayCache(report.path, report.bytes) });

@@ -13,7 +13,12 @@ const CHUNK_BYTES = 256 * 1024;
 const MAX_COMPLAINT_CHARS = 300;
 const readPart = promisify(read);
 
-export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, options: DownloadOptions): Bytes {
+export interface SourceOptions extends DownloadOptions {
+  /** Called with the mode of a local file before its first byte. */
+  onMode?(mode: number): void;
+}
+
+export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, options: SourceOptions): Bytes {
   switch (source.kind) {
     case 'http':
       return download(source.url, options);
@@ -39,12 +44,13 @@ export async function* bytesOf(descriptor: number, start = 0, end = Number.POSIT
   }
 }
 
-async function* readLocalFile(path: string, { onSize }: DownloadOptions): AsyncGenerator<Buffer> {
+async function* readLocalFile(path: string, { onMode, onSize }: SourceOptions): AsyncGenerator<Buffer> {
   const descriptor = openLocalFile(path);
   try {
     const stat = fstatSync(descriptor);
     if (!stat.isFile()) throw new FetchFailure('it is no regular file');
     onSize(stat.size);
+    onMode?.(stat.mode);
     yield* bytesOf(descriptor);
   } finally {
     closeSync(descriptor);

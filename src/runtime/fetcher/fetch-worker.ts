@@ -38,7 +38,7 @@ async function run(job: FetchJob): Promise<void> {
       },
       mayCache: (path, bytes) => ask({ kind: 'may-cache', path, bytes }),
       makeRoom: () => ask({ kind: 'no-room' }),
-      onCached: (path) => send({ kind: 'cached', path }),
+      onCached: (path, mode) => send({ kind: 'cached', path, mode }),
       onNote: (text) => send({ kind: 'note', text }),
     });
     send({ kind: 'done' });

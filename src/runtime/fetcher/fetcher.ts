@@ -118,7 +118,7 @@ export class Fetcher {
           confine: (pid) => request.confine(pid),
           onProgress: (progress) => this.#progress.set(containerId, progress),
           mayCache: (path, bytes) => byPath.get(path)?.reserve(bytes) === true,
-          onCached: (path) => byPath.get(path)?.fill(),
+          onCached: (path, mode) => byPath.get(path)?.fill(mode),
           makeRoom: () => this.#makeRoomFor(request),
           onNote: (note) =>
             this.#options.logger.warn({ containerId, note }, 'a file of a task is not as it was asked for'),
@@ -165,5 +165,5 @@ function keyOf({ sha256 = '', uri }: FetchItem, user: FetchJob['user']): string 
 }
 
 function placeOf(lease: CacheLease | undefined): CachePlace | undefined {
-  return lease === undefined ? undefined : { path: lease.path, isFilled: lease.isFilled };
+  return lease === undefined ? undefined : { path: lease.path, isFilled: lease.isFilled, mode: lease.mode };
 }

@@ -13,6 +13,8 @@ export interface FetchJob {
 export interface CachePlace {
   readonly path: string;
   readonly isFilled: boolean;
+  /** Permission bits of a cached local file. The file in the cache is always private to the agent. */
+  readonly mode?: number | undefined;
 }
 
 export type FetchOrder =
@@ -27,7 +29,7 @@ export type FetchReport =
   | { readonly kind: 'progress'; readonly progress: FetchProgress }
   /** The file is there; is there room for it in the cache? */
   | { readonly kind: 'may-cache'; readonly path: string; readonly bytes: number }
-  | { readonly kind: 'cached'; readonly path: string }
+  | { readonly kind: 'cached'; readonly path: string; readonly mode?: number | undefined }
   /** The disk is full; could room be made? */
   | { readonly kind: 'no-room' }
   /** For the log of the agent. */

@@ -39,6 +39,13 @@ test('goes on when a file cannot be removed', async () => {
   expect(cache.sizes.usedBytes).toBe(600);
 });
 
+test('passes the mode of a cached file to the next task', async () => {
+  const lease = await take('a');
+  writeFileSync(lease.path, '');
+  lease.fill(0o750);
+  expect(await take('a')).toMatchObject({ isFilled: true, mode: 0o750 });
+});
+
 test('counts nothing for a task that has let go', async () => {
   const lease = await take('a');
   lease.release();

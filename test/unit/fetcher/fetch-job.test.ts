@@ -1,10 +1,12 @@
-/** The files of one task when the cache is not as it was said to be. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** The files of one task: their modes and names, and what happens when the cache or the disk fails. */
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FetchFailure } from '../../../src/runtime/fetcher/fetch-failure.js';
 import { runFetchJob } from '../../../src/runtime/fetcher/fetch-job.js';
+import type { FetchJob } from '../../../src/runtime/fetcher/messages.js';
 import { SandboxTree } from '../../../src/runtime/fetcher/sandbox-tree.js';
 
 const SURROUNDINGS = {
@@ -80,4 +82,55 @@ test('a file for which there was no room is fetched again when there is some, on
   });
   await runFetchJob(job, { ...SURROUNDINGS, makeRoom });
   expect(readFileSync(join(sandboxDir, 'got'), 'utf8')).toBe('file');
+});
+
+/** Fetches the file `source` of the scratch directory into a new sandbox, and returns the sandbox. */
+async function fetchLocal(
+  overrides: Partial<FetchJob['items'][number]>,
+  onCached: (path: string, mode: number | undefined) => void = () => undefined,
+): Promise<string> {
+  const uri = join(scratch, 'source');
+  const sandboxDir = mkdtempSync(join(scratch, 'sandbox-'));
+  const item = { uri, source: { kind: 'file', path: uri }, path: 'got', treatment: 'keep', isCached: false } as const;
+  await runFetchJob(
+    { items: [{ ...item, ...overrides }], sandboxDir, user: undefined, stallTimeoutMs: 10_000 },
+    { ...SURROUNDINGS, mayCache: () => Promise.resolve(true), onCached },
+  );
+  return sandboxDir;
+}
+
+const modeOf = (path: string) => (statSync(path).mode & 0o7777).toString(8);
+
+test.each([
+  ['755', 'keep', '755'],
+  ['600', 'keep', '600'],
+  ['444', 'keep', '444'],
+  ['7777', 'keep', '755'],
+  ['600', 'executable', '755'],
+] as const)(
+  'a local file of mode %s with treatment %s gets mode %s, also from the cache',
+  async (mode, treatment, expected) => {
+    writeFileSync(join(scratch, 'source'), 'file');
+    chmodSync(join(scratch, 'source'), mode);
+    const path = join(scratch, 'cached');
+    const onCached = vi.fn<(path: string, mode: number | undefined) => void>();
+    expect(modeOf(`${await fetchLocal({ treatment, cache: { path, isFilled: false } }, onCached)}/got`)).toBe(expected);
+    rmSync(join(scratch, 'source'));
+    const cache = { path, isFilled: true, mode: onCached.mock.calls[0]?.[1] };
+    expect(modeOf(`${await fetchLocal({ treatment, cache })}/got`)).toBe(expected);
+    expect(modeOf(path)).toBe('600');
+  },
+);
+
+test('a file that is not local gets mode 644', async () => {
+  expect(modeOf(`${await fetchLocal({ source: { kind: 'command', command: 'echo file' } })}/got`)).toBe('644');
+});
+
+test('a gzip file in a subdirectory is decompressed into the top of the sandbox and beside itself', async () => {
+  writeFileSync(join(scratch, 'source'), gzipSync('text'));
+  const sandbox = await fetchLocal({ treatment: 'gunzip', path: 'sub/data.gz' });
+  for (const name of ['data', 'sub/data'])
+    expect([readFileSync(join(sandbox, name), 'utf8'), modeOf(join(sandbox, name))]).toEqual(['text', '644']);
+  const clashing = await fetchLocal({ treatment: 'gunzip', path: 'app/app.gz' });
+  expect(readFileSync(join(clashing, 'app/app'), 'utf8')).toBe('text');
 });

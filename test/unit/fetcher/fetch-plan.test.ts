@@ -19,6 +19,7 @@ describe('a URI', () => {
     ['http://h/a.tgz', { extract: false }, 'a.tgz', 'keep'],
     ['http://h/a.tgz', { executable: true }, 'a.tgz', 'executable'],
     [' /data/log.gz', {}, 'log.gz', 'gunzip'],
+    ['/data/log.gz', { output_file: './a/../b/log.gz' }, 'b/log.gz', 'gunzip'],
     ['file://localhost/data/A.ZIP', {}, 'A.ZIP', 'unpack'],
   ])('%s with %j becomes %s: %s', (value, more, path, treatment) => {
     expect(plan({ value, ...more })).toMatchObject({ path, treatment });
