@@ -13,6 +13,7 @@ import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
+import { frameworksDir } from '../harness/work-dir.js';
 
 const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
 const OWN = { cpus: 0.1, mem: 64 };
@@ -148,8 +149,8 @@ describe.each([
     const { container_status } = await scheduler.reaches('ending', 'TASK_RUNNING');
     const containerId = present(container_status?.container_id?.value);
     await agent.kill();
-    const framework = `slaves/latest/frameworks/${scheduler.client.frameworkId?.value}`;
-    writeFileSync(join(agent.workDir, framework, `executors/many/runs/${containerId}/stop`), '');
+    const framework = `${frameworksDir(agent.workDir)}/${scheduler.client.frameworkId?.value}`;
+    writeFileSync(join(framework, `executors/many/runs/${containerId}/stop`), '');
     await agent.restart();
     await scheduler.reaches('ending', 'TASK_FINISHED');
     await scheduler.launch('many', { later: 'exit 0' });

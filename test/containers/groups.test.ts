@@ -13,6 +13,7 @@ import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fi
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
+import { frameworksDir } from '../harness/work-dir.js';
 
 class Scheduler extends SdkScheduler {
   /** Commands by the ids of their tasks. */
@@ -55,8 +56,8 @@ describe('a task group', () => {
 
   /** In the sandbox of a task, found by the link with its name. */
   function fileOf(executor: string, task: string, name: string): string {
-    const framework = `slaves/latest/frameworks/${scheduler.client.frameworkId?.value}`;
-    return join(agentOf(cluster).workDir, framework, `executors/${executor}/runs/latest/tasks/${task}`, name);
+    const framework = `${frameworksDir(agentOf(cluster).workDir)}/${scheduler.client.frameworkId?.value}`;
+    return join(framework, `executors/${executor}/runs/latest/tasks/${task}`, name);
   }
 
   /** What the master counts as used on its one agent. */

@@ -14,6 +14,7 @@ import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs'
 import { FakeDriver } from '../harness/fake-driver.js';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
+import { frameworksDir } from '../harness/work-dir.js';
 
 const PROGRAM = join(import.meta.dirname, '../e2e/old-executor.mjs');
 const COMMAND = { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] };
@@ -49,8 +50,8 @@ describe('an executor on the old driver', () => {
   }
 
   function inSandbox(executorId: string, file: string): string {
-    const framework = `slaves/latest/frameworks/${scheduler.client.frameworkId?.value}`;
-    return join(agent.workDir, framework, 'executors', executorId, 'runs/latest', file);
+    const framework = `${frameworksDir(agent.workDir)}/${scheduler.client.frameworkId?.value}`;
+    return join(framework, 'executors', executorId, 'runs/latest', file);
   }
 
   const hasPrinted = (executorId: string, text: string) =>

@@ -6,6 +6,7 @@ import type { AgentHandle } from '../../src/daemon/agent/agent-handle.js';
 import type * as agent from '../../src/wire/gen/agent.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { postAhead } from '../harness/post-ahead.js';
+import { frameworksDir } from '../harness/work-dir.js';
 import { AgentFixture } from '../unit/agent/agent-fixture.js';
 import { FRAMEWORK_ID } from '../unit/agent/core-harness.js';
 import { until } from '../unit/http/fixture.js';
@@ -101,8 +102,7 @@ describe('containers of clients on this machine', () => {
       const status = fixture.master.findStatus('t1', 'TASK_RUNNING')?.container_status;
       return { value: status?.container_id?.value ?? '' };
     };
-    const sandboxOf = () =>
-      join(fixture.workDir, `slaves/latest/frameworks/${FRAMEWORK_ID}/executors/t1/runs/latest/containers`);
+    const sandboxOf = () => join(frameworksDir(fixture.workDir), `${FRAMEWORK_ID}/executors/t1/runs/latest/containers`);
 
     test('they have its user, a sandbox of their own and others in them', async () => {
       const task = await beginTask('sleep 1000');

@@ -99,7 +99,7 @@ describe('an agent on this machine', () => {
     expect(fixture.master.findStatus('short', 'TASK_FAILED')?.message).toBe('Command exited with status 9');
     fixture.master.run(
       'helper',
-      `touch ${fixture.workDir}/slaves/latest/frameworks/${FRAMEWORK_ID}/executors/long/runs/latest/go`,
+      `cd ${fixture.workDir}/slaves/*/frameworks/${FRAMEWORK_ID}/executors/long/runs/latest && touch go`,
     );
     await fixture.master.waitFor('long', 'TASK_FINISHED');
     expect(fixture.master.states('long')).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FINISHED']);

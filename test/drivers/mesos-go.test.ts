@@ -8,6 +8,7 @@ import { findLeader } from '../failover/api.js';
 import { get, type Json, TERMINAL_STATES } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { findProcesses, until } from '../harness/process.mjs';
+import { frameworksDir } from '../harness/work-dir.js';
 import { BUILD_DEADLINE_MS } from '../interop/go-programs.mjs';
 import { Framework, goScheduler, PATIENT_AGENT } from './framework.js';
 import { shareZooKeeper } from './shared-zookeeper.js';
@@ -125,7 +126,7 @@ function leaderOf(cluster: Cluster): Promise<Daemon> {
 /** What the one executor of the one framework has printed. */
 function executorSays(cluster: Cluster, framework: Framework, word: string): Promise<boolean> {
   const [{ id = '' } = {}] = framework.entries({ kind: 'registered' });
-  const sandbox = join(agentOf(cluster).workDir, 'slaves/latest/frameworks', id, 'executors/own/runs/latest');
+  const sandbox = join(frameworksDir(agentOf(cluster).workDir), id, 'executors/own/runs/latest');
   return framework.until(`has an executor that says "${word}"`, () =>
     readFileSync(join(sandbox, 'stdout'), 'utf8').includes(word),
   );

@@ -5,6 +5,7 @@ import { get, type Json } from '../harness/api.mjs';
 import type { Cluster, Daemon } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { findProcesses, isAlive } from '../harness/process.mjs';
+import { frameworksDir } from '../harness/work-dir.js';
 import { childrenOf } from './containers.js';
 import type { Engine } from './engine.js';
 
@@ -88,7 +89,7 @@ function directoriesOf({ agent, cluster }: Place): readonly string[] {
 }
 
 function findSandboxes({ agent }: Place): readonly string[] {
-  const frameworks = join(agent.workDir, 'slaves/latest/frameworks');
+  const frameworks = frameworksDir(agent.workDir);
   return namesIn(frameworks).flatMap((framework) =>
     namesIn(join(frameworks, framework, 'executors')).map((executor) => join(framework, executor)),
   );

@@ -7,7 +7,19 @@
  * Synchronous on purpose: a handful of calls that only touch the kernel's cache cost some 10 us each, and several times
  * that when each goes to a thread of the pool and back.
  */
-import { chmodSync, chownSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+} from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import {
@@ -81,16 +93,32 @@ function sandboxError(sandbox: string, error: unknown): MesoError {
   return new MesoError('DISK', `cannot make the sandbox ${sandbox}: ${messageOf(error)}`, { cause: error });
 }
 
-/** Makes the directory of an agent id and lets `slaves/latest` point to it. Throws MesoError DISK. */
+/** Makes the directory of an agent id and records the id in `meta/slaves/latest`. Throws MesoError DISK. */
 export function createAgentDir(workDir: string, agentId: string): string {
   const path = agentDir(workDir, agentId);
   try {
     mkdirSync(path, { recursive: true, mode: PARENT_MODE });
     chmodSync(agentsDir(workDir), PARENT_MODE);
-    replaceLink(latestAgentLink(workDir), agentId);
+    // Earlier releases made this link, which makes a pattern such as `slaves/*/frameworks` match every sandbox twice.
+    const oldLink = `${agentsDir(workDir)}/latest`;
+    if (lstatSync(oldLink, { throwIfNoEntry: false })?.isSymbolicLink() === true) unlinkSync(oldLink);
+    linkLatestAgent(workDir, agentId);
     return path;
   } catch (error) {
     throw new MesoError('DISK', `cannot make the directory ${path}: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** The target is an empty directory, as scripts read only its name. It must not lead to the sandboxes a second time. */
+function linkLatestAgent(workDir: string, agentId: string): void {
+  const link = latestAgentLink(workDir);
+  try {
+    mkdirSync(`${dirname(link)}/${agentId}`, { recursive: true, mode: PARENT_MODE });
+    replaceLink(link, agentId);
+    for (const name of readdirSync(dirname(link)))
+      if (name !== agentId && name !== basename(link)) rmdirSync(`${dirname(link)}/${name}`);
+  } catch {
+    // The agent never reads the link, so a full disk must not keep it from serving its existing sandboxes.
   }
 }
 

@@ -32,7 +32,7 @@ export function isPathComponent(id: string): boolean {
   );
 }
 
-/** `<workDir>/slaves`: one directory per agent id and the link `latest`. */
+/** `<workDir>/slaves`: one directory per agent id and nothing else, because tools expand a wildcard at this level. */
 export function agentsDir(workDir: string): string {
   return `${workDir}/slaves`;
 }
@@ -82,9 +82,9 @@ export function latestRunLink(workDir: string, ids: Omit<RunIds, 'containerId'>)
   return `${executorDir(workDir, ids)}/runs/latest`;
 }
 
-/** The link `latest` beside the agent directories. */
+/** The link that names the current agent id. It is the only part of Mesos' `meta` directory that exists here. */
 export function latestAgentLink(workDir: string): string {
-  return `${agentsDir(workDir)}/latest`;
+  return `${workDir}/meta/slaves/latest`;
 }
 
 function component(id: string): string {

@@ -1,4 +1,13 @@
-import { existsSync, lstatSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { AccountNames } from '../../../src/runtime/sandbox/account-names.js';
@@ -14,7 +23,7 @@ describe('sandbox layout', () => {
   it('has the paths of the Mesos work directory', () => {
     expect(paths.runDir('/w', IDS)).toBe('/w/slaves/A/frameworks/F/executors/task.1/runs/c1');
     expect(paths.latestRunLink('/w', IDS)).toBe('/w/slaves/A/frameworks/F/executors/task.1/runs/latest');
-    expect(paths.latestAgentLink('/w')).toBe('/w/slaves/latest');
+    expect(paths.latestAgentLink('/w')).toBe('/w/meta/slaves/latest');
   });
 
   it.each(['', '.', '..', 'a/b', 'a\0b', 'x'.repeat(256), 'é'.repeat(128)])('builds no path from the id %j', (id) => {
@@ -35,6 +44,18 @@ describe('sandbox layout', () => {
     expect(readlinkSync(paths.latestRunLink(workDir, IDS))).toBe('c2');
     expect(readlinkSync(paths.latestAgentLink(workDir))).toBe('A');
     expect(lstatSync(paths.latestAgentLink(workDir)).isSymbolicLink()).toBe(true);
+  });
+
+  it('keeps only agent ids in slaves, and removes the link that an earlier release made there', () => {
+    const workDir = scratch();
+    mkdirSync(`${workDir}/slaves/A`, { recursive: true });
+    symlinkSync('A', `${workDir}/slaves/latest`);
+    createAgentDir(workDir, 'A');
+    expect(readdirSync(`${workDir}/slaves`)).toEqual(['A']);
+    createAgentDir(workDir, 'B');
+    expect(readdirSync(`${workDir}/slaves`).sort()).toEqual(['A', 'B']);
+    expect(readdirSync(`${workDir}/meta/slaves`).sort()).toEqual(['B', 'latest']);
+    expect(readlinkSync(`${workDir}/meta/slaves/latest`)).toBe('B');
   });
 
   it.skipIf(process.getuid?.() !== 0)('gives the sandbox alone to its owner (needs root)', async () => {
