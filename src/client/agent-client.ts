@@ -34,6 +34,8 @@ export interface FilePart {
 const PATH = '/api/v1';
 const EXTENSION_PATH = '/api/mesoctl/v1';
 const DEFAULT_TIMEOUT_MS = 10_000;
+/** Asks for links as links and for each file of a rotated log, as agents of every release can show them. */
+const PHYSICAL_FILES = { 'Mesoctl-File-View': 'physical' } as const;
 const CONNECT_TIMEOUT_MS = 3_000;
 const MAX_RESPONSE_BYTES = 512 * 1024 ** 2;
 
@@ -95,7 +97,7 @@ export class AgentClient {
         access: this.#access,
         address: this.#address,
         path,
-        headers: mediaHeaders(this.#format),
+        headers: { ...mediaHeaders(this.#format), ...PHYSICAL_FILES },
         body: encodeMessage(api.call, call, this.#format),
         connectTimeoutMs: CONNECT_TIMEOUT_MS,
         responseTimeoutMs,

@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { AgentClient } from '../../src/client/agent-client.js';
 import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
@@ -180,7 +181,7 @@ describe('command tasks', () => {
     const lines = 'i=1000; while [ $i -lt 2900 ]; do echo "out $i"; echo "err $i" >&2; i=$((i+1)); done';
     const { task } = await framework.run(lines);
     const files = ['stderr', 'stderr.1', 'stderr.2', 'stdout', 'stdout.1', 'stdout.2'];
-    const marks = ['stderr.truncated', 'stdout.truncated'];
+    const marks = ['.stderr.offset', '.stdout.offset', 'stderr.truncated', 'stdout.truncated'];
     expect(readdirSync(task.sandbox).sort()).toEqual([...files, ...marks].sort());
     for (const name of files) expect(statSync(join(task.sandbox, name)).size).toBeLessThanOrEqual(4096);
     for (const [name, word] of [
@@ -191,6 +192,25 @@ describe('command tasks', () => {
       expect(text.endsWith(`${word} 2899\n`)).toBe(true);
       expect(text).toMatch(new RegExp(`^(${word} \\d+\\n)+$`));
     }
+  });
+
+  it('serves a rotated log to clients of Mesos as one file, and to mesoctl file by file', async () => {
+    const { task } = await framework.run('seq 10000 11499');
+    const whole = Array.from({ length: 1500 }, (_, i) => `${10_000 + i}\n`).join('');
+    const path = `${task.sandbox}/stdout`;
+    const { address, url } = agentOf(cluster);
+    const read = async (offset: number) => (await fetch(`${url}/files/read?path=${path}&offset=${offset}`)).json();
+    expect(await read(-1)).toEqual({ offset: whole.length, data: '' });
+    expect(await read(4000)).toEqual({ offset: 4000, data: whole.slice(4000) });
+    const response = await fetch(`${url}/api/v1`, {
+      method: 'POST',
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify({ type: 'READ_FILE', read_file: { path, offset: 8994 } }),
+    });
+    expect(await response.json()).toMatchObject({ read_file: { size: whole.length, data: btoa('11499\n') } });
+    const client = new AgentClient({ agent: address, format: 'json' });
+    onTestFinished(() => client.close());
+    expect(Buffer.from((await client.readFile(path, 0)).data).toString()).toBe(task.file('stdout'));
   });
 
   it('does not hold up a task that closes its output, or another one beside a flood', async () => {

@@ -8,8 +8,14 @@ import { type Access, endpoint } from '../../http/access.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
 import { SCHEDULER_STREAM_LIMITS, type StreamWriter } from '../../http/stream-writer.js';
-import type { FileJudge, SandboxFiles } from '../../runtime/sandbox/files.js';
-import { parseFilePosition, toLegacyFile, toLegacyRead } from '../../runtime/sandbox/legacy-files.js';
+import type { FileAccess, FileJudge, SandboxFiles } from '../../runtime/sandbox/files.js';
+import {
+  downloadDisposition,
+  downloadMediaType,
+  legacyFileJson,
+  legacyReadJson,
+  parseFilePosition,
+} from '../../runtime/sandbox/legacy-files.js';
 import type * as agent from '../../wire/gen/agent.js';
 import type * as master from '../../wire/gen/master.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
@@ -37,24 +43,34 @@ export async function showLog(
   if (rejection !== undefined) logger.warn({ path, reason: rejection.message }, 'the log file cannot be shown');
 }
 
+/**
+ * Whether a v1 call asks for the physical view of files. mesoctl's clients say so with a header. Those of earlier releases need
+ * the same view and send no such header; they are recognized as protobuf requests without a User-Agent.
+ */
+export function wantsPhysicalFiles(exchange: Pick<Exchange, 'header'>): boolean {
+  const view = exchange.header('mesoctl-file-view');
+  if (view !== undefined) return view === 'physical';
+  return exchange.header('user-agent') === undefined && exchange.header('content-type') === 'application/x-protobuf';
+}
+
 /** undefined: the call is about something else. */
 export function answerAboutFiles(
   files: SandboxFiles,
   { type, list_files, read_file }: master.Call | agent.Call,
-  allows?: FileJudge,
+  access?: FileAccess,
 ): Promise<(master.Response & agent.Response) | Rejection> | undefined {
-  if (type === 'LIST_FILES' && list_files !== undefined) return listFiles(files, list_files, allows);
-  if (type === 'READ_FILE' && read_file !== undefined) return readFile(files, read_file, allows);
+  if (type === 'LIST_FILES' && list_files !== undefined) return listFiles(files, list_files, access);
+  if (type === 'READ_FILE' && read_file !== undefined) return readFile(files, read_file, access);
   return undefined;
 }
 
-async function listFiles(files: SandboxFiles, { path }: master.Call_ListFiles, allows?: FileJudge) {
-  const infos = await files.list(path, allows);
+async function listFiles(files: SandboxFiles, { path }: master.Call_ListFiles, access?: FileAccess) {
+  const infos = await files.list(path, access);
   return isRejection(infos) ? infos : { type: 'LIST_FILES' as const, list_files: { file_infos: [...infos] } };
 }
 
-async function readFile(files: SandboxFiles, { path, offset, length }: master.Call_ReadFile, allows?: FileJudge) {
-  const part = await files.read(path, offset, length, allows);
+async function readFile(files: SandboxFiles, { path, offset, length }: master.Call_ReadFile, access?: FileAccess) {
+  const part = await files.read(path, offset, length, access);
   if (isRejection(part)) return part;
   return { type: 'READ_FILE' as const, read_file: { size: part.sizeBytes, data: part.data } };
 }
@@ -77,12 +93,12 @@ export function addFileRoutes(router: Router, shown: ShownFiles, access: Access)
   });
 }
 
-const NO_PATH = reject('invalid', 'Expecting "path=value" in query');
+const NO_PATH = reject('invalid', "Expecting 'path=value' in query.\n");
 
 async function browse({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
-  const infos = await files.list(path, judge?.(exchange));
+  const infos = await files.list(path, { allows: judge?.(exchange) });
   if (isRejection(infos)) exchange.reject(infos);
-  else exchange.sendJson(JSON.stringify(infos.map(toLegacyFile)));
+  else exchange.sendJson(`[${infos.map(legacyFileJson).join(',')}]`);
 }
 
 async function read({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
@@ -90,19 +106,19 @@ async function read({ files, judge }: ShownFiles, exchange: Exchange, path: stri
   const length = parseFilePosition('length', exchange.query.get('length') ?? undefined);
   if (isRejection(offset)) return exchange.reject(offset);
   if (isRejection(length)) return exchange.reject(length);
-  const part = await files.read(path, offset, length, judge?.(exchange));
+  const part = await files.read(path, offset, length, { allows: judge?.(exchange) });
   if (isRejection(part)) exchange.reject(part);
-  else exchange.sendJson(JSON.stringify(toLegacyRead(offset, part)));
+  else exchange.sendJson(legacyReadJson(offset, part));
 }
 
 /** One whole file, streamed, however large, cut off when its reader stalls. */
 async function download({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
   const file = await files.download(path, judge?.(exchange));
   if (isRejection(file)) return exchange.reject(file);
-  const { stream } = file;
+  const { name, sizeBytes, stream } = file;
   const writer: StreamWriter | undefined = exchange.openStream({
-    contentType: 'application/octet-stream',
-    headers: { 'Content-Disposition': `attachment; filename*=UTF-8''${encodeURIComponent(file.name)}` },
+    contentType: downloadMediaType(name),
+    headers: { 'Content-Disposition': downloadDisposition(name), 'Content-Length': String(sizeBytes) },
     limits: SCHEDULER_STREAM_LIMITS,
     observer: {
       onBacklog: (high) => (high ? stream.pause() : stream.resume()),
@@ -113,7 +129,12 @@ async function download({ files, judge }: ShownFiles, exchange: Exchange, path: 
     stream.destroy();
     return;
   }
-  stream.on('data', (chunk: Buffer) => writer.write(chunk));
-  stream.on('end', () => writer.end());
+  let sentBytes = 0;
+  stream.on('data', (chunk: Buffer) => {
+    sentBytes += chunk.length;
+    writer.write(chunk);
+  });
+  // If the file has shrunk, the client would wait for the rest of the announced length.
+  stream.on('end', () => (sentBytes === sizeBytes ? writer.end() : writer.destroy()));
   stream.on('error', () => writer.destroy());
 }

@@ -6,31 +6,24 @@
  * regular file (opening a fifo would block, a device would act), holds at most sixteen pages of a file at a time.
  */
 import { constants } from 'node:fs';
-import { type FileHandle, open, opendir, readlink, realpath } from 'node:fs/promises';
+import { type FileHandle, open, readlink, realpath } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { pageBytes } from '../../base/system/page-size.js';
 import { FORBIDDEN } from '../../security/rules/approver.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { AccountNames } from './account-names.js';
-import { openBelow, openEntry, pathOfHandle, rejectionOfSystemError } from './opened-node.js';
+import { type ByteRange, LOG_NAMES, readContinuousLog } from './continuous-log.js';
+import { listDirectory, type SandboxLocation } from './listing.js';
+import { type FileRead, openBelow, pathOfHandle, readFully, rejectionOfSystemError } from './opened-node.js';
 
 /** Most bytes of one read: sixteen pages. */
 export const MAX_READ_BYTES = 16 * pageBytes();
-/** Longest listing; a task that makes more files must not fill the agent's memory. */
-const MAX_LISTED_FILES = 20_000;
 const MAX_PATH_CHARS = 4096;
-const STATS_AT_ONCE = 32;
-
-/** Answer of a read: the file's size now, and the bytes from the offset on. */
-export interface FileRead {
-  readonly sizeBytes: number;
-  readonly data: Buffer;
-}
 
 /** A file on its way out. Whoever takes it consumes or destroys `stream`, which closes the file. */
 export interface FileDownload {
-  /** Last component of the virtual path. */
+  /** Name of the file on disk, after links are followed. */
   readonly name: string;
   /** The stream delivers exactly that many bytes, unless the file shrinks meanwhile. */
   readonly sizeBytes: number;
@@ -40,21 +33,41 @@ export interface FileDownload {
 /** Whether somebody may see what is at a path of the machine; there are no links in it. */
 export type FileJudge = (hostPath: string) => boolean;
 
-interface Target {
+export interface FileAccess {
+  /** Undefined allows every file. */
+  readonly allows?: FileJudge | undefined;
+  /**
+   * Shows files as they are on disk: a link as a link, and `stdout` as the live file only. Listing anything but a directory is then
+   * an error. mesoctl's own clients depend on this view.
+   */
+  readonly physical?: boolean | undefined;
+}
+
+interface Attachment {
+  /** Real path on the host. */
   readonly rootPath: string;
+  /** The number of directory levels from the root down to each sandbox. */
+  readonly sandboxDepth: number;
+}
+
+interface Target extends Attachment {
+  readonly virtualPath: string;
   readonly components: readonly string[];
 }
 
 export class SandboxFiles {
-  /** Virtual path to real host path. */
-  readonly #attached = new Map<string, string>();
+  /** By virtual path. */
+  readonly #attached = new Map<string, Attachment>();
 
-  /** Makes `hostPath` (a directory, or one file) visible as `virtualPath`; replaces what was there. */
-  async attach(virtualPath: string, hostPath: string): Promise<Rejection | undefined> {
+  /**
+   * Makes `hostPath` (a directory, or one file) visible as `virtualPath`; replaces what was there. If it holds many sandboxes,
+   * `sandboxDepth` is their depth below it: neither `..` nor the description of a link leaves a sandbox.
+   */
+  async attach(virtualPath: string, hostPath: string, sandboxDepth = 0): Promise<Rejection | undefined> {
     const key = normalize(virtualPath);
     if (isRejection(key)) return key;
     try {
-      this.#attached.set(key, await realpath(hostPath));
+      this.#attached.set(key, { rootPath: await realpath(hostPath), sandboxDepth });
       return undefined;
     } catch (error) {
       return rejectionOfSystemError(error);
@@ -69,18 +82,20 @@ export class SandboxFiles {
 
   /** What is attached, virtual path to host path: the answer of /files/debug. */
   attachments(): ReadonlyMap<string, string> {
-    return new Map(this.#attached);
+    return new Map(Array.from(this.#attached, ([virtualPath, { rootPath }]) => [virtualPath, rootPath]));
   }
 
-  /** The entries of a directory, sorted by path. */
-  async list(virtualPath: string, allows?: FileJudge): Promise<readonly mesos.FileInfo[] | Rejection> {
-    const directory = await this.#open(virtualPath, allows);
+  /** The entries of a directory, sorted by path. As in Mesos, any other file has no entries. */
+  async list(virtualPath: string, access: FileAccess = {}): Promise<readonly mesos.FileInfo[] | Rejection> {
+    const target = this.#find(virtualPath);
+    if (isRejection(target)) return target;
+    const directory = await openTarget(target, access.allows);
     if (isRejection(directory)) return directory;
     try {
-      if (!(await directory.stat()).isDirectory()) return reject('invalid', `'${virtualPath}' is not a directory`);
-      const names = await entryNames(directory);
-      if (isRejection(names)) return names;
-      return await describeEntries(directory, stripTrailingSlashes(virtualPath), names);
+      if (!(await directory.stat()).isDirectory())
+        return access.physical === true ? reject('invalid', `'${virtualPath}' is not a directory`) : [];
+      const location = access.physical === true ? undefined : await locate(directory, target);
+      return await listDirectory(directory, withoutScheme(virtualPath).replace(/\/+$/, ''), location);
     } catch (error) {
       return rejectionOfSystemError(error);
     } finally {
@@ -96,31 +111,31 @@ export class SandboxFiles {
     virtualPath: string,
     offset: number | bigint | undefined,
     lengthBytes?: number | bigint | undefined,
-    allows?: FileJudge,
+    access: FileAccess = {},
   ): Promise<FileRead | Rejection> {
-    const file = await this.#openFile(virtualPath, allows);
-    if (isRejection(file)) return file;
+    const range = {
+      offset: Number(offset ?? 0),
+      length: offset === undefined ? 0 : Math.min(MAX_READ_BYTES, Number(lengthBytes ?? MAX_READ_BYTES)),
+    };
+    if (range.offset < 0 || range.length < 0) return reject('invalid', 'Offset and length must not be negative');
+    const target = this.#find(virtualPath);
+    if (isRejection(target)) return target;
     try {
-      const sizeBytes = (await file.stat()).size;
-      if (offset === undefined || offset >= sizeBytes) return { sizeBytes, data: Buffer.alloc(0) };
-      const from = Number(offset);
-      const wanted = Math.min(MAX_READ_BYTES, sizeBytes - from, Number(lengthBytes ?? MAX_READ_BYTES));
-      if (from < 0 || wanted < 0) return reject('invalid', 'Offset and length must not be negative');
-      return { sizeBytes, data: await readFully(file, from, wanted) };
+      const log = access.physical === true ? undefined : await readIfLog(target, range, access.allows);
+      return log ?? (await readPlainFile(target, range, access.allows));
     } catch (error) {
       return rejectionOfSystemError(error);
-    } finally {
-      await file.close();
     }
   }
 
-  /** The whole file as a stream, as long as it is at this moment. */
+  /** The whole file as a stream, as long as it is at this moment. For a rotated log, that is the live file. */
   async download(virtualPath: string, allows?: FileJudge): Promise<FileDownload | Rejection> {
-    const file = await this.#openFile(virtualPath, allows);
+    const target = this.#find(virtualPath);
+    const file = isRejection(target) ? target : await openFile(target, allows);
     if (isRejection(file)) return file;
     try {
       const sizeBytes = (await file.stat()).size;
-      const name = stripTrailingSlashes(virtualPath).split('/').at(-1) ?? '';
+      const name = basename(await readlink(pathOfHandle(file)).catch(() => virtualPath));
       // `end` counts its own byte, so a stream of no bytes cannot be asked for.
       const stream = sizeBytes === 0 ? Readable.from([]) : file.createReadStream({ start: 0, end: sizeBytes - 1 });
       if (sizeBytes === 0) await file.close();
@@ -131,133 +146,106 @@ export class SandboxFiles {
     }
   }
 
-  /** The regular file behind a virtual path, open for reading. */
-  async #openFile(virtualPath: string, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
-    const named = await this.#open(virtualPath, allows);
-    if (isRejection(named)) return named;
-    try {
-      const stat = await named.stat();
-      if (stat.isDirectory()) return reject('invalid', `'${virtualPath}' is a directory`);
-      if (!stat.isFile()) return reject('invalid', `'${virtualPath}' is not a regular file`);
-      return await open(pathOfHandle(named), constants.O_RDONLY | constants.O_NONBLOCK);
-    } catch (error) {
-      return rejectionOfSystemError(error);
-    } finally {
-      await named.close();
-    }
-  }
-
-  async #open(virtualPath: string, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
-    const target = this.#find(virtualPath);
-    if (isRejection(target)) return target;
-    const opened = await openBelow(target.rootPath, target.components);
-    if (isRejection(opened)) return opened.code === 'not-found' ? noSuchPath(virtualPath) : opened;
-    let isAllowed = false;
-    try {
-      // A task can make paths that are too long to be told.
-      isAllowed = allows === undefined || allows(await readlink(pathOfHandle(opened)));
-      return isAllowed ? opened : FORBIDDEN;
-    } catch (error) {
-      return rejectionOfSystemError(error);
-    } finally {
-      if (!isAllowed) await opened.close();
-    }
-  }
-
   /** The longest attached prefix wins. */
   #find(virtualPath: string): Target | Rejection {
     const path = normalize(virtualPath);
     if (isRejection(path)) return path;
     const components = path.split('/').slice(1);
     for (let taken = components.length; taken >= 0; taken--) {
-      const rootPath = this.#attached.get(`/${components.slice(0, taken).join('/')}`);
-      if (rootPath !== undefined) return { rootPath, components: components.slice(taken) };
+      const attachment = this.#attached.get(`/${components.slice(0, taken).join('/')}`);
+      if (attachment !== undefined) return { ...attachment, virtualPath, components: components.slice(taken) };
     }
     return noSuchPath(virtualPath);
   }
 }
 
-/** One leading slash, single slashes, no trailing one; ".." is refused, it has no meaning among virtual paths. */
+/** Returns undefined if the target is not a log. The caller then reads it as a plain file, which also reports any error. */
+async function readIfLog(target: Target, range: ByteRange, allows?: FileJudge): Promise<FileRead | undefined> {
+  const name = target.components.at(-1) ?? '';
+  if (!LOG_NAMES.includes(name)) return undefined;
+  const directory = await openTarget({ ...target, components: target.components.slice(0, -1) }, allows);
+  if (isRejection(directory)) return undefined;
+  try {
+    return await readContinuousLog(directory, name, range);
+  } finally {
+    await directory.close();
+  }
+}
+
+async function readPlainFile(target: Target, range: ByteRange, allows?: FileJudge): Promise<FileRead | Rejection> {
+  const file = await openFile(target, allows);
+  if (isRejection(file)) return file;
+  try {
+    const sizeBytes = (await file.stat()).size;
+    const length = Math.max(0, Math.min(range.length, sizeBytes - range.offset));
+    return { sizeBytes, data: await readFully(file, range.offset, length) };
+  } finally {
+    await file.close();
+  }
+}
+
+/** Opens a regular file for reading. */
+async function openFile(target: Target, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
+  const named = await openTarget(target, allows);
+  if (isRejection(named)) return named;
+  try {
+    const stat = await named.stat();
+    if (stat.isDirectory()) return reject('invalid', `'${target.virtualPath}' is a directory`);
+    if (!stat.isFile()) return reject('invalid', `'${target.virtualPath}' is not a regular file`);
+    return await open(pathOfHandle(named), constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch (error) {
+    return rejectionOfSystemError(error);
+  } finally {
+    await named.close();
+  }
+}
+
+async function openTarget(target: Target, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
+  const opened = await openBelow(target.rootPath, target.components, { minDepth: target.sandboxDepth });
+  if (isRejection(opened)) return opened.code === 'not-found' ? noSuchPath(target.virtualPath) : opened;
+  let isAllowed = false;
+  try {
+    // A task can make a path that is too long for readlink.
+    isAllowed = allows === undefined || allows(await readlink(pathOfHandle(opened)));
+    return isAllowed ? opened : FORBIDDEN;
+  } catch (error) {
+    return rejectionOfSystemError(error);
+  } finally {
+    if (!isAllowed) await opened.close();
+  }
+}
+
+/** A directory above the sandboxes counts as its own sandbox. Returns undefined if the real path is unknown or has left the root. */
+async function locate(
+  directory: FileHandle,
+  { rootPath, sandboxDepth }: Attachment,
+): Promise<SandboxLocation | undefined> {
+  const path = await readlink(pathOfHandle(directory)).catch(() => '');
+  if (!`${path}/`.startsWith(`${rootPath}/`)) return undefined;
+  const components = path.slice(rootPath.length).split('/').slice(1);
+  return {
+    sandboxPath: [rootPath, ...components.slice(0, sandboxDepth)].join('/'),
+    components: components.slice(sandboxDepth),
+  };
+}
+
+/** One leading slash, single slashes, no trailing one. A `..` stays, because only the walk knows where a link before it leads. */
 function normalize(virtualPath: string): string | Rejection {
   if (virtualPath.length === 0) return reject('invalid', 'Expecting a path');
   if (virtualPath.length > MAX_PATH_CHARS)
     return reject('invalid', `The path is longer than ${MAX_PATH_CHARS} characters`);
   if (virtualPath.includes('\0')) return reject('invalid', 'The path holds a NUL character');
-  const components = virtualPath.split('/').filter((name) => name !== '' && name !== '.');
-  if (components.includes('..')) return reject('invalid', "The path must not contain '..'");
+  const components = withoutScheme(virtualPath)
+    .split('/')
+    .filter((name) => name !== '' && name !== '.');
   return `/${components.join('/')}`;
 }
 
-function stripTrailingSlashes(path: string): string {
-  return path.replace(/\/+$/, '');
+/** Mesos accepts a virtual path as a file URI. */
+function withoutScheme(path: string): string {
+  return path.replace(/^file:\/\//, '');
 }
 
 function noSuchPath(virtualPath: string): Rejection {
   return reject('not-found', `There is no file '${virtualPath.slice(0, 200)}'`);
-}
-
-async function entryNames(directory: FileHandle): Promise<readonly string[] | Rejection> {
-  const names: string[] = [];
-  for await (const entry of await opendir(pathOfHandle(directory))) {
-    names.push(entry.name);
-    if (names.length > MAX_LISTED_FILES)
-      return reject('too-large', `The directory has more than ${MAX_LISTED_FILES} entries`);
-  }
-  return names.sort();
-}
-
-async function describeEntries(
-  directory: FileHandle,
-  virtualPath: string,
-  names: readonly string[],
-): Promise<readonly mesos.FileInfo[]> {
-  const accounts = await AccountNames.read();
-  const infos: mesos.FileInfo[] = [];
-  for (let from = 0; from < names.length; from += STATS_AT_ONCE) {
-    const batch = names.slice(from, from + STATS_AT_ONCE);
-    const described = await Promise.all(batch.map((name) => describeEntry(directory, virtualPath, name, accounts)));
-    infos.push(...described.filter((info) => info !== undefined));
-  }
-  return infos;
-}
-
-/** undefined: it went away between the listing and now. A link is described as a link. */
-async function describeEntry(
-  directory: FileHandle,
-  virtualPath: string,
-  name: string,
-  accounts: AccountNames,
-): Promise<mesos.FileInfo | undefined> {
-  try {
-    const entry = await openEntry(directory, name);
-    try {
-      const stat = await entry.stat({ bigint: true });
-      return {
-        path: `${virtualPath}/${name}`,
-        nlink: Number(stat.nlink),
-        size: Number(stat.size),
-        mtime: { nanoseconds: stat.mtimeNs },
-        mode: Number(stat.mode),
-        uid: accounts.userName(Number(stat.uid)),
-        gid: accounts.groupName(Number(stat.gid)),
-      };
-    } finally {
-      await entry.close();
-    }
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-}
-
-/** Reads until `lengthBytes` are there or the file ends. */
-async function readFully(file: FileHandle, offset: number, lengthBytes: number): Promise<Buffer> {
-  const buffer = Buffer.alloc(lengthBytes);
-  let filled = 0;
-  while (filled < lengthBytes) {
-    const { bytesRead } = await file.read(buffer, filled, lengthBytes - filled, offset + filled);
-    if (bytesRead === 0) break;
-    filled += bytesRead;
-  }
-  return buffer.subarray(0, filled);
 }

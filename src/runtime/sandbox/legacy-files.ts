@@ -4,43 +4,61 @@
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { FileRead } from './files.js';
+import type { FileRead } from './opened-node.js';
 
-export interface LegacyFile {
-  readonly path: string;
-  readonly nlink: number;
-  readonly size: number;
-  readonly mtime: number;
-  /** As `ls -l` writes it. */
-  readonly mode: string;
-  readonly uid: string;
-  readonly gid: string;
-}
+const MAX_POSITION = 2n ** 63n - 1n;
+const SPECIAL_MODE_BITS = 0o7000;
 
-/** One row of /files/browse. */
-export function toLegacyFile(info: mesos.FileInfo): LegacyFile {
-  return {
+/** One row of /files/browse as JSON. Mesos writes `mtime` as a double, and no setuid, setgid or sticky bit. */
+export function legacyFileJson(info: mesos.FileInfo): string {
+  const fields = JSON.stringify({
     path: info.path,
     nlink: info.nlink ?? 0,
     size: Number(info.size ?? 0),
-    mtime: Number(BigInt(info.mtime?.nanoseconds ?? 0) / 1_000_000_000n),
-    mode: formatMode(info.mode ?? 0),
+    mode: formatMode((info.mode ?? 0) & ~SPECIAL_MODE_BITS),
     uid: info.uid ?? '',
     gid: info.gid ?? '',
-  };
+  });
+  return `${fields.slice(0, -1)},"mtime":${BigInt(info.mtime?.nanoseconds ?? 0) / 1_000_000_000n}.0}`;
 }
 
 /** Body of /files/read. The offset echoes the request's; asking for none gives the file's size there. */
-export function toLegacyRead(offset: number | undefined, read: FileRead): { offset: number; data: string } {
-  return { offset: offset ?? read.sizeBytes, data: read.data.toString('utf8') };
+export function legacyReadJson(offset: bigint | undefined, read: FileRead): string {
+  return `{"offset":${offset ?? read.sizeBytes},"data":${JSON.stringify(read.data.toString('utf8'))}}`;
 }
 
-/** A query parameter of /files/read: -1 and absence mean "not given". */
-export function parseFilePosition(name: string, text: string | undefined): number | undefined | Rejection {
-  if (text === undefined || text === '-1') return undefined;
-  if (!/^\d{1,15}$/.test(text))
-    return reject('invalid', `Failed to parse ${name}: "${text.slice(0, 40)}" is not a number`);
-  return Number(text);
+/** Parses a query parameter of /files/read, a decimal or hexadecimal 64-bit integer. -1 and absence mean "not given". */
+export function parseFilePosition(name: string, text: string | undefined): bigint | undefined | Rejection {
+  if (text === undefined) return undefined;
+  const [, sign, digits] = /^([+-]?)(\d{1,40}|0x[\da-f]{1,16})$/i.exec(text) ?? [];
+  if (digits === undefined || BigInt(digits) > MAX_POSITION)
+    return reject('invalid', `Failed to parse ${name}: Failed to convert '${text.slice(0, 40)}' to number.\n`);
+  const value = sign === '-' ? -BigInt(digits) : BigInt(digits);
+  if (value < -1n) return reject('invalid', `Negative ${name} provided: ${value}.\n`);
+  return value === -1n ? undefined : value;
+}
+
+/** Only types that a browser does not execute are named, because the task chooses the file's name and content. */
+const MEDIA_TYPES: ReadonlyMap<string, string> = new Map([
+  ['.gif', 'image/gif'],
+  ['.jpeg', 'image/jpeg'],
+  ['.jpg', 'image/jpeg'],
+  ['.pdf', 'application/pdf'],
+  ['.png', 'image/png'],
+  ['.tar', 'application/x-tar'],
+  ['.txt', 'text/plain'],
+  ['.zip', 'application/zip'],
+]);
+
+export function downloadMediaType(name: string): string {
+  return MEDIA_TYPES.get(name.slice(name.lastIndexOf('.'))) ?? 'application/octet-stream';
+}
+
+/** Mesos always writes the bare name. A name that would break the header is encoded as RFC 8187 describes. */
+export function downloadDisposition(name: string): string {
+  if (/^[\w.+~-]+$/.test(name)) return `attachment; filename=${name}`;
+  const encoded = encodeURIComponent(name).replace(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`);
+  return `attachment; filename*=UTF-8''${encoded}`;
 }
 
 const KINDS: ReadonlyMap<number, string> = new Map([

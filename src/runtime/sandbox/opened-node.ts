@@ -28,8 +28,48 @@ export function pathIn(directory: string, name: Buffer): Buffer {
 }
 
 /** Opens `name` in the directory `parent` itself, a link as a link. Throws what the system says. */
-export function openEntry(parent: FileHandle, name: string): Promise<FileHandle> {
+function openEntry(parent: FileHandle, name: string): Promise<FileHandle> {
   return open(`${pathOfHandle(parent)}/${name}`, O_PATH | constants.O_NOFOLLOW);
+}
+
+/** Opens `name` in `parent` for reading. Returns undefined if it is missing, unreadable or not a regular file. A link is not followed. */
+export async function openRegularEntry(parent: FileHandle, name: string): Promise<FileHandle | undefined> {
+  let entry: FileHandle | undefined;
+  try {
+    entry = await openEntry(parent, name);
+    if (!(await entry.stat()).isFile()) return undefined;
+    return await open(pathOfHandle(entry), constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    throw error;
+  } finally {
+    await entry?.close();
+  }
+}
+
+/** The result of a read: the current size of the file, and the bytes from the offset on. */
+export interface FileRead {
+  readonly sizeBytes: number;
+  readonly data: Buffer;
+}
+
+/** Reads until it has `lengthBytes` or the file ends. */
+export async function readFully(file: FileHandle, offset: number, lengthBytes: number): Promise<Buffer> {
+  const buffer = Buffer.alloc(lengthBytes);
+  let filled = 0;
+  while (filled < lengthBytes) {
+    const { bytesRead } = await file.read(buffer, filled, lengthBytes - filled, offset + filled);
+    if (bytesRead === 0) break;
+    filled += bytesRead;
+  }
+  return buffer.subarray(0, filled);
+}
+
+export interface WalkLimits {
+  /** A `..` among the components must not end above this depth below the root. A `..` in a link may go up to the root. */
+  readonly minDepth?: number | undefined;
+  /** The number of components that may still be opened. Several walks can share one budget. */
+  readonly budget?: { steps: number } | undefined;
 }
 
 /** Opens the top of a walk. Its last component must not be a link. */
@@ -41,8 +81,12 @@ export function openRoot(path: string): Promise<FileHandle> {
  * Opens `components` below `rootPath` as an O_PATH descriptor that the caller closes. Relative links are followed inside
  * the root; absolute ones only when they name something below `rootPath`.
  */
-export async function openBelow(rootPath: string, components: readonly string[]): Promise<FileHandle | Rejection> {
-  const walk = new Walk(rootPath);
+export async function openBelow(
+  rootPath: string,
+  components: readonly string[],
+  limits: WalkLimits = {},
+): Promise<FileHandle | Rejection> {
+  const walk = new Walk(rootPath, limits);
   try {
     return await walk.run(components);
   } catch (error) {
@@ -58,18 +102,29 @@ class Walk {
   #ahead: string[] = [];
   #links = 0;
 
-  constructor(private readonly rootPath: string) {}
+  constructor(
+    private readonly rootPath: string,
+    private readonly limits: WalkLimits,
+  ) {}
 
   async run(components: readonly string[]): Promise<FileHandle | Rejection> {
     this.#stack.push(await openRoot(this.rootPath));
-    this.#ahead = [...components].reverse();
-    for (;;) {
-      const name = this.#ahead.pop();
-      if (name === undefined) return this.#take();
-      if (name === '' || name === '.') continue;
-      const refused = name === '..' ? await this.#up() : await this.#down(name);
+    for (const component of components) {
+      const refused = component === '..' ? await this.#up(this.limits.minDepth ?? 0) : await this.#enter(component);
       if (isRejection(refused)) return refused;
     }
+    return this.#take();
+  }
+
+  /** Opens one component, and follows it to its end if it is a link. */
+  async #enter(component: string): Promise<Rejection | undefined> {
+    this.#ahead = [component];
+    for (let name = this.#ahead.pop(); name !== undefined; name = this.#ahead.pop()) {
+      if (name === '' || name === '.') continue;
+      const refused = name === '..' ? await this.#up(0) : await this.#down(name);
+      if (isRejection(refused)) return refused;
+    }
+    return undefined;
   }
 
   async close(): Promise<void> {
@@ -80,8 +135,9 @@ class Walk {
     return this.#stack.pop() ?? outside();
   }
 
-  async #up(): Promise<Rejection | undefined> {
-    if (this.#stack.length < 2) return outside();
+  async #up(minDepth: number): Promise<Rejection | undefined> {
+    if (this.#stack.length < minDepth + 2) return outside();
+    if ((await this.#stack.at(-1)?.stat())?.isDirectory() !== true) return reject('not-found', 'There is no such file');
     await this.#stack.pop()?.close();
     return undefined;
   }
@@ -90,6 +146,8 @@ class Walk {
     const parent = this.#stack.at(-1);
     if (parent === undefined) return outside();
     if (this.#stack.length > MAX_COMPONENTS) return reject('invalid', `The path has more than ${MAX_COMPONENTS} parts`);
+    const { budget } = this.limits;
+    if (budget !== undefined && --budget.steps < 0) return reject('invalid', 'Too many symbolic links in the path');
     const entry = await openEntry(parent, name);
     const stat = await entry.stat().catch(async (error: unknown) => {
       await entry.close();

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +16,7 @@
 
 #define CHUNK_BYTES 65536
 #define NAME_BYTES 32
+#define RECORD_BYTES 64
 
 static int open_file(const struct log_pump *log, int extra_flags) {
   int flags = O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | extra_flags;
@@ -30,11 +32,42 @@ static int open_file(const struct log_pump *log, int extra_flags) {
   return fd;
 }
 
+/* Continues the offsets of an earlier container in the same sandbox. sandbox/log-offsets.ts describes the record. */
+static uint64_t read_start(const struct log_pump *log, uint64_t live_inode) {
+  char name[NAME_BYTES], text[RECORD_BYTES] = {0};
+  struct stat info;
+  uint64_t inode, start, next;
+  snprintf(name, sizeof name, ".%s.offset", log->name);
+  int fd = openat(log->sandbox, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+  if (fd < 0) return 0;
+  bool valid = fstat(fd, &info) == 0 && S_ISREG(info.st_mode) && read(fd, text, sizeof text - 1) > 0 &&
+               sscanf(text, "%20" SCNu64 " %15" SCNu64 " %15" SCNu64, &inode, &start, &next) == 3;
+  close(fd);
+  if (!valid) return 0;
+  return inode == live_inode ? start : next;
+}
+
+/* Replaces the offset record atomically. If that fails, as on a full disk, readers catch up at the next rotation. */
+static void write_offsets(const struct log_pump *log, uint64_t inode, uint64_t start, uint64_t next) {
+  char name[NAME_BYTES], temporary[NAME_BYTES], text[RECORD_BYTES];
+  snprintf(name, sizeof name, ".%s.offset", log->name);
+  snprintf(temporary, sizeof temporary, ".%s.offset.new", log->name);
+  int length = snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", inode, start, next);
+  unlinkat(log->sandbox, temporary, 0);
+  int fd = openat(log->sandbox, temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
+  if (fd < 0) return;
+  if (log->give_away) (void)!fchown(fd, log->uid, log->gid);
+  bool written = write(fd, text, (size_t)length) == length;
+  close(fd);
+  if (!written || renameat(log->sandbox, temporary, log->sandbox, name) < 0) unlinkat(log->sandbox, temporary, 0);
+}
+
 int log_open(struct log_pump *log) {
   struct stat facts;
   log->file = open_file(log, 0);
   if (log->file < 0 || fstat(log->file, &facts) < 0) return -1;
   log->size = (uint64_t)facts.st_size;
+  log->start = read_start(log, facts.st_ino);
   return 0;
 }
 
@@ -66,6 +99,11 @@ static void rename_old(const struct log_pump *log) {
 
 /* By rename, so that whoever follows the open file reads it to its end. */
 static void rotate(struct log_pump *log) {
+  /* The size on disk counts, because the task may also write to the file directly. */
+  struct stat full = {.st_size = (off_t)log->size};
+  (void)fstat(log->file, &full);
+  uint64_t next = log->start + (uint64_t)full.st_size;
+  write_offsets(log, full.st_ino, log->start, next);
   if (log->old_files > 0) {
     rename_old(log);
   } else {
@@ -79,7 +117,9 @@ static void rotate(struct log_pump *log) {
   } else {
     mark_loss(log);
     (void)!ftruncate(log->file, 0);
+    write_offsets(log, full.st_ino, next, next);
   }
+  log->start = next;
   log->size = 0;
 }
 

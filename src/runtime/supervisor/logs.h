@@ -12,6 +12,7 @@ struct log_pump {
   int sandbox;      /* directory descriptor, not owned */
   int file;
   uint64_t size, max_bytes;
+  uint64_t start;     /* offset of the live file's first byte in the whole output */
   uint32_t old_files; /* name.1 (newest) to name.N */
   bool give_away;     /* the files belong to uid:gid */
   uid_t uid;

@@ -12,6 +12,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
+import { accepted } from '../../unit/sandbox/scratch.js';
 import { Agent, until } from './fixture.js';
 
 describe('output of tasks', () => {
@@ -24,7 +26,14 @@ describe('output of tasks', () => {
   it('rotates at whole lines, keeps so many old files and no more', async () => {
     const { process } = await agent.run('i=1000; while [ $i -lt 1400 ]; do echo "line $i"; i=$((i+1)); done');
     const dir = process.checkpoint.sandboxDir;
-    expect(readdirSync(dir).sort()).toEqual(['stderr', 'stdout', 'stdout.1', 'stdout.2', 'stdout.truncated']);
+    expect(readdirSync(dir).sort()).toEqual([
+      '.stdout.offset',
+      'stderr',
+      'stdout',
+      'stdout.1',
+      'stdout.2',
+      'stdout.truncated',
+    ]);
     const files = ['stdout.2', 'stdout.1', 'stdout'].map((name) => readFileSync(join(dir, name), 'utf8'));
     for (const text of files) {
       expect(text.length).toBeLessThanOrEqual(1000);
@@ -37,6 +46,7 @@ describe('output of tasks', () => {
       .map((line) => Number(line.slice(5)));
     expect(numbers).toEqual(numbers.map((_, i) => 1400 - numbers.length + i));
     expect(numbers.length).toBeGreaterThan(200);
+    expect(await readByOffset(dir, 2995)).toEqual({ sizeBytes: 4000, text: files.join('').slice(-1005) });
   });
 
   it('loses nothing to a follower that reads across rotations', async () => {
@@ -82,7 +92,7 @@ describe('output of tasks', () => {
     writeFileSync(victim, 'precious');
     const many = 'i=0; while [ $i -lt 500 ]; do echo "line $i"; i=$((i+1)); done';
     const { process, termination } = await agent.run(
-      `rm stdout; ln -s ${victim} stdout; ln -s ${victim} stdout.1; ${many}; mkfifo fifo; mv fifo stderr; (${many}) >&2; exit 3`,
+      `rm stdout; ln -s ${victim} stdout; ln -s ${victim} stdout.1; ln -s ${victim} .stdout.offset; ln -s ${victim} .stdout.offset.new; ${many}; mkfifo fifo; mv fifo stderr; (${many}) >&2; exit 3`,
       { user: 'nobody' },
     );
     expect(termination.waitStatus).toBe(3 << 8);
@@ -93,7 +103,8 @@ describe('output of tasks', () => {
   it('stays bounded when the task obstructs the rotation', async () => {
     const script =
       'mkdir stdout.1 stdout.2; touch stdout.1/x stdout.2/x; i=0; while [ $i -lt 2000 ]; do echo "line $i"; i=$((i+1)); done; echo last';
-    const { stdout } = await agent.run(script);
+    const { process, stdout } = await agent.run(script);
+    expect(await readByOffset(process.checkpoint.sandboxDir, 18_890)).toEqual({ sizeBytes: 18_895, text: 'last\n' });
     expect(stdout.length).toBeLessThanOrEqual(1000);
     expect(stdout.endsWith('last\n')).toBe(true);
   });
@@ -102,7 +113,12 @@ describe('output of tasks', () => {
     await agent.dispose();
     agent = await Agent.open({ maxLogSizeBytes: 1000, maxLogFiles: 0 });
     const { process } = await agent.run('i=0; while [ $i -lt 500 ]; do echo "line $i"; i=$((i+1)); done');
-    expect(readdirSync(process.checkpoint.sandboxDir).sort()).toEqual(['stderr', 'stdout', 'stdout.truncated']);
+    expect(readdirSync(process.checkpoint.sandboxDir).sort()).toEqual([
+      '.stdout.offset',
+      'stderr',
+      'stdout',
+      'stdout.truncated',
+    ]);
   });
 
   it('fails the launch when the logs cannot be opened', async () => {
@@ -115,6 +131,14 @@ describe('output of tasks', () => {
     });
   });
 });
+
+/** Reads stdout as /files/read does. */
+async function readByOffset(sandboxDir: string, offset: number): Promise<{ sizeBytes: number; text: string }> {
+  const files = new SandboxFiles();
+  await files.attach('/sandbox', sandboxDir);
+  const { data, sizeBytes } = accepted(await files.read('/sandbox/stdout', offset));
+  return { sizeBytes, text: data.toString() };
+}
 
 /** As a follower does: reads an open file to its end, then the file that took its name. */
 async function follow(path: string, isOver: (read: string) => boolean): Promise<string> {

@@ -76,7 +76,11 @@ describe('what is no document', () => {
   test('/files/download sends a whole file', async () => {
     expect(await get('/files/download?path=/master/log/today')).toMatchObject({
       status: 200,
-      headers: { 'content-type': 'application/octet-stream', 'content-disposition': /today$/ },
+      headers: {
+        'content-type': 'application/octet-stream',
+        'content-disposition': 'attachment; filename=today',
+        'content-length': '18',
+      },
       body: 'this master leads\n',
     });
   });
@@ -84,7 +88,7 @@ describe('what is no document', () => {
   test.each([
     ['/files/browse', 400],
     ['/files/browse?path=/etc', 404],
-    ['/files/browse?path=/master/log/today', 400],
+    ['/files/browse?path=/master/log/today', 200],
     ['/files/read?path=/master/log', 400],
     ['/files/read?path=/master/log/../../etc/passwd', 400],
     ['/files/read?path=/master/log/today&offset=x', 400],

@@ -60,7 +60,7 @@ describe('files', () => {
   afterEach(() => rmSync(workDir, { recursive: true }));
 
   const read = async (path: string) => {
-    const found = await files.read(path, 0, undefined, fileJudge(fw, { view, workDir }));
+    const found = await files.read(path, 0, undefined, { allows: fileJudge(fw, { view, workDir }) });
     return 'data' in found ? found.data.toString() : found.code;
   };
 
@@ -69,7 +69,9 @@ describe('files', () => {
     expect(await read('/frameworks/of-other/executors/e/runs/c/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-fw/executors/e/runs/c/theirs/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-forgotten/executors/e/runs/c/stdout')).toBe('forbidden');
-    expect(await files.list('/frameworks', fileJudge(fw, { view, workDir }))).toMatchObject({ code: 'forbidden' });
+    expect(await files.list('/frameworks', { allows: fileJudge(fw, { view, workDir }) })).toMatchObject({
+      code: 'forbidden',
+    });
   });
 
   it("are judged by the role of their own task, whatever the framework's roles are now", () => {

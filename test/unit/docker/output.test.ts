@@ -71,6 +71,7 @@ describe('the output of a Docker container', () => {
     const lines = Array.from({ length: 5 }, (_, i) => entry(i, `${i}${'.'.repeat(60)}\n`));
     await outputOf(engineWith([lines]), { maxBytes: 100 });
     expect((await readdir(sandboxDir)).sort()).toEqual([
+      '.stdout.offset',
       'record',
       'stderr',
       'stdout',

@@ -4,15 +4,18 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
+  realpathSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
+import { basename } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../../src/base/rejection.js';
 import { MAX_READ_BYTES, SandboxFiles } from '../../../src/runtime/sandbox/files.js';
+import { formatMode } from '../../../src/runtime/sandbox/legacy-files.js';
 import { accepted, scratchDirs } from './scratch.js';
 
 const VIRTUAL = '/frameworks/F/executors/E/runs/latest';
@@ -68,7 +71,10 @@ describe('SandboxFiles', () => {
     expect(statusOf(await files.read('/elsewhere', 0))).toBe(404);
     expect(statusOf(await files.read(`${VIRTUAL}/sub`, 0))).toBe(400);
     expect(statusOf(await files.read(`${VIRTUAL}/fifo`, 0))).toBe(400);
-    expect(statusOf(await files.list(`${VIRTUAL}/plain`))).toBe(400);
+    expect(await files.list(`${VIRTUAL}/plain`)).toEqual([]);
+    expect(statusOf(await files.list(`${VIRTUAL}/plain`, { physical: true }))).toBe(400);
+    expect(statusOf(await files.list(`${VIRTUAL}/plain/..`))).toBe(404);
+    expect(statusOf(await files.list('/..'))).toBe(404);
     expect(statusOf(await files.list(`${VIRTUAL}/none`))).toBe(404);
     expect(statusOf(await files.read('', 0))).toBe(400);
   });
@@ -76,7 +82,6 @@ describe('SandboxFiles', () => {
   it.each([
     `${VIRTUAL}/../../latest/a`,
     `${VIRTUAL}/..`,
-    '/..',
     `${VIRTUAL}/a\0b`,
     `${VIRTUAL}/${'n'.repeat(300)}`,
     `/${'p/'.repeat(3000)}`,
@@ -108,7 +113,7 @@ describe('SandboxFiles', () => {
     expect(statusOf(await files.list(`${VIRTUAL}/climbdir`))).toBe(400);
   });
 
-  it('lists entries sorted, with links as links, under the path that was asked for', async () => {
+  it('lists entries sorted, with an outside link as a link, under the path that was asked for', async () => {
     const { dir, files } = await attached();
     writeFileSync(`${dir}/b`, 'four');
     chmodSync(`${dir}/b`, 0o640);
@@ -122,6 +127,55 @@ describe('SandboxFiles', () => {
     expect(Number(b?.mtime?.nanoseconds) / 1e6).toBeGreaterThan(Date.now() - 60_000);
     expect((c?.mode ?? 0) & 0o170000).toBe(0o120000);
     if (process.getuid?.() === 0) expect(b).toMatchObject({ uid: 'root', gid: 'root' });
+  });
+
+  /** Two sandboxes below one attachment, as an agent has them. Returns the host path of `/runs/own`. */
+  async function twoSandboxes(): Promise<{ dir: string; files: SandboxFiles }> {
+    const top = realpathSync(scratch());
+    mkdirSync(`${top}/own/sub/deep`, { recursive: true });
+    mkdirSync(`${top}/other`);
+    writeFileSync(`${top}/own/sub/file`, 'inside');
+    writeFileSync(`${top}/other/secret`, 'secret');
+    symlinkSync('own', `${top}/latest`);
+    const files = new SandboxFiles();
+    await files.attach('/runs', top, 1);
+    return { dir: `${top}/own`, files };
+  }
+
+  it('describes a link by its target only if the target is in the same sandbox', async () => {
+    const { dir, files } = await twoSandboxes();
+    const links = {
+      absolute: `${dir}/sub/file`,
+      dangling: 'none',
+      directory: 'deep',
+      loop: 'loop',
+      neighbour: '../../other/secret',
+      'neighbour-missing': '../../other/none',
+      top: '..',
+    };
+    for (const [name, target] of Object.entries(links)) symlinkSync(target, `${dir}/sub/${name}`);
+    const kinds = async (physical: boolean) =>
+      accepted(await files.list('/runs/latest/sub', { physical }))
+        .map(({ mode = 0, path }) => `${formatMode(mode)[0]}${basename(path)}`)
+        .join(' ');
+    expect(await kinds(false)).toBe('-absolute ddeep ddirectory -file lloop lneighbour lneighbour-missing dtop');
+    expect(await kinds(true)).toBe(
+      'labsolute ldangling ddeep ldirectory -file lloop lneighbour lneighbour-missing ltop',
+    );
+    expect(accepted(await files.list('/runs/own/sub'))[0]).toMatchObject({ size: 6 });
+    const download = accepted(await files.download('/runs/own/sub/absolute'));
+    expect([download.name, await text(download.stream)]).toEqual(['file', 'inside']);
+  });
+
+  it("resolves '..' after links, and not beyond the top of the sandbox", async () => {
+    const { dir, files } = await twoSandboxes();
+    symlinkSync('sub/deep', `${dir}/link`);
+    const paths = async (path: string) => accepted(await files.list(path)).map((info) => info.path);
+    expect(await paths('/runs/latest/sub/..')).toEqual(['/runs/latest/sub/../link', '/runs/latest/sub/../sub']);
+    expect(await paths('file:///runs/own/link/../')).toEqual(['/runs/own/link/../deep', '/runs/own/link/../file']);
+    expect(accepted(await files.read('/runs/own/link/../file', 0)).data.toString()).toBe('inside');
+    for (const path of ['own/../other/secret', 'latest/sub/../../other/secret', '../etc/passwd'])
+      expect(statusOf(await files.read(`/runs/${path}`, 0)), path).toBe(400);
   });
 
   it('streams a download of exactly the size at its start', async () => {
@@ -183,7 +237,7 @@ describe('SandboxFiles', () => {
     execFileSync('sh', ['-c', `mkdir -p ${half} && ln -s ${half} in && mkdir -p in/${half}`], { cwd: dir });
     try {
       const before = openDescriptors();
-      expect(statusOf(await files.list(`${VIRTUAL}/in/${half}`, () => true))).toBe(400);
+      expect(statusOf(await files.list(`${VIRTUAL}/in/${half}`, { allows: () => true }))).toBe(400);
       expect(openDescriptors()).toBeLessThanOrEqual(before);
     } finally {
       execFileSync('rm', ['-rf', `${dir}/${name}`]);

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import {
+  downloadDisposition,
+  downloadMediaType,
   formatMode,
+  legacyFileJson,
+  legacyReadJson,
   parseFilePosition,
-  toLegacyFile,
-  toLegacyRead,
 } from '../../../src/runtime/sandbox/legacy-files.js';
 
 describe('legacy /files shapes', () => {
@@ -21,38 +23,42 @@ describe('legacy /files shapes', () => {
     expect(formatMode(mode)).toBe(expected);
   });
 
-  it('writes a file row with whole seconds', () => {
+  it('writes a file row with whole seconds as a double, and without special mode bits', () => {
     const info = {
       path: '/p/f',
       nlink: 1,
       size: 3,
       mtime: { nanoseconds: 1_700_000_000_999_999_999n },
-      mode: 0o100600,
+      mode: 0o107700,
       uid: 'root',
       gid: 'root',
     };
-    expect(toLegacyFile(info)).toEqual({
-      path: '/p/f',
-      nlink: 1,
-      size: 3,
-      mtime: 1_700_000_000,
-      mode: '-rw-------',
-      uid: 'root',
-      gid: 'root',
-    });
+    expect(legacyFileJson(info)).toBe(
+      '{"path":"/p/f","nlink":1,"size":3,"mode":"-rwx------","uid":"root","gid":"root","mtime":1700000000.0}',
+    );
   });
 
   it('answers an absent offset with the size', () => {
     const read = { sizeBytes: 7, data: Buffer.from('ab') };
-    expect(toLegacyRead(undefined, { ...read, data: Buffer.alloc(0) })).toEqual({ offset: 7, data: '' });
-    expect(toLegacyRead(3, read)).toEqual({ offset: 3, data: 'ab' });
+    expect(legacyReadJson(undefined, { ...read, data: Buffer.alloc(0) })).toBe('{"offset":7,"data":""}');
+    expect(legacyReadJson(3n, read)).toBe('{"offset":3,"data":"ab"}');
+  });
+
+  it.each([
+    ['out.txt', 'text/plain', 'attachment; filename=out.txt'],
+    ['page.html', 'application/octet-stream', 'attachment; filename=page.html'],
+    ["it's\r\n;", 'application/octet-stream', "attachment; filename*=UTF-8''it%27s%0D%0A%3B"],
+  ])('sends %j as %s with a safe file name', (name, type, disposition) => {
+    expect([downloadMediaType(name), downloadDisposition(name)]).toEqual([type, disposition]);
   });
 
   it('reads positions', () => {
     expect(parseFilePosition('offset', undefined)).toBeUndefined();
     expect(parseFilePosition('offset', '-1')).toBeUndefined();
-    expect(parseFilePosition('offset', '12')).toBe(12);
-    for (const bad of ['', 'x', '-2', '1.5', '1e3', ' 1'])
+    for (const twelve of ['12', '+12', '012', '0xc']) expect(parseFilePosition('offset', twelve)).toBe(12n);
+    expect(parseFilePosition('length', '9223372036854775807')).toBe(2n ** 63n - 1n);
+    expect(parseFilePosition('length', '-2')).toMatchObject({ message: 'Negative length provided: -2.\n' });
+    for (const bad of ['', 'x', '-2', '1.5', '1e3', ' 1', '9223372036854775808'])
       expect(isRejection(parseFilePosition('offset', bad)), bad).toBe(true);
   });
 });

@@ -143,7 +143,7 @@ export class ClientSandboxes {
   /** All at once, by what is above them. */
   async #show(): Promise<void> {
     for (const virtualPath of [VIRTUAL_PATH, this.#dir]) {
-      const rejection = await this.#options.files.attach(virtualPath, this.#dir);
+      const rejection = await this.#options.files.attach(virtualPath, this.#dir, 1);
       if (isRejection(rejection)) throw new MesoError('DISK', `cannot read ${this.#dir}: ${rejection.message}`);
     }
   }

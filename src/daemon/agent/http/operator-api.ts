@@ -16,7 +16,7 @@ import {
 } from '../../../wire/media-type.js';
 import { validateAgentCall } from '../../../wire/validation/agent-call.js';
 import { describeDaemon } from '../../http/about-daemon.js';
-import { answerAboutFiles } from '../../http/files.js';
+import { answerAboutFiles, wantsPhysicalFiles } from '../../http/files.js';
 import { type Answer, type CallApi, callRoute, type ReceivedCall } from '../../http/handle-call.js';
 import { answerAboutVerbosity } from '../../http/verbosity.js';
 import { sightOf } from '../access/container-rules.js';
@@ -117,7 +117,10 @@ async function answer(site: AgentSite, received: ReceivedCall<agent.Call>): Prom
     default:
       return (
         describeDaemon(site, call.type) ??
-        answerAboutFiles(site.files, call, site.judgeFiles(exchange)) ??
+        answerAboutFiles(site.files, call, {
+          allows: site.judgeFiles(exchange),
+          physical: wantsPhysicalFiles(exchange),
+        }) ??
         read(visibleView(view, exchange), call.type)
       );
   }

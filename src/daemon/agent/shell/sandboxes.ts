@@ -17,6 +17,8 @@ import { recordSandboxOwner } from '../access/sandbox-owner.js';
 
 /** What some twenty launches at a time take. */
 const LEAST_INODES = 128;
+/** The number of components in FRAMEWORK/executors/EXECUTOR/runs/CONTAINER. */
+const SANDBOX_DEPTH = 5;
 
 export interface SandboxesOptions {
   readonly workDir: string;
@@ -57,7 +59,7 @@ export class Sandboxes {
       throw new MesoError('DISK', `cannot make the directory ${shown}: ${messageOf(error)}`, { cause: error });
     }
     for (const virtualPath of ['/frameworks', shown]) {
-      const rejection = await files.attach(virtualPath, shown);
+      const rejection = await files.attach(virtualPath, shown, SANDBOX_DEPTH);
       if (isRejection(rejection)) throw new MesoError('DISK', `cannot read ${shown}: ${rejection.message}`);
     }
   }

@@ -5,6 +5,7 @@
  */
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
+import { liveStart, readOffsetRecord, writeOffsetRecord } from '../../sandbox/log-offsets.js';
 import { pathOfHandle } from '../../sandbox/opened-node.js';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
@@ -34,6 +35,8 @@ export function openSandbox(path: string): Promise<FileHandle> {
 export class LogFile {
   #file: FileHandle | undefined;
   #size = 0;
+  /** Offset of the live file's first byte in the whole output. */
+  #start = 0;
 
   constructor(
     private readonly sandbox: FileHandle,
@@ -49,7 +52,7 @@ export class LogFile {
         const file = this.#file ?? (await this.#open());
         const length = this.#portion(data.subarray(at));
         if (length === 0) {
-          await this.#rotate();
+          await this.#rotate(file);
           hasRotated = true;
           continue;
         }
@@ -107,9 +110,10 @@ export class LogFile {
 
   async #open(): Promise<FileHandle> {
     const file = (await this.#openRegular(APPEND)) ?? (await this.#replace());
-    const { size } = await file.stat();
+    const { ino, size } = await file.stat({ bigint: true });
     this.#file = file;
-    this.#size = size;
+    this.#size = Number(size);
+    this.#start = liveStart(await readOffsetRecord(this.sandbox, this.name), ino);
     return file;
   }
 
@@ -145,16 +149,23 @@ export class LogFile {
     return file;
   }
 
-  async #rotate(): Promise<void> {
-    const full = this.#file;
+  async #rotate(full: FileHandle): Promise<void> {
+    const { ino: inode, size } = await full.stat({ bigint: true });
+    const next = this.#start + Number(size);
+    // The rotation must go on when the disk is full. Readers then catch up at the next one.
+    const record = (start: number) =>
+      writeOffsetRecord(this.sandbox, this.name, { inode, start, next }, this.options.owner).catch(() => undefined);
+    await record(this.#start);
     try {
       this.#file = await this.#replace();
-      await full?.close();
+      await full.close();
     } catch {
       // The task keeps us from it: there is one file, and it is cut.
       await this.markLoss();
-      await full?.truncate();
+      await full.truncate();
+      await record(next);
     }
+    this.#start = next;
     this.#size = 0;
   }
 
