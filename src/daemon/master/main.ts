@@ -353,6 +353,7 @@ class MasterStart {
         postOffice,
         auditor,
         onInvalidCall,
+        onAuthenticate: () => metrics.countAuthentication(),
         records: registry.records,
         waysIn: { port: securePortOf(tls, secured?.cluster), takesAnyAddress: !config.requirePeerAddressIpMatch },
         hasOtherMasters: () => registry.ensembleSize > 1,

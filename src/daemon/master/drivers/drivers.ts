@@ -8,6 +8,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import { CallDecoder } from '../../../http/large/call-decoder.js';
 import { hostAndPort } from '../../../net/address.js';
 import { NOBODY } from '../../../security/caller.js';
+import { AuthenticateMessage } from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { Complaints } from '../../libprocess/complaints.js';
 import type { Incoming, PostOffice } from '../../libprocess/post-office.js';
@@ -39,6 +40,8 @@ export interface DriverParts extends Pick<CoreCallsOptions, 'auditor' | 'onInval
   readonly records: Pick<RecordBook, 'all' | 'change' | 'get'>;
   readonly waysIn: WaysIn;
   hasOtherMasters(): boolean;
+  /** Called for each attempt of a driver to authenticate. */
+  onAuthenticate(): void;
 }
 
 export interface DriversOptions extends DriverParts, Pick<CoreCallsOptions, 'nextRequestId' | 'post'> {
@@ -103,6 +106,7 @@ export class Drivers {
 
   /** A message to the process `master`. */
   receive(message: Incoming): void {
+    if (this.#state === 'leading' && message.name === AuthenticateMessage.fullName) this.#options.onAuthenticate();
     if (this.#state === 'waiting') this.#hold(message);
     else if (this.#state === 'leading' && !this.#options.authentication.take(message))
       this.#read(message, (said) => {

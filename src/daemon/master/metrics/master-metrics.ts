@@ -47,6 +47,7 @@ export class MasterMetrics {
   #electedMs: number | undefined;
   #queuedOperations = 0;
   #invalidSchedulerCalls = 0;
+  #authentications = 0;
   #snapshotAtMs: number | undefined;
 
   constructor(
@@ -57,6 +58,11 @@ export class MasterMetrics {
   /** A scheduler call that did not reach the core. */
   countInvalidSchedulerCall(): void {
     this.#invalidSchedulerCalls += 1;
+  }
+
+  /** Counts an attempt of a driver to authenticate, which the core never sees. */
+  countAuthentication(): void {
+    this.#authentications += 1;
   }
 
   /** Unix seconds. */
@@ -143,6 +149,7 @@ export class MasterMetrics {
       'master/invalid_scheduler_calls',
       (all.get('master/invalid_scheduler_calls') ?? 0) + this.#invalidSchedulerCalls,
     );
+    all.set('master/messages_authenticate', this.#authentications);
     all.set('registrar/queued_operations', this.#queuedOperations);
     all.set('registrar/registry_size_bytes', fileSize(registryFile(this.config.workDir)));
     all.set('registrar/log/recovered', view.electedAtUnixMs === undefined ? 0 : 1);

@@ -83,6 +83,7 @@ export class Term {
       waysIn: this.waysIn,
       hasOtherMasters: () => this.hasOtherMasters,
       onInvalidCall: () => undefined,
+      onAuthenticate: () => undefined,
       leader: () => this.leader,
       post: (event) => this.#events.push(event),
       nextRequestId: () => harness.newId(),
