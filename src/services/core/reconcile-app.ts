@@ -40,19 +40,21 @@ export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.P
 }
 
 function decide(app: App, rollout: Rollout | undefined, census: Census, most: number): Decision {
-  const tally = tallyOf(app, census);
-  const leavers = endLeaving(app.spec, tally);
+  const abandoned = abandonedVersions(app, rollout, census);
+  const tally = tallyOf(app, census, abandoned);
+  const withdrawn = abandoned.flatMap((version) => [...census.of(version).waiting.values()]);
+  const ended = [...withdrawn.map((it) => ({ instance: it, why: 'rollout' as const })), ...endLeaving(app.spec, tally)];
   if (rollout !== undefined && isHeld(rollout)) {
     const surplus = endSurplus(app.spec, rollout, tally, most);
     const unneeded = endUnneeded(app.spec, rollout, census, tally, most);
-    return { launch: refill(app.spec, rollout, tally), end: [...leavers, ...surplus, ...unneeded] };
+    return { launch: refill(app.spec, rollout, tally), end: [...ended, ...surplus, ...unneeded] };
   }
   if (app.spec.instances === 0) return endAll(census, 'surplus', most);
   // An old instance that is unreachable and already replaced is no part of the update any more.
   const oldTasks = tally.oldLive + count(tally.old, 'stopping') + count(tally.old, 'leaving');
   const isOnlyScaling = oldTasks === 0 && restoreOld(app.spec, rollout, tally, 1).length === 0;
   const { launch, end } = isOnlyScaling ? scale(app, tally, most) : replace(app, rollout, tally, most);
-  return { launch, end: [...leavers, ...end] };
+  return { launch, end: [...ended, ...end] };
 }
 
 /** Its new ones are to prove themselves beside all old ones. */
@@ -86,9 +88,23 @@ interface Tally {
   readonly leaving: readonly Instance[];
 }
 
-function tallyOf({ lastConfigChangeAt }: App, census: Census): Tally {
+/**
+ * Returns the configurations that interrupted updates left behind. Their instances do not start again, because they may never become ready and
+ * would count towards the minimum in place of the healthy ones that `restoreOld` launches.
+ */
+function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: Census): readonly string[] {
+  if (!canRestoreOld(spec, rollout) || rollout.isPromoted === false) return [];
+  return [...census.versions()].filter((version) => version !== rollout.from && version !== rollout.to);
+}
+
+/** The waiting instances of `abandoned` configurations are not counted. */
+function tallyOf({ lastConfigChangeAt }: App, census: Census, abandoned: readonly string[]): Tally {
   const young = census.of(lastConfigChangeAt);
-  const old = [...census.versions()].filter((version) => version !== lastConfigChangeAt).map((it) => census.of(it));
+  const old = [...census.versions()]
+    .filter((version) => version !== lastConfigChangeAt)
+    .map((version) =>
+      abandoned.includes(version) ? { ...census.of(version), waiting: new Map() } : census.of(version),
+    );
   const all = [young, ...old];
   return {
     young,
@@ -182,10 +198,14 @@ function replace(
 
 /** The new configuration may never become ready, so an old instance that was lost or killed is replaced in kind while it is needed. */
 function restoreOld(spec: AppSpec, rollout: Rollout | undefined, tally: Tally, room: number): Decision['launch'] {
-  if ((rollout?.state !== 'rolling' && rollout?.state !== 'paused') || hasPersistentVolumes(spec)) return [];
-  const { from = rollout.to, to, instancesBefore } = rollout;
-  const missing = Math.min(leastReady(spec), instancesBefore) - tally.young.ready.size - tally.oldLive;
-  return from === to ? [] : launches(from, Math.min(missing, room));
+  if (!canRestoreOld(spec, rollout)) return [];
+  const missing = Math.min(leastReady(spec), rollout.instancesBefore) - tally.young.ready.size - tally.oldLive;
+  return launches(rollout.from, Math.min(missing, room));
+}
+
+function canRestoreOld(spec: AppSpec, rollout: Rollout | undefined): rollout is Rollout & { readonly from: string } {
+  if (rollout?.state !== 'rolling' && rollout?.state !== 'paused') return false;
+  return rollout.from !== undefined && rollout.from !== rollout.to && !hasPersistentVolumes(spec);
 }
 
 /** Who leaves with its agent goes when as many as are wanted are ready without it. */

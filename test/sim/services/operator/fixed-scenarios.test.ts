@@ -71,6 +71,24 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'maintain', agent: 'n1', thenSeconds: 0 },
     ],
   },
+  'restores the healthy version instead of restarting the instances of an interrupted bad update': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0.5,
+      stopSeconds: 70,
+      waitsForUnreachable: false,
+    },
+    instances: 2,
+    checks: 'http+command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 20 },
+      { do: 'put-group', edits: { a: 'crashing', b: 'keep', c: 'keep' }, force: false, thenSeconds: 1 },
+      { do: 'kill-task', app: 'a', thenSeconds: 3 },
+      { do: 'set-checks', app: 'a', checks: 'none', force: true, thenSeconds: 3 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
