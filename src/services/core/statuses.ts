@@ -6,11 +6,13 @@ import { agentLocalAddressesIn } from './task-addresses.js';
 
 export type Meaning = 'coming' | 'running' | 'unreachable' | 'ended';
 
-/** Masters that know no partitions say LOST for an agent that may come back. */
+/**
+ * Reasons of TASK_LOST after which the task may still run. REASON_AGENT_REMOVED is not one of them: a PARTITION_AWARE framework gets it with
+ * TASK_LOST only if the agent has left for good, for example after SIGUSR1.
+ */
 const MAY_COME_BACK: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<mesos.TaskStatus_Reason>([
   'REASON_RECONCILIATION',
   'REASON_AGENT_DISCONNECTED',
-  'REASON_AGENT_REMOVED',
 ]);
 
 export function meaningOf({ state, reason }: Pick<ContainerFacts, 'state' | 'reason'>): Meaning {

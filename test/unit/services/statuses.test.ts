@@ -1,0 +1,12 @@
+// Which status updates end an instance, and which leave it to `unreachableStrategy`.
+import { expect, test } from 'vitest';
+import { meaningOf } from '../../../src/services/core/statuses.js';
+
+test.each([
+  ['TASK_UNREACHABLE', 'REASON_AGENT_REMOVED', 'unreachable'],
+  ['TASK_LOST', 'REASON_AGENT_DISCONNECTED', 'unreachable'],
+  // The agent has unregistered. An app whose strategy is `disabled` would otherwise never get a new instance.
+  ['TASK_LOST', 'REASON_AGENT_REMOVED', 'ended'],
+] as const)('%s with %s counts as %s', (state, reason, meaning) => {
+  expect(meaningOf({ state, reason })).toBe(meaning);
+});
