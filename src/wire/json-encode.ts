@@ -2,9 +2,11 @@
  * Compiles a message table into a writer of the Mesos JSON dialect: one closure per field, made once per type; text is built by
  * concatenation, no value tree in between. Decides every output rule of docs/protocol.md#json: proto field names, explicit defaults
  * of fields that are not deprecated, whole doubles as 15.0, bare Infinity and NaN, 64-bit integers as bare numbers, base64, enum
- * names, nothing for empty lists and maps. Output is one line of ASCII: line-wise clients and those that count characters need that.
+ * names, nothing for empty lists and maps (but see json-state-fields.ts).
+ * Output is one line of ASCII: line-wise clients and those that count characters need that.
  */
 import { present } from '../base/assert.js';
+import { isWrittenWhenEmpty, jsonFieldOf } from './json-state-fields.js';
 import { unknownName, unsetRequired } from './required.js';
 import type { Field, MessageType, ScalarName } from './schema.js';
 
@@ -37,7 +39,7 @@ export function jsonEncoderOf(type: MessageType<object>): ValueWriter {
 
 /** One field as it stands after others; '' if it is not written. */
 export function writeJsonField(type: MessageType<object>, name: string, value: unknown): string {
-  const slot = slotOf(present(type.byName.get(name), 'a field has a name of its message'));
+  const slot = slotOf(type, present(type.byName.get(name), 'a field has a name of its message'));
   if (value === undefined) return slot.unset === undefined ? '' : slot.next + slot.unset;
   return slot.isEmpty?.(value) === true ? '' : slot.next + slot.write(value);
 }
@@ -46,7 +48,7 @@ function compile(type: MessageType<object>): ValueWriter {
   // Resolved at the first message, not here: types refer to themselves.
   let slots: readonly Slot[] | undefined;
   return (value) => {
-    slots ??= type.fields.map(slotOf);
+    slots ??= type.fields.map((field) => slotOf(type, field));
     const message = value as PlainMessage;
     let text = '';
     for (let index = 0; index < slots.length; index += 1) {
@@ -63,9 +65,10 @@ function compile(type: MessageType<object>): ValueWriter {
   };
 }
 
-function slotOf(field: Field): Slot {
-  const single = valueWriter(field);
+function slotOf(type: MessageType<object>, field: Field): Slot {
+  const single = valueWriter(jsonFieldOf(type, field));
   const isList = field.label === 'repeated';
+  const keepsEmpty = isList && isWrittenWhenEmpty(type, field.name);
   const hasDefault = field.label === 'optional' && field.default !== undefined && field.deprecated !== true;
   return {
     name: field.name,
@@ -73,8 +76,8 @@ function slotOf(field: Field): Slot {
     next: `,"${field.name}":`,
     write: isList ? listWriter(single) : field.label === 'map' ? mapWriter(single) : single,
     required: field.label === 'required',
-    isEmpty: isList ? isEmptyList : field.label === 'map' ? isEmptyMap : undefined,
-    unset: hasDefault ? single(field.default) : undefined,
+    isEmpty: isList && !keepsEmpty ? isEmptyList : field.label === 'map' ? isEmptyMap : undefined,
+    unset: hasDefault ? single(field.default) : keepsEmpty ? '[]' : undefined,
   };
 }
 
@@ -88,6 +91,7 @@ function isEmptyMap(value: unknown): boolean {
 function listWriter(single: ValueWriter): ValueWriter {
   return (value) => {
     const items = value as readonly unknown[];
+    if (items.length === 0) return '[]';
     let text = `[${single(items[0])}`;
     for (let index = 1; index < items.length; index += 1) text += `,${single(items[index])}`;
     return `${text}]`;

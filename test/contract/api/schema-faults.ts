@@ -1,4 +1,5 @@
 // What a JSON answer has that its message has not, and the other way round. Strict where the decoders of clients may be lenient.
+import { isWrittenWhenEmpty, jsonFieldOf } from '../../../src/wire/json-state-fields.js';
 import type { Field, MessageType } from '../../../src/wire/schema.js';
 
 // biome-ignore lint/suspicious/noExplicitAny: messages of every shape.
@@ -12,7 +13,10 @@ export function schemaFaults(type: AnyMessage, value: unknown, at = type.fullNam
     .map(({ name }) => `${at}.${name}: missing`);
   const wrong = Object.entries(value).flatMap(([name, member]) => {
     const field = type.byName.get(name);
-    return field === undefined ? [`${at}.${name}: not in the schema`] : fieldFaults(field, member, `${at}.${name}`);
+    if (isWrittenWhenEmpty(type, name) && Array.isArray(member) && member.length === 0) return [];
+    return field === undefined
+      ? [`${at}.${name}: not in the schema`]
+      : fieldFaults(jsonFieldOf(type, field), member, `${at}.${name}`);
   });
   return [...missing, ...wrong];
 }

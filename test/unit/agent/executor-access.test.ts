@@ -148,7 +148,7 @@ describe('an executor', () => {
   it('sees nothing of others, and no flags', async () => {
     const { token } = containerOf('one');
     const tasks = await post('/api/v1', { type: 'GET_TASKS' }, `Bearer ${token}`);
-    expect(JSON.parse(tasks.text).get_tasks).toEqual({});
+    expect(Object.values(JSON.parse(tasks.text).get_tasks).flat()).toEqual([]);
     expect(await post('/api/v1', { type: 'GET_FLAGS' }, `Bearer ${token}`)).toMatchObject({ status: 403 });
   });
 });

@@ -5,6 +5,7 @@
 import { present } from '../../../base/assert.js';
 import { BodyPart, bytesAsText, bytesOf } from '../../../http/body-parts.js';
 import { encodeJson } from '../../../wire/json.js';
+import { isWrittenWhenEmpty, jsonFieldOf } from '../../../wire/json-state-fields.js';
 import type { MessageFormat } from '../../../wire/media-type.js';
 import { encodeField, encodeHead } from '../../../wire/message-fields.js';
 import type { MessageType } from '../../../wire/schema.js';
@@ -32,10 +33,16 @@ export class EntryForm<Item> implements Form<Item> {
   }
 }
 
-function encodeEntries({ format, type, name }: ListField, entries: readonly object[]): string | Uint8Array {
-  if (format === 'protobuf') return encodeField(format, type, name, entries);
-  const field = present(type.byName.get(name), 'a list has a name of its message');
-  return field.kind === 'message' ? entries.map((entry) => `,${encodeJson(field.message, entry)}`).join('') : '';
+function encodeEntries(list: ListField, entries: readonly object[]): string | Uint8Array {
+  if (list.format === 'protobuf') return encodeField(list.format, list.type, list.name, entries);
+  const type = entryTypeOf(list);
+  return entries.map((entry) => `,${encodeJson(type, entry)}`).join('');
+}
+
+/** Returns the message type by which the entries of a list are written. */
+export function entryTypeOf({ type, name }: ListField): MessageType<object> {
+  const field = jsonFieldOf(type, present(type.byName.get(name), 'a list has a name of its message'));
+  return present(field.kind === 'message' ? field.message : undefined, 'a list holds messages');
 }
 
 /** The list of what is in some books, one after the other. */
@@ -138,9 +145,10 @@ function framedMessage(
   return format === 'json' ? inBraces(lead, pieces) : [BodyPart.of(encodeHead(type, name, bytesOf(pieces))), ...pieces];
 }
 
-function framedList({ format, name }: ListField, entries: readonly BodyPart[]): readonly BodyPart[] {
+function framedList({ format, name, type }: ListField, entries: readonly BodyPart[]): readonly BodyPart[] {
+  if (format === 'protobuf') return entries;
   const [first, ...others] = entries;
-  if (format === 'protobuf' || first === undefined) return entries;
+  if (first === undefined) return isWrittenWhenEmpty(type, name) ? [BodyPart.of(`,"${name}":[]`)] : [];
   return [BodyPart.of(`,"${name}":[`), first.shortened(), ...others, BodyPart.of(']')];
 }
 

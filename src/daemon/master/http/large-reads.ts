@@ -3,7 +3,7 @@
  * core/read/v1.ts.
  */
 import * as master from '../../../wire/gen/master.js';
-import * as mesos from '../../../wire/gen/mesos.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MessageFormat } from '../../../wire/media-type.js';
 import type { AgentView, FrameworkView, HoldingView, MasterView, OfferView, TaskView } from '../core/model/view.js';
 import { describeAgent, describeExecutor, describeFrameworkAlone, describeOffer } from '../core/read/v1.js';
@@ -11,6 +11,7 @@ import type { Skeleton } from '../documents/draft.js';
 import {
   EntriesPart,
   EntryForm,
+  entryTypeOf,
   fieldsOf,
   type ListField,
   MessageForm,
@@ -95,9 +96,8 @@ class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Ske
       name,
     });
     this.#agents = new EntryForm(agentList('agents'), (agent) => [describeAgent(agent)]);
-    this.#recoveredAgents = new MessageForm(agentList('recovered_agents'), (info) =>
-      fieldsOf(format, mesos.AgentInfo, info),
-    );
+    const recovered = agentList('recovered_agents');
+    this.#recoveredAgents = new MessageForm(recovered, (info) => fieldsOf(format, entryTypeOf(recovered), info));
   }
 
   GET_STATE(view: MasterView): Skeleton {
