@@ -21,7 +21,7 @@ import { viewOf } from './read/view-of.js';
 import { handleElected } from './registry/election.js';
 import { handleSchedulerCall } from './schedulers/calls.js';
 import { handleDeactivated, handleGap } from './schedulers/drivers.js';
-import { rememberRefusal } from './schedulers/refuse-call.js';
+import { handleMalformedCall } from './schedulers/refuse-call.js';
 import { handleBacklog, handleClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
 import { closeEvent } from './tell/broadcast.js';
@@ -99,7 +99,7 @@ class MasterSteps implements MasterCore {
         handleSchedulerCall(context, event);
         break;
       case 'scheduler-call-refused':
-        rememberRefusal(context, event.call, event.rejection);
+        handleMalformedCall(context, event.call, event.rejection);
         break;
       case 'scheduler-closed':
         handleClosed(context, event.connectionId, event.overflow ?? false);

@@ -64,6 +64,8 @@ function exposeEndings(into: Exposition, counters: ReadonlyMap<string, number>):
   for (const [name, count] of counters) {
     const [, state, source, reason] = /^master\/task_(\w+)\/source_(\w+)\/reason_(\w+)$/.exec(name) ?? [];
     if (state === undefined || source === undefined || reason === undefined) continue;
+    // An unreachable task has not ended.
+    if (state === 'unreachable') continue;
     samples.push([
       { state, source: source.replace('slave', 'agent'), reason: reason.replace('slave', 'agent') },
       count,

@@ -12,7 +12,7 @@ import type { Context } from '../step/context.js';
 import { agentTurn } from '../step/turns.js';
 import { tellLost } from '../tell/framework.js';
 import { tell } from '../tell/tell.js';
-import { logRefusal, rememberLost } from './departure.js';
+import { countRemoval, logRefusal, rememberLost } from './departure.js';
 
 const MOST_PERCENT = 50;
 /** While agents come back more often than this, those that are missing may just not have had their turn. Ms. */
@@ -71,6 +71,9 @@ function expired(context: Context, agentId: string, since: mesos.TimeInfo): void
   const unknown = { version: undefined, ip: undefined, registeredAtUnixMs: undefined, total: undefined };
   rememberLost(context, agentId, since, { info, ...unknown });
   context.counters.add('recovery_slave_removals');
+  context.counters.add('slave_unreachable_scheduled');
+  context.counters.add('slave_unreachable_completed');
+  countRemoval(context, 'unhealthy');
   tellLost(context, agentId);
   tell(context, {
     type: 'agent-changed',

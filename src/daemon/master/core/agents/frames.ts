@@ -88,7 +88,7 @@ function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.S
     context.counters.add('invalid_status_updates');
     return;
   }
-  context.counters.add('valid_status_updates');
+  context.counters.add(framework.connected ? 'valid_status_updates' : 'invalid_status_updates');
   updateTask(context, framework, task, status, latest_state);
   const isOurs = isLeftAlone(context, framework, task, status);
   if (isOurs) acknowledge(context, agent, update);

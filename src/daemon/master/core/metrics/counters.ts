@@ -1,4 +1,16 @@
 /** Counts of things that happened, by the names of Mesos (docs/protocol.md#metrics). Every name is there from the start, at 0. */
+
+/** Operations are counted in total and by type. */
+export const OPERATION_PREFIXES: readonly string[] = [
+  'operations',
+  ...['reserve', 'unreserve', 'create', 'destroy', 'grow_volume', 'shrink_volume', 'create_disk', 'destroy_disk'].map(
+    (type) => `operations/${type}`,
+  ),
+];
+
+/** The states in which the master stops tracking an operation. */
+export const OPERATION_ENDS = ['unreachable', 'finished', 'failed', 'error', 'dropped', 'gone_by_operator'] as const;
+
 const COUNTER_NAMES: readonly string[] = [
   'dropped_messages',
   'slave_registrations',
@@ -60,9 +72,7 @@ const COUNTER_NAMES: readonly string[] = [
     'executor_to_framework',
     'operation_status_update',
   ].map((message) => `messages_${message}`),
-  ...['unreachable', 'finished', 'failed', 'error', 'dropped', 'gone_by_operator'].map(
-    (state) => `operations/${state}`,
-  ),
+  ...OPERATION_PREFIXES.flatMap((prefix) => OPERATION_ENDS.map((state) => `${prefix}/${state}`)),
   'invalid_scheduler_calls',
 ];
 
@@ -72,6 +82,11 @@ export class Counters {
   /** By full name. O(names): for reading now and then. */
   get all(): ReadonlyMap<string, number> {
     return new Map(Array.from(this.#counts, ([name, count]) => [`master/${name}`, count]));
+  }
+
+  /** `name` without "master/". */
+  get(name: string): number {
+    return this.#counts.get(name) ?? 0;
   }
 
   /** `name` without "master/". */

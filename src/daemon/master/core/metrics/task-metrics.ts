@@ -14,9 +14,13 @@ function metricName(wireName: string): string {
   return wireName.toLowerCase().replace('agent', 'slave');
 }
 
-export function countTaskEnding(counters: Counters, { state, source, reason }: Ending): void {
-  const name = stateName(state);
-  counters.add(`tasks_${name}`);
+export function countTaskEnding(counters: Counters, ending: Ending): void {
+  counters.add(`tasks_${stateName(ending.state)}`);
+  countTaskReason(counters, ending);
+}
+
+/** Counts why a task ended or became unreachable. */
+export function countTaskReason(counters: Counters, { state, source, reason }: Ending): void {
   if (source === undefined || reason === undefined) return;
-  counters.add(`task_${name}/${metricName(source)}/${metricName(reason)}`);
+  counters.add(`task_${stateName(state)}/${metricName(source)}/${metricName(reason)}`);
 }

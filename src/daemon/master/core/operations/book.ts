@@ -9,6 +9,7 @@ import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_OPERATIONS_PER_RECONCILE, ORPHAN_OPERATION_MS } from '../limits.js';
+import { countOperation } from '../metrics/framework-counts.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { isTerminalOperation, OperationRecord, operationKey } from '../model/operation.js';
@@ -33,6 +34,7 @@ export function startOperation(
     agent,
     new OperationRecord(agent.id, { framework_id, agent_id, info, latest_status, uuid: { value: uuid } }),
   );
+  if (framework !== undefined && info.type !== undefined) countOperation(framework, info.type);
   context.outbox.log('info', 'operation sent', { agentId: agent.id, frameworkId: framework?.id, operation: info.type });
   tellAgent(context, agent, { apply_operation: { framework_id, uuid, info } });
 }

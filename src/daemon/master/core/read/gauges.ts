@@ -2,6 +2,8 @@
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
 import { fromMilli, toMilli } from '../../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { OPERATION_ENDS, OPERATION_PREFIXES } from '../metrics/counters.js';
+import { FRAMEWORK_COUNTS } from '../metrics/framework-counts.js';
 import { stateName } from '../metrics/task-metrics.js';
 import { Tally } from '../model/tally.js';
 import type { Context } from '../step/context.js';
@@ -30,14 +32,19 @@ export function gauges(context: Context, nowUnixMs: number, startedAtUnixMs: num
   return values;
 }
 
-/** Only what a framework has done at least once. */
+/** A framework has about 60 names. Frameworks beyond this number publish only those that they have used, which keeps the document small. */
+const MAX_FRAMEWORKS_WITH_ALL_NAMES = 1_000;
+
 export function* gaugesOfFrameworks({ state }: Context): Generator<readonly [name: string, value: number], void> {
+  let published = 0;
   for (const { connected, counts, id, info, roles, suppressedRoles } of state.frameworks.values()) {
     // Half a character cannot be encoded.
-    const name = encodeURIComponent(info.name.replace(/\p{Surrogate}/gu, '\ufffd'));
+    const name = encodeURIComponent(info.name.replace(/\p{Surrogate}/gu, '\ufffd')).replaceAll('~', '%7E');
     const prefix = `master/frameworks/${name}/${id}`;
     yield [`${prefix}/subscribed`, connected ? 1 : 0];
     for (const [suffix, value] of counts) yield [`${prefix}/${suffix}`, value];
+    if (published++ < MAX_FRAMEWORKS_WITH_ALL_NAMES)
+      for (const suffix of FRAMEWORK_COUNTS) if (!counts.has(suffix)) yield [`${prefix}/${suffix}`, 0];
     for (const role of roles) yield [`${prefix}/roles/${role}/suppressed`, suppressedRoles.has(role) ? 1 : 0];
   }
 }
@@ -59,16 +66,23 @@ function agentGauges({ state }: Context, set: Set): void {
   set('slaves_unreachable', state.unreachableAgents.size);
 }
 
-function operationGauges({ state }: Context, set: Set): void {
-  let total = 0;
-  let pending = 0;
-  for (const { operations } of state.agents.values()) {
-    total += operations.size;
-    for (const { isTerminal } of operations.values()) if (!isTerminal) pending++;
+/** `total` is the sum of all states, so it includes the operations that have ended since the master started. */
+function operationGauges({ counters, state }: Context, set: Set): void {
+  const pendingByPrefix = new Map<string, number>();
+  const count = (prefix: string) => pendingByPrefix.set(prefix, (pendingByPrefix.get(prefix) ?? 0) + 1);
+  for (const { operations } of state.agents.values())
+    for (const { isTerminal, message } of operations.values()) {
+      if (isTerminal) continue;
+      count('operations');
+      count(`operations/${message.info.type?.toLowerCase()}`);
+    }
+  for (const prefix of OPERATION_PREFIXES) {
+    const pending = pendingByPrefix.get(prefix) ?? 0;
+    const ended = OPERATION_ENDS.reduce((sum, end) => sum + counters.get(`${prefix}/${end}`), 0);
+    set(`${prefix}/total`, pending + ended);
+    set(`${prefix}/pending`, pending);
+    set(`${prefix}/recovering`, 0);
   }
-  set('operations/total', total);
-  set('operations/pending', pending);
-  set('operations/recovering', 0);
 }
 
 function frameworkGauges({ state }: Context, set: Set): void {
@@ -76,7 +90,8 @@ function frameworkGauges({ state }: Context, set: Set): void {
   let unreachableTasks = 0;
   let active = 0;
   for (const framework of state.frameworks.values()) {
-    unreachableTasks += framework.unreachableTasks.size;
+    // The list also holds the TASK_LOST tasks of frameworks that are not partition-aware.
+    for (const task of framework.unreachableTasks.values()) if (task.state === 'TASK_UNREACHABLE') unreachableTasks++;
     if (framework.active) active++;
   }
   set('frameworks_connected', connected);
@@ -119,7 +134,16 @@ function allocatorGauges({ allocator }: Context, values: Map<string, number>): v
     values.set(`allocator/mesos/roles/${role}/shares/dominant`, dominantShare);
     values.set(`allocator/mesos/offer_filters/roles/${role}/active`, ofRole);
   }
-  for (const role of allocator.roles()) quotaGauges(role, values);
+  const rootMilli = new Map<string, number>();
+  for (const role of allocator.roles()) {
+    quotaGauges(role, values);
+    if (role.name.includes('/')) continue;
+    for (const [resource, amount] of role.consumed)
+      rootMilli.set(resource, (rootMilli.get(resource) ?? 0) + toMilli(amount));
+  }
+  // The root of the role tree has the empty name.
+  for (const [resource, milli] of rootMilli)
+    values.set(`allocator/mesos/quota/roles//resources/${resource}/consumed`, fromMilli(milli));
 }
 
 /** What a role consumes is there for every role, the rest for those with quota. Amounts are those of the subtree. */

@@ -9,7 +9,6 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { OPERATION_COUNTS } from '../metrics/framework-counts.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OfferRecord } from '../model/offer.js';
 import { refusedSeconds, refusedUntilMs } from '../offers/filters.js';
@@ -136,11 +135,7 @@ function carryOut(
     paid: [],
     used: [],
   };
-  for (const operation of operations) {
-    framework.count('operations');
-    if (operation.type !== undefined) framework.count(OPERATION_COUNTS.get(operation.type));
-    carryOutOne(scope, operation);
-  }
+  for (const operation of operations) carryOutOne(scope, operation);
   settleLaunches(scope);
   return scope;
 }

@@ -1,6 +1,7 @@
 /** LAUNCH_GROUP: all tasks of the group, under one executor, or none. See docs/protocol.md#task-groups. */
 import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { countOperation } from '../metrics/framework-counts.js';
 import { tellAgent } from '../tell/agent.js';
 import { groupComplaint } from '../validation/group.js';
 import { type PreparedTask, preparedExecutor } from '../validation/preparation.js';
@@ -49,6 +50,7 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
   }
   const launch_executor = admitExecutor(scope, executor);
   for (const task of tasks) admitTask(scope, task);
+  countOperation(framework, 'LAUNCH_GROUP');
   const infos = tasks.map(({ info }) => info);
   const run_tasks = { framework_info: framework.info, tasks: infos, executor, group: true, launch_executor };
   tellAgent(context, agent, { run_tasks });

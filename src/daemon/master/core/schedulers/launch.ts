@@ -5,6 +5,7 @@
 import { isRejection } from '../../../../base/rejection.js';
 import { type ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { countOperation } from '../metrics/framework-counts.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { ExecutorRecord } from '../model/holding.js';
 import { TaskRecord, taskOf } from '../model/task.js';
@@ -50,6 +51,7 @@ function launchTask(scope: AcceptScope, prepared: PreparedTask): void {
   const { executor } = task;
   const launch_executor = executor !== undefined && admitExecutor(scope, executor);
   admitTask(scope, prepared);
+  countOperation(framework, 'LAUNCH');
   const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor };
   tellAgent(context, agent, { run_tasks });
 }

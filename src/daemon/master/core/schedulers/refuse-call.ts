@@ -23,6 +23,19 @@ export function refuseCall(
   rememberRefusal(context, call, rejection);
 }
 
+const INVALID_COUNTERS: Readonly<Partial<Record<scheduler.Call_Type, string>>> = {
+  ACKNOWLEDGE: 'invalid_status_update_acknowledgements',
+  ACKNOWLEDGE_OPERATION_STATUS: 'invalid_operation_status_update_acknowledgements',
+  MESSAGE: 'invalid_framework_to_executor_messages',
+};
+
+/** Records a call that was refused before it reached the core. */
+export function handleMalformedCall(context: Context, call: scheduler.Call, refusal: Refusal): void {
+  const counter = INVALID_COUNTERS[call.type ?? 'UNKNOWN'];
+  if (counter !== undefined) context.counters.add(counter);
+  rememberRefusal(context, call, refusal);
+}
+
 /** Of a framework that is or was. */
 export function rememberRefusal({ state, now }: Context, call: scheduler.Call, refusal: Refusal): void {
   const id = call.framework_id?.value ?? call.subscribe?.framework_info.id?.value ?? '';

@@ -122,7 +122,10 @@ function accept(context: Context, subscription: Subscription): void {
     roles: context.state.frameworks.get(frameworkId)?.roles,
     ...(driver === undefined ? {} : { driver: driver.pid }),
   });
-  context.state.frameworks.get(frameworkId)?.calls.addDone(subjectOf(call), context.now.unixMs);
+  const framework = context.state.frameworks.get(frameworkId);
+  framework?.calls.addDone(subjectOf(call), context.now.unixMs);
+  framework?.count('calls');
+  framework?.count('calls/subscribe');
   const overflow = endWaiting(context, connectionId);
   if (overflow !== undefined) handleClosed(context, connectionId, overflow);
 }

@@ -1,6 +1,6 @@
 /** What is counted of changes, and since when a framework has its state: kept whether somebody listens or not. */
 import { TERMINAL_COUNTS } from '../metrics/framework-counts.js';
-import { countTaskEnding } from '../metrics/task-metrics.js';
+import { countTaskEnding, countTaskReason } from '../metrics/task-metrics.js';
 import type { Context } from '../step/context.js';
 import type { Change } from './change.js';
 
@@ -33,6 +33,7 @@ export function countHappening(
       return;
     case 'task-updated':
       if (change.hasEnded) countTaskEnding(counters, { ...change.status, state: change.task.state });
+      else if (change.isNews && change.task.state === 'TASK_UNREACHABLE') countTaskReason(counters, change.status);
       return;
     case 'offer-made':
       happenings.offersSent++;
