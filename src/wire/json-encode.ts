@@ -140,6 +140,7 @@ const SCALAR_WRITERS: Readonly<Record<ScalarName, ValueWriter>> = {
  * a bare word (`Infinity`, `-Infinity`, `NaN`). Also for the hand-written legacy endpoints.
  */
 export function formatDouble(value: number): string {
+  if (Object.is(value | 0, value)) return `${value}.0`;
   if (Number.isInteger(value)) {
     const text = Object.is(value, -0) ? '-0' : `${value}`;
     return text.includes('e') ? text.replace('+', '') : `${text}.0`;

@@ -7,16 +7,7 @@ import { addItems, addRanges, type ItemList, type RangeList } from '../../offers
 import type { ResourceEntry, Resources } from '../../offers/resources/resources.js';
 import { formatItems, formatRanges } from '../../offers/resources/value-text.js';
 import * as mesos from '../../wire/gen/mesos.js';
-import { encodeJson } from '../../wire/json.js';
-import type { MessageType } from '../../wire/schema.js';
-
-/** A JSON value. */
-export type JsonObject = Readonly<Record<string, unknown>>;
-
-/** `message` as the plain object that its JSON text means. For small parts of large documents. */
-export function toPlainJson<T extends object>(type: MessageType<T>, message: T): unknown {
-  return JSON.parse(encodeJson(type, message));
-}
+import { embedMessage, type JsonObject } from './legacy-json.js';
 
 /** cpus, gpus, mem and disk always, other scalars as numbers, ranges and sets as text, revocable ones under their own names. */
 export function describeResources(resources: Resources): JsonObject {
@@ -44,7 +35,7 @@ export function describeReservations(resources: Resources): JsonObject {
 
 /** Full messages: reservations that are not refined are written in the new and in the old form at once. */
 export function describeResourcesInFull(resources: Resources): readonly unknown[] {
-  return resources.toEndpointFormat().map((resource) => toPlainJson(mesos.Resource, resource));
+  return resources.toEndpointFormat().map((resource) => embedMessage(mesos.Resource, resource));
 }
 
 /** As `describeResourcesInFull`, by reservation role. */

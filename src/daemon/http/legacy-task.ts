@@ -2,7 +2,8 @@
 import { Resources } from '../../offers/resources/resources.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { hideInCommand } from '../../wire/hide-secrets.js';
-import { describeResources, type JsonObject, toPlainJson } from './legacy-resources.js';
+import { embedMessage, integer, type JsonObject } from './legacy-json.js';
+import { describeResources } from './legacy-resources.js';
 
 /** `role`: what to show when the task's resources carry none. `resources`: those of the task, for who has read them already. */
 export function describeTask(
@@ -24,9 +25,9 @@ export function describeTask(
     ...(task.limits === undefined ? {} : { limits: describeLimits(task.limits) }),
     ...(task.user === undefined ? {} : { user: task.user }),
     ...(task.labels === undefined ? {} : { labels: describeLabels(task.labels) }),
-    ...(task.discovery === undefined ? {} : { discovery: toPlainJson(mesos.DiscoveryInfo, task.discovery) }),
-    ...(task.container === undefined ? {} : { container: toPlainJson(mesos.ContainerInfo, task.container) }),
-    ...(task.health_check === undefined ? {} : { health_check: toPlainJson(mesos.HealthCheck, task.health_check) }),
+    ...(task.discovery === undefined ? {} : { discovery: embedMessage(mesos.DiscoveryInfo, task.discovery) }),
+    ...(task.container === undefined ? {} : { container: embedMessage(mesos.ContainerInfo, task.container) }),
+    ...(task.health_check === undefined ? {} : { health_check: embedMessage(mesos.HealthCheck, task.health_check) }),
   };
 }
 
@@ -37,9 +38,35 @@ export function describeStatus(status: mesos.TaskStatus): JsonObject {
     ...(status.labels === undefined ? {} : { labels: describeLabels(status.labels) }),
     ...(status.container_status === undefined
       ? {}
-      : { container_status: toPlainJson(mesos.ContainerStatus, status.container_status) }),
+      : { container_status: describeContainerStatus(status.container_status) }),
     ...(status.healthy === undefined ? {} : { healthy: status.healthy }),
   };
+}
+
+/** The labels of a network are a plain list here, unlike in the v1 API. */
+function describeContainerStatus(status: mesos.ContainerStatus): unknown {
+  const { cgroup_info, container_id, executor_pid, network_infos = [] } = status;
+  if (network_infos.every(({ labels }) => labels === undefined)) return embedMessage(mesos.ContainerStatus, status);
+  return {
+    container_id: container_id && embedMessage(mesos.ContainerID, container_id),
+    network_infos: network_infos.map(describeNetwork),
+    cgroup_info: cgroup_info && embedMessage(mesos.CgroupInfo, cgroup_info),
+    executor_pid: executor_pid === undefined ? undefined : integer(executor_pid),
+  };
+}
+
+function describeNetwork({ groups, ip_addresses, labels, name, port_mappings }: mesos.NetworkInfo): JsonObject {
+  return {
+    groups: unlessEmpty(groups),
+    labels: labels && describeLabels(labels),
+    ip_addresses: unlessEmpty(ip_addresses)?.map((address) => embedMessage(mesos.NetworkInfo_IPAddress, address)),
+    name,
+    port_mappings: unlessEmpty(port_mappings)?.map((mapping) => embedMessage(mesos.NetworkInfo_PortMapping, mapping)),
+  };
+}
+
+function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] | undefined {
+  return items?.length === 0 ? undefined : items;
 }
 
 export function describeExecutor(executor: mesos.ExecutorInfo, frameworkId: string): JsonObject {
@@ -47,7 +74,7 @@ export function describeExecutor(executor: mesos.ExecutorInfo, frameworkId: stri
     executor_id: executor.executor_id.value,
     name: executor.name ?? '',
     framework_id: frameworkId,
-    command: executor.command === undefined ? {} : describeCommand(hideInCommand(executor.command)),
+    command: describeCommand(hideInCommand(executor.command ?? {})),
     resources: describeResources(Resources.of(executor.resources ?? [])),
     ...(executor.resources?.[0]?.allocation_info?.role === undefined
       ? {}
@@ -66,14 +93,11 @@ function describeCommand(command: mesos.CommandInfo): JsonObject {
     ...(command.shell === undefined ? {} : { shell: command.shell }),
     ...(command.value === undefined ? {} : { value: command.value }),
     argv: command.arguments ?? [],
-    ...(command.environment === undefined ? {} : { environment: toPlainJson(mesos.Environment, command.environment) }),
+    ...(command.environment === undefined ? {} : { environment: embedMessage(mesos.Environment, command.environment) }),
     uris: (command.uris ?? []).map(({ value, executable }) => ({ value, executable: executable ?? false })),
   };
 }
 
-/** An infinite limit is written as text: JSON has no number for it. */
 function describeLimits(limits: Readonly<Record<string, mesos.Value_Scalar>>): JsonObject {
-  return Object.fromEntries(
-    Object.entries(limits).map(([name, { value }]) => [name, Number.isFinite(value) ? value : 'Infinity']),
-  );
+  return Object.fromEntries(Object.entries(limits).map(([name, { value }]) => [name, value]));
 }

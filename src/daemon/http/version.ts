@@ -5,6 +5,7 @@
  */
 import { readFileSync, statSync } from 'node:fs';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { stringifyLegacy } from './legacy-json.js';
 
 // dist/daemon/http and src/daemon/http lie equally deep.
 const PACKAGE_FILE = new URL('../../../package.json', import.meta.url);
@@ -32,16 +33,20 @@ function readCommit(): string {
 /** The build's time is that of the file that it begins with; sources have none, and take that of package.json. */
 const BUILT_AT = (statSync(COMMIT_FILE, { throwIfNoEntry: false }) ?? statSync(PACKAGE_FILE)).mtime;
 
+/** `build_user` is empty, as in a Mesos build that does not know its user. */
 export function versionInfo(productVersion: string): mesos.VersionInfo {
+  const [, commit] = productVersion.split('+');
   return {
     version: MESOS_API_VERSION,
     build_date: BUILT_AT.toISOString().slice(0, 'YYYY-MM-DD hh:mm:ss'.length).replace('T', ' '),
     build_time: Math.floor(BUILT_AT.getTime() / 1000),
+    build_user: '',
+    ...(commit === undefined ? {} : { git_sha: commit }),
     git_tag: `mesoctl-${productVersion}`,
   };
 }
 
 /** Body of `GET /version`. */
 export function versionJson(productVersion: string): string {
-  return JSON.stringify({ ...versionInfo(productVersion), mesoctl_version: productVersion });
+  return stringifyLegacy({ ...versionInfo(productVersion), mesoctl_version: productVersion });
 }

@@ -1,6 +1,7 @@
-/** `/metrics/snapshot`: one object of names and numbers. A master of 20,000 frameworks has more than 100,000, so it is written in slices. */
+/** `/metrics/snapshot`: one object of names and doubles. A master of 20,000 frameworks has more than 100,000, so it is written in slices. */
 import { setImmediate } from 'node:timers/promises';
 import { BodyPart } from '../../http/body-parts.js';
+import { formatDouble } from '../../wire/json.js';
 
 export type Metric = readonly [name: string, value: number];
 
@@ -22,7 +23,7 @@ export async function writeSnapshot(metrics: Iterable<Metric>): Promise<readonly
   let count = 0;
   let endsAtMs = performance.now() + SLICE_MS;
   for (const [name, value] of metrics) {
-    text += `${separator}${PLAIN.test(name) ? `"${name}"` : JSON.stringify(name)}:${value}`;
+    text += `${separator}${PLAIN.test(name) ? `"${name}"` : JSON.stringify(name)}:${formatDouble(value)}`;
     separator = ',';
     count += 1;
     if (count % METRICS_BETWEEN_LOOKS !== 0 || performance.now() < endsAtMs) continue;

@@ -1,13 +1,24 @@
 /** Load, processors and memory of the machine, as both daemons publish them. See docs/protocol.md#metrics. */
+import { readFileSync } from 'node:fs';
 import { cpus, freemem, loadavg, totalmem } from 'node:os';
 
 /** Adds its metrics. */
-export function collectSystemMetrics(into: Map<string, number>): void {
+export function collectSystemMetrics(into: Map<string, number>, meminfoPath = '/proc/meminfo'): void {
   const [oneMinute = 0, fiveMinutes = 0, fifteenMinutes = 0] = loadavg();
   into.set('system/load_1min', oneMinute);
   into.set('system/load_5min', fiveMinutes);
   into.set('system/load_15min', fifteenMinutes);
   into.set('system/cpus_total', cpus().length);
   into.set('system/mem_total_bytes', totalmem());
-  into.set('system/mem_free_bytes', freemem());
+  into.set('system/mem_free_bytes', readFreeMemory(meminfoPath));
+}
+
+/** Returns the unused memory in bytes. Node's `freemem` is MemAvailable on Linux, which includes the caches that can be dropped. */
+function readFreeMemory(meminfoPath: string): number {
+  try {
+    const kilobytes = /^MemFree:\s+(\d+) kB$/m.exec(readFileSync(meminfoPath, 'latin1'))?.[1];
+    return kilobytes === undefined ? freemem() : Number(kilobytes) * 1024;
+  } catch {
+    return freemem();
+  }
 }

@@ -22,6 +22,8 @@ export const version = z.strictObject({
   version: z.string().regex(/^\d+\.\d+\.\d+$/),
   build_date: text,
   build_time: number,
+  build_user: text,
+  git_sha: text.optional(),
   git_tag: text,
   mesoctl_version: text,
 });

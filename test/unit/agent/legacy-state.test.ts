@@ -7,6 +7,7 @@ import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
 
 const site = {
   config: { flags: {} },
+  productVersion: '1.0.0',
   sandboxPath: ({ container }: Parameters<AgentSite['sandboxPath']>[0]) => `/runs/${container.id}`,
 } as unknown as AgentSite;
 

@@ -1,5 +1,6 @@
 // Large documents: each shows one moment, however long it takes to write and to read; who asks at once shares one.
 import { afterEach, describe, expect, it } from 'vitest';
+import { integer } from '../../../src/daemon/http/legacy-json.js';
 import { Paged, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
 import { DocumentDesk, type Writing } from '../../../src/daemon/master/documents/document-desk.js';
 import { Draft } from '../../../src/daemon/master/documents/draft.js';
@@ -20,7 +21,7 @@ class Counter extends Paged {
 const written: Counter[] = [];
 const COUNTERS = new JsonForm((counter: Counter) => {
   written.push(counter);
-  return [{ count: counter.count }];
+  return [{ count: integer(counter.count) }];
 });
 
 function bookOf(size: number): PagedMap<Counter> {
@@ -82,7 +83,7 @@ describe('a document', () => {
   it('begins a list with what there is, when the first things have nothing to show', async () => {
     const book = bookOf(3);
     book.get('2')?.add();
-    const form = new JsonForm(({ count }: Counter) => (count === 0 ? [] : [{ count }]));
+    const form = new JsonForm(({ count }: Counter) => (count === 0 ? [] : [{ count: integer(count) }]));
     const list = (draft: Draft) => draft.fill(skeletonOf({ counters: new JsonPages(book.pages, form) }));
     const parts = await desk.ask('list', list);
     expect(joinParts(parts).toString()).toBe('{"counters":[{"count":1}]}');
@@ -165,7 +166,7 @@ describe('what is kept', () => {
     const book = bookOf(500);
     fill(store, book);
     expect(store.bytes).toBe('{"count":0},'.length * 500);
-    const others = new JsonForm((counter: Counter) => [{ other: counter.count }]);
+    const others = new JsonForm((counter: Counter) => [{ other: integer(counter.count) }]);
     fill(store, book, others);
     expect(store.bytes).toBe('{"other":0},'.length * 500);
     written.length = 0;

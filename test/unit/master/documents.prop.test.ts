@@ -1,6 +1,7 @@
 // Large documents are written of pieces that are kept: whatever happened since, the bytes are those of the document made at once.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import { seenCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
 import { Eyes } from '../../../src/daemon/master/core/validation/eyes.js';
@@ -68,7 +69,7 @@ function checkAnswers(view: MasterView, format: MessageFormat, draft: Draft): vo
 
 /** Those that take more than putting pieces together: each time one question of each kind. */
 function checkWorkedOut(view: MasterView, store: PieceStore, time: number): void {
-  const same = (write: Write, whole: unknown) => expectSame(writeNow(write, store).toString(), JSON.stringify(whole));
+  const same = (write: Write, whole: unknown) => expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
   same((draft) => writeSummary(siteOf(view), draft), describeSummary(siteOf(view)));
   const queries = queriesOf(view);
   const query = new URLSearchParams(queries[time % queries.length]);
@@ -139,7 +140,7 @@ describe('documents of pieces', () => {
             world.play(move);
             const state = describeState(siteOf(view));
             const draft = new Draft(store, new Turn(Number.POSITIVE_INFINITY));
-            expectSame(joinParts(draft.fill(skeletonOf(state))).toString(), JSON.stringify(state));
+            expectSame(joinParts(draft.fill(skeletonOf(state))).toString(), stringifyLegacy(state));
             for (const format of ['json', 'protobuf'] as const) checkAnswers(view, format, draft);
             checkWorkedOut(view, store, time);
           }

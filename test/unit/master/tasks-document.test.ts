@@ -1,6 +1,7 @@
 // `/tasks` of more tasks than are looked for in one turn: the same as sorting all of them and taking a part.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
+import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
 import { CompletedTasks } from '../../../src/daemon/master/core/model/completed-tasks.js';
 import { PagedMap } from '../../../src/daemon/master/core/model/paged.js';
 import { TaskRecord } from '../../../src/daemon/master/core/model/task.js';
@@ -62,6 +63,6 @@ describe('/tasks', () => {
     const written = joinParts(await desk.ask(text, (draft) => writeTasks(view, query, draft))).toString();
     desk.close();
     // To show how thousands of tasks differ would take minutes.
-    expect(written === JSON.stringify(describeTasks(view, query))).toBe(true);
+    expect(written === stringifyLegacy(describeTasks(view, query))).toBe(true);
   });
 });

@@ -1,5 +1,9 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type Metric, sortByName, writeSnapshot } from '../../../src/daemon/metrics/snapshot.js';
+import { collectSystemMetrics } from '../../../src/daemon/metrics/system-metrics.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 
 const written = async (metrics: Iterable<Metric>) =>
@@ -14,6 +18,20 @@ describe('a snapshot of metrics', () => {
     ]);
     expect(await written(metrics)).toEqual(Object.fromEntries(metrics));
     expect(await written([])).toEqual({});
+  });
+
+  it('writes whole numbers as doubles', async () => {
+    expect(joinParts(await writeSnapshot([['master/elected', 1]])).toString()).toBe('{"master/elected":1.0}');
+  });
+
+  it('reports unused memory as free, without the caches that could be dropped', ({ onTestFinished }) => {
+    const directory = mkdtempSync(join(tmpdir(), 'mesoctl-meminfo-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const path = join(directory, 'meminfo');
+    writeFileSync(path, 'MemTotal:       8000 kB\nMemFree:        1000 kB\nMemAvailable:   6000 kB\n');
+    const metrics = new Map<string, number>();
+    collectSystemMetrics(metrics, path);
+    expect(metrics.get('system/mem_free_bytes')).toBe(1_024_000);
   });
 
   it('is written in slices, and lets others have their turn', async () => {

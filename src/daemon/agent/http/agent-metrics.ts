@@ -7,7 +7,7 @@ import type { CollectorCounts } from '../../../runtime/sandbox/collector.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { collectSystemMetrics } from '../../metrics/system-metrics.js';
 import type { CommitCounts } from '../checkpoint/checkpoint-store.js';
-import type { AgentView, ContainerView } from '../core/model/view.js';
+import type { AgentView, ExecutorView } from '../core/model/view.js';
 import type { ContainerImages } from '../images/container-images.js';
 import { allocated } from './legacy-state.js';
 
@@ -71,27 +71,32 @@ function countImages({ frameworks }: AgentView, images: Pick<ContainerImages, 'f
 function collectState(view: AgentView, metrics: Map<string, number>): void {
   const live = [...view.frameworks.values()].flatMap((framework) => [...framework.tasks.values()]);
   const executors = [...view.frameworks.values()].flatMap((framework) => [...framework.executors.values()]);
-  const countIn = (phase: ContainerView['phase']) =>
-    executors.filter(({ container }) => container.phase === phase).length;
-  const silent = executors.filter(
-    (one) => one.container.phase === 'running' && one.program?.hasSubscribed === false,
-  ).length;
+  const executorStates = executors.map(executorState);
   const countOf = (state: mesos.TaskState) => live.filter((task) => task.state === state).length;
   for (const state of LIVE_STATES)
     metrics.set(`slave/tasks_${state.slice('TASK_'.length).toLowerCase()}`, countOf(state));
   for (const state of ENDED_STATES) metrics.set(`slave/tasks_${state}`, view.endedTasks.get(state) ?? 0);
   metrics.set('slave/frameworks_active', view.frameworks.size);
-  metrics.set('slave/executors_registering', countIn('launching') + silent);
-  metrics.set('slave/executors_running', countIn('running') - silent);
-  metrics.set('slave/executors_terminating', countOf('TASK_KILLING'));
-  metrics.set('slave/executors_terminated', countIn('over'));
+  for (const state of ['registering', 'running', 'terminating'])
+    metrics.set(`slave/executors_${state}`, executorStates.filter((one) => one === state).length);
+  metrics.set('slave/executors_terminated', view.endedExecutors);
   metrics.set('slave/executors_preempted', view.preemptions);
   metrics.set('slave/container_launch_errors', view.launchErrors);
   metrics.set('slave/valid_status_updates', view.reportedUpdates);
-  metrics.set('slave/invalid_status_updates', 0);
+  metrics.set('slave/invalid_status_updates', view.droppedUpdates);
   metrics.set('slave/valid_framework_messages', view.passedMessages);
   metrics.set('slave/invalid_framework_messages', view.ignoredMessages);
   collectResources(view.total, allocated(view), metrics);
+}
+
+/** Kills that are meant for a command task. Its executor in Mesos keeps running while it carries them out. */
+const TASK_KILLS: ReadonlySet<string> = new Set(['SCHEDULER', 'MAX_COMPLETION_TIME', 'AGENT_DRAINING']);
+
+function executorState({ container: { kill, phase }, info, program }: ExecutorView): string {
+  if (phase === 'over') return 'terminated';
+  const killsOnlyTask = info === undefined && phase === 'running' && TASK_KILLS.has(kill?.cause ?? '');
+  if (kill !== undefined && !killsOnlyTask) return 'terminating';
+  return phase === 'launching' || program?.hasSubscribed === false ? 'registering' : 'running';
 }
 
 function collectResources(total: Resources, used: Resources, metrics: Map<string, number>): void {

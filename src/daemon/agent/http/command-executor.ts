@@ -29,7 +29,7 @@ export function commandExecutor({ executorId, frameworkId, info, taskId }: TaskV
 function describeCommand(command: mesos.CommandInfo | undefined): string {
   const value = command?.value;
   if (command?.shell === false)
-    return value === undefined ? 'NO EXECUTABLE' : `[${[value, ...(command.arguments ?? [])].map(shorten).join(', ')}]`;
+    return value === undefined ? 'NO EXECUTABLE' : `[${shorten(`${value}, ${(command.arguments ?? []).join(', ')}`)}]`;
   return value === undefined ? 'NO COMMAND' : `sh -c '${shorten(value)}'`;
 }
 

@@ -29,7 +29,7 @@ const FAMILIES: readonly NamedFamily[] = [
     help: 'Executors, by state.',
     metric: 'slave/executors_*',
     label: 'state',
-    values: 'registering running',
+    values: 'registering running terminating',
   },
   {
     name: 'mesoctl_agent_executors_preempted_total',

@@ -2,7 +2,7 @@
 import { reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
-import { type JsonObject, toPlainJson } from '../../http/legacy-resources.js';
+import { embedMessage, type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import { sightOf } from '../access/container-rules.js';
 import { visibleView } from '../access/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
@@ -18,7 +18,7 @@ function recoveredOnly(
   return async (site, exchange) => {
     const view = site.findView();
     if (view === undefined) exchange.reject(NOT_RECOVERED);
-    else exchange.sendJson(JSON.stringify(await describe(site, view, exchange)));
+    else exchange.sendJson(stringifyLegacy(await describe(site, view, exchange)));
   };
 }
 
@@ -55,7 +55,7 @@ const sendContainers = recoveredOnly(async (site, view, exchange) => {
     .map((container) => ({
       ...describeOwner(container),
       container_id: container.container_id.value,
-      status: toPlainJson(mesos.ContainerStatus, container.container_status ?? {}),
+      status: embedMessage(mesos.ContainerStatus, container.container_status ?? {}),
       ...describeStatistics(container),
     }));
 });
@@ -63,7 +63,9 @@ const sendContainers = recoveredOnly(async (site, view, exchange) => {
 export const handleStatistics = recoveredOnly(async (site, view, exchange) => {
   const more = { nested: false, standalone: false, sees: sightOf(exchange, view) };
   const containers = await describeContainers(site, view, more);
-  return containers.map((container) => ({ ...describeOwner(container), ...describeStatistics(container) }));
+  return containers
+    .filter(({ resource_statistics }) => resource_statistics !== undefined)
+    .map((container) => ({ ...describeOwner(container), ...describeStatistics(container) }));
 });
 
 /** What the containerizer is about: containers that do not run yet. */
@@ -91,5 +93,5 @@ function describeOwner(container: DescribedContainer): JsonObject {
 }
 
 function describeStatistics({ resource_statistics: statistics }: DescribedContainer): JsonObject {
-  return statistics === undefined ? {} : { statistics: toPlainJson(mesos.ResourceStatistics, statistics) };
+  return statistics === undefined ? {} : { statistics: embedMessage(mesos.ResourceStatistics, statistics) };
 }

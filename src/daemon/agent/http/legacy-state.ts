@@ -2,14 +2,13 @@
 import { Resources } from '../../../offers/resources/resources.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { embedMessage, integer, type JsonObject } from '../../http/legacy-json.js';
 import {
   describeAttributes,
   describeReservations,
   describeReservationsInFull,
   describeResources,
   describeResourcesInFull,
-  type JsonObject,
-  toPlainJson,
 } from '../../http/legacy-resources.js';
 import { describeExecutor, describeTask as describeLegacyTask } from '../../http/legacy-task.js';
 import { versionInfo } from '../../http/version.js';
@@ -37,7 +36,7 @@ export function describeState(site: AgentSite, view: AgentView, seen: Seen): Jso
     pid: `slave(1)@${site.endpoint}`,
     hostname: agentInfo.hostname,
     capabilities: agentCapabilities().map(({ type }) => type),
-    ...(agentInfo.domain === undefined ? {} : { domain: toPlainJson(mesos.DomainInfo, agentInfo.domain) }),
+    ...(agentInfo.domain === undefined ? {} : { domain: embedMessage(mesos.DomainInfo, agentInfo.domain) }),
     ...describeDrain(view),
     ...describeTotals(view.total, allocated(view)),
     resource_providers: [],
@@ -66,8 +65,8 @@ export function allocated(view: AgentView): Resources {
 function describeDrain({ drain }: AgentView): JsonObject {
   if (drain === undefined) return {};
   return {
-    drain_config: toPlainJson(mesos.DrainConfig, drain.config),
-    estimated_drain_start_time_seconds: Math.floor(drain.startedAtMs / 1000),
+    drain_config: embedMessage(mesos.DrainConfig, drain.config),
+    estimated_drain_start_time_seconds: integer(Math.floor(drain.startedAtMs / 1000)),
   };
 }
 
@@ -109,7 +108,7 @@ function describeFramework(site: AgentSite, framework: FrameworkView): JsonObjec
   };
 }
 
-/** None of an executor that the agent made. */
+/** Returns nothing for the executor of a command task. `resources` includes those of the tasks that have not ended. */
 function describeProgram(site: AgentSite, framework: FrameworkView, executor: ExecutorView): readonly JsonObject[] {
   const { container, executorId, frameworkId, info } = executor;
   if (info === undefined) return [];
@@ -119,6 +118,9 @@ function describeProgram(site: AgentSite, framework: FrameworkView, executor: Ex
   return [
     {
       ...describeExecutor(info, frameworkId),
+      resources: describeResources(
+        Resources.sum([info, ...live.map((task) => task.info)].map(({ resources }) => Resources.of(resources ?? []))),
+      ),
       id: executorId,
       source: info.source ?? '',
       container: container.id,

@@ -40,9 +40,9 @@ export function getTasks(view: AgentView): agent.Response_GetTasks {
   for (const framework of allFrameworks(view)) {
     for (const task of framework.tasks.values()) {
       const live = isQueued(framework, task) ? queued : launched;
-      (isTerminal(task.state) ? terminated : live).push(describeTask(framework, task));
+      (isTerminal(task.state) ? terminated : live).push(describeWithUpdate(view, framework, task));
     }
-    for (const task of framework.completedTasks) completed.push(describeTask(framework, task));
+    for (const task of framework.completedTasks) completed.push(describeWithUpdate(view, framework, task));
   }
   return {
     queued_tasks: queued,
@@ -50,6 +50,14 @@ export function getTasks(view: AgentView): agent.Response_GetTasks {
     terminated_tasks: terminated,
     completed_tasks: completed,
   };
+}
+
+/** Adds the update that was sent last: the one that awaits its acknowledgement, or else the newest. */
+function describeWithUpdate(view: AgentView, framework: FrameworkView, task: TaskView): mesos.Task {
+  const sent = view.findUnacknowledged(task.frameworkId, task.taskId);
+  // A completed task may have the id of one that runs now.
+  const update = (framework.tasks.get(task.taskId) === task ? sent : undefined) ?? task.statuses.at(-1);
+  return { ...describeTask(framework, task), status_update_state: update?.state, status_update_uuid: update?.uuid };
 }
 
 /** Of one that lives: the program of its executor does not have it yet. */

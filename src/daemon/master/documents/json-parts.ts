@@ -1,8 +1,8 @@
 /**
- * JSON documents with long lists: `JSON.stringify` writes them as a whole, a draft of the pieces that are kept. Both give the same bytes.
+ * JSON documents with long lists: `stringifyLegacy` writes them as a whole, a draft of the pieces that are kept. Both give the same bytes.
  */
 import { BodyPart } from '../../../http/body-parts.js';
-import type { JsonObject } from '../../http/legacy-resources.js';
+import { type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import type { PageView, Revised } from '../core/model/paged.js';
 import type { Draft, Part, Skeleton, SkeletonForm } from './draft.js';
 import type { Form } from './written-pages.js';
@@ -17,7 +17,7 @@ export class JsonForm<Item> implements Form<Item> {
 
   write(item: Item, context: string): string {
     let text = '';
-    for (const entry of this.describe(item, context)) text += `,${JSON.stringify(entry)}`;
+    for (const entry of this.describe(item, context)) text += `,${stringifyLegacy(entry)}`;
     return text;
   }
 }
@@ -100,7 +100,7 @@ export function skeletonOf(document: JsonObject): Skeleton {
     if (isPart(value)) {
       parts.push(BodyPart.of(text), value);
       text = '';
-    } else text += JSON.stringify(value);
+    } else text += stringifyLegacy(value);
   }
   parts.push(BodyPart.of(`${text}}`));
   return parts;

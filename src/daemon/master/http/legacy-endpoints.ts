@@ -3,7 +3,8 @@
  * endpoint in the path is ignored, as in the original. See docs/protocol.md#older-endpoints.
  */
 import type { BodyPart } from '../../../http/body-parts.js';
-import { describeReservationsInFull, describeResourcesInFull, type JsonObject } from '../../http/legacy-resources.js';
+import type { JsonObject } from '../../http/legacy-json.js';
+import { describeReservationsInFull, describeResourcesInFull } from '../../http/legacy-resources.js';
 import type { AgentView } from '../core/model/view.js';
 import type { Writing } from '../documents/document-desk.js';
 import type { Draft } from '../documents/draft.js';

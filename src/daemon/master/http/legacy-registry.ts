@@ -6,29 +6,29 @@ import type { Exchange } from '../../../http/exchange.js';
 import * as maintenance from '../../../wire/gen/maintenance.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import * as quota from '../../../wire/gen/quota.js';
-import { type JsonObject, toPlainJson } from '../../http/legacy-resources.js';
+import { embedMessage, type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import type { MasterView } from '../core/model/view.js';
 import { passesBarrier } from './leader-only.js';
 import type { MasterSite } from './site.js';
 import { weightInfos } from './weight-infos.js';
 
 export async function handleRegistry(site: MasterSite, exchange: Exchange): Promise<void> {
-  if (await passesBarrier(site, exchange)) exchange.sendJson(JSON.stringify(describeRegistry(site)));
+  if (await passesBarrier(site, exchange)) exchange.sendJson(stringifyLegacy(describeRegistry(site)));
 }
 
 function describeRegistry(site: MasterSite): JsonObject {
   const view = site.view();
   const { maintenanceSchedule: schedule } = view;
-  const machines = Array.from(view.machines.values(), (info) => ({ info: toPlainJson(mesos.MachineInfo, info) }));
+  const machines = Array.from(view.machines.values(), (info) => ({ info: embedMessage(mesos.MachineInfo, info) }));
   return {
-    master: { info: toPlainJson(mesos.MasterInfo, view.masterInfo) },
+    master: { info: embedMessage(mesos.MasterInfo, view.masterInfo) },
     slaves: { slaves: describeAdmitted(view) },
     machines: { machines },
-    schedules: schedule === undefined ? [] : [toPlainJson(maintenance.Schedule, schedule)],
-    weights: weightInfos(site).map((info) => ({ info: toPlainJson(mesos.WeightInfo, info) })),
+    schedules: schedule === undefined ? [] : [embedMessage(maintenance.Schedule, schedule)],
+    weights: weightInfos(site).map((info) => ({ info: embedMessage(mesos.WeightInfo, info) })),
     unreachable: { slaves: describeAway(view, view.unreachableAgents) },
     gone: { slaves: describeAway(view, view.goneAgents) },
-    quota_configs: Array.from(view.quotas.values(), (config) => toPlainJson(quota.QuotaConfig, config)),
+    quota_configs: Array.from(view.quotas.values(), (config) => embedMessage(quota.QuotaConfig, config)),
   };
 }
 
@@ -36,7 +36,7 @@ function describeRegistry(site: MasterSite): JsonObject {
 function describeAdmitted(view: MasterView): readonly JsonObject[] {
   const infos = [...Array.from(view.agents.values(), ({ info }) => info), ...view.recoveredAgents.values()];
   return infos.map((info) => ({
-    info: toPlainJson(mesos.AgentInfo, info),
+    info: embedMessage(mesos.AgentInfo, info),
     ...describeDeactivation(view, info.id?.value ?? ''),
   }));
 }
@@ -44,7 +44,7 @@ function describeAdmitted(view: MasterView): readonly JsonObject[] {
 function describeAway(view: MasterView, agents: ReadonlyMap<string, mesos.TimeInfo>): readonly JsonObject[] {
   return Array.from(agents, ([value, timestamp]) => ({
     id: { value },
-    timestamp: toPlainJson(mesos.TimeInfo, timestamp),
+    timestamp: embedMessage(mesos.TimeInfo, timestamp),
     ...describeDeactivation(view, value),
   }));
 }
@@ -53,5 +53,5 @@ function describeDeactivation({ deactivatedAgents }: MasterView, agentId: string
   const deactivation = deactivatedAgents.get(agentId);
   if (deactivation === undefined) return {};
   const { drain } = deactivation;
-  return { deactivated: true, ...(drain === undefined ? {} : { drain_info: toPlainJson(mesos.DrainInfo, drain) }) };
+  return { deactivated: true, ...(drain === undefined ? {} : { drain_info: embedMessage(mesos.DrainInfo, drain) }) };
 }

@@ -2,7 +2,7 @@
 import { bytesAsText } from '../../../http/body-parts.js';
 import type { Resources } from '../../../offers/resources/resources.js';
 import type * as quota from '../../../wire/gen/quota.js';
-import type { JsonObject } from '../../http/legacy-resources.js';
+import { type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import type { MasterView } from '../core/model/view.js';
 import { type RoleReport, reportRoles } from '../core/read/role-reports.js';
 import type { Writing } from '../documents/document-desk.js';
@@ -18,8 +18,8 @@ export function* writeRoles(view: MasterView, listed: readonly string[] | undefi
   const consumed = new Map(view.roles().map((role) => [role.name, role.consumed]));
   yield;
   const entries = yield* writeEach(yield* reportRoles(facts), (role) => {
-    const quota = describeQuota(role.name, quotas.get(role.name), consumed.get(role.name));
-    return bytesAsText(`,${JSON.stringify({ ...describeAmounts(role), quota })}`);
+    const quota = describeQuota(role, quotas.get(role.name), consumed.get(role.name));
+    return bytesAsText(`,${stringifyLegacy({ ...describeAmounts(role), quota })}`);
   });
   return draft.fill(skeletonOf({ roles: new JsonEntries(entries) }));
 }
@@ -36,16 +36,17 @@ function describeAmounts({ name, weight, frameworkIds, allocated, offered, reser
   };
 }
 
+/** The allocator tracks the consumption of scalars only, so that of ranges and sets is derived from the report. */
 function describeQuota(
-  role: string,
+  { allocated, name, reserved }: RoleReport,
   config: quota.QuotaConfig | undefined,
   consumed: ReadonlyMap<string, number> = new Map(),
 ): JsonObject {
   return {
-    role,
+    role: name,
     guarantee: scalars(config?.guarantees),
     limit: scalars(config?.limits),
-    consumed: Object.fromEntries(consumed),
+    consumed: { ...quantities(allocated.unreserved().nonRevocable().add(reserved)), ...Object.fromEntries(consumed) },
   };
 }
 

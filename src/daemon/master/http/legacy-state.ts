@@ -5,13 +5,8 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import * as mesosMessages from '../../../wire/gen/mesos.js';
 import * as scheduler from '../../../wire/gen/scheduler.js';
-import {
-  describeAttributes,
-  describeReservations,
-  describeResources,
-  type JsonObject,
-  toPlainJson,
-} from '../../http/legacy-resources.js';
+import { embedMessage, integer, type JsonObject } from '../../http/legacy-json.js';
+import { describeAttributes, describeReservations, describeResources } from '../../http/legacy-resources.js';
 import { describeExecutor, describeLabels, describeTask } from '../../http/legacy-task.js';
 import { versionInfo } from '../../http/version.js';
 import { PerPage } from '../core/model/per-page.js';
@@ -53,7 +48,7 @@ export function describeState(site: MasterSite): JsonObject {
     leader_info: {
       id: masterInfo.id,
       pid: masterInfo.pid,
-      port: masterInfo.port,
+      port: integer(masterInfo.port),
       hostname: masterInfo.hostname,
       ...describeDomain(masterInfo.domain),
     },
@@ -74,7 +69,7 @@ export function describeSlave(agent: AgentView): JsonObject {
   return {
     id: agent.id,
     hostname: info.hostname,
-    port: info.port ?? 5051,
+    port: integer(info.port ?? 5051),
     attributes: describeAttributes(info.attributes ?? []),
     ...describeDomain(info.domain),
     pid: agent.pid,
@@ -96,7 +91,7 @@ export function describeSlave(agent: AgentView): JsonObject {
 function describeDrain({ deactivation, drainStartUnixMs }: AgentView): JsonObject {
   const drain = deactivation?.drain;
   return {
-    ...(drain === undefined ? {} : { drain_info: toPlainJson(mesosMessages.DrainInfo, drain) }),
+    ...(drain === undefined ? {} : { drain_info: embedMessage(mesosMessages.DrainInfo, drain) }),
     ...(drainStartUnixMs === undefined ? {} : { estimated_drain_start_time_seconds: drainStartUnixMs / 1000 }),
   };
 }
@@ -105,7 +100,7 @@ function describeRecoveredSlave(info: mesos.AgentInfo): JsonObject {
   return {
     id: info.id?.value ?? '',
     hostname: info.hostname,
-    port: info.port ?? 5051,
+    port: integer(info.port ?? 5051),
     attributes: describeAttributes(info.attributes ?? []),
     ...describeDomain(info.domain),
   };
@@ -152,7 +147,7 @@ function describeFramework(framework: FrameworkView): JsonObject {
     offers: new JsonPages(framework.offers.pages, OFFERS),
     executors: new JsonPages(framework.holdings.pages, EXECUTORS),
     ...(info.labels === undefined ? {} : { labels: describeLabels(info.labels) }),
-    offer_constraints: toPlainJson(scheduler.OfferConstraints, framework.offerConstraints ?? {}),
+    offer_constraints: embedMessage(scheduler.OfferConstraints, framework.offerConstraints ?? {}),
   };
 }
 
@@ -167,7 +162,7 @@ function describeOffer(offer: OfferView): JsonObject {
 }
 
 export function describeDomain(domain: mesos.DomainInfo | undefined): JsonObject {
-  return domain === undefined ? {} : { domain: toPlainJson(mesosMessages.DomainInfo, domain) };
+  return domain === undefined ? {} : { domain: embedMessage(mesosMessages.DomainInfo, domain) };
 }
 
 function capabilityNames(

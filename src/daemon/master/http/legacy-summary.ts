@@ -3,6 +3,7 @@
  * the agents they ran on: every id that the document names is in it. See docs/protocol.md#older-endpoints.
  */
 import { BodyPart, bytesAsText } from '../../../http/body-parts.js';
+import { stringifyLegacy } from '../../http/legacy-json.js';
 import type { PageView } from '../core/model/paged.js';
 import type { FrameworkView, TaskView } from '../core/model/view.js';
 import type { Writing } from '../documents/document-desk.js';
@@ -27,7 +28,7 @@ const ENDS = BodyPart.of('}');
 
 const FRAMEWORK_HEADS: FactForm<FrameworkView, string> = {
   prepare: (framework) => framework.sums(),
-  write: (framework) => withoutEnds(bytesAsText(`,${JSON.stringify(describeFrameworkSummary(framework))}`)),
+  write: (framework) => withoutEnds(bytesAsText(`,${stringifyLegacy(describeFrameworkSummary(framework))}`)),
 };
 
 export function* writeSummary(site: MasterSite, draft: Draft): Writing {

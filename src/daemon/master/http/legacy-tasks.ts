@@ -4,6 +4,7 @@
  */
 import { present } from '../../../base/assert.js';
 import { type BodyPart, bytesAsText } from '../../../http/body-parts.js';
+import { stringifyLegacy } from '../../http/legacy-json.js';
 import { describeTask } from '../../http/legacy-task.js';
 import type { PageView } from '../core/model/paged.js';
 import type { FrameworkView, MasterView, TaskView } from '../core/model/view.js';
@@ -34,7 +35,7 @@ const NEWEST_FIRST = orderForm(-1);
 
 const ENTRIES: FactForm<TaskView, string> = {
   isPassing: true,
-  write: ({ message }, role) => bytesAsText(`,${JSON.stringify(describeTask(message, role))}`),
+  write: ({ message }, role) => bytesAsText(`,${stringifyLegacy(describeTask(message, role))}`),
 };
 
 interface TaskPage {

@@ -5,7 +5,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Exchange } from '../../../http/exchange.js';
 import { compileConstraints } from '../../../offers/allocator/offer-constraints.js';
-import type { JsonObject } from '../../http/legacy-resources.js';
+import type { JsonObject } from '../../http/legacy-json.js';
 import type { FrameworkView, MasterView } from '../core/model/view.js';
 import { leadsOrAnswers } from './leader-only.js';
 import type { MasterSite } from './site.js';

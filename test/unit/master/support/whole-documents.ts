@@ -1,5 +1,6 @@
 /** `/state-summary` and `/tasks` made at once, the plain way: what documents that are written over many turns must equal. */
-import type { JsonObject } from '../../../../src/daemon/http/legacy-resources.js';
+
+import { integer, type JsonObject } from '../../../../src/daemon/http/legacy-json.js';
 import { describeTask } from '../../../../src/daemon/http/legacy-task.js';
 import type { MasterView, TaskView } from '../../../../src/daemon/master/core/model/view.js';
 import { describeFrameworkSummary, describeSlave } from '../../../../src/daemon/master/http/legacy-state.js';
@@ -53,13 +54,17 @@ export function describeSummary(site: MasterSite): JsonObject {
     ...(site.config.cluster === undefined ? {} : { cluster: site.config.cluster }),
     slaves: Array.from(view.agents.values(), (agent) => {
       const { counts, others } = tallyOf(byAgent, agent.id);
-      return { ...describeSlave(agent), ...Object.fromEntries(counts), framework_ids: [...others] };
+      return { ...describeSlave(agent), ...describeCounts(counts), framework_ids: [...others] };
     }),
     frameworks: Array.from(view.frameworks.values(), (framework) => {
       const { counts, others } = tallyOf(byFramework, framework.id);
-      return { ...describeFrameworkSummary(framework), ...Object.fromEntries(counts), slave_ids: [...others] };
+      return { ...describeFrameworkSummary(framework), ...describeCounts(counts), slave_ids: [...others] };
     }),
   };
+}
+
+function describeCounts(counts: ReadonlyMap<string, number>): JsonObject {
+  return Object.fromEntries(Array.from(counts, ([state, count]) => [state, integer(count)]));
 }
 
 const DEFAULT_TASK_LIMIT = 100;

@@ -1,5 +1,6 @@
 /** `/roles`, GET_ROLES and GET_OPERATIONS made at once, the plain way: what answers that are written over many turns must equal. */
-import type { JsonObject } from '../../../../src/daemon/http/legacy-resources.js';
+
+import type { JsonObject } from '../../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import { parentRole } from '../../../../src/offers/resources/roles.js';
@@ -40,7 +41,10 @@ export function describeRoles(view: MasterView, listed?: readonly string[]): Jso
   return {
     roles: reportRoles(view, listed).map((role) => ({
       ...describeRole(role),
-      quota: describeQuota(role.name, view.quotas.get(role.name), consumed.get(role.name)),
+      quota: describeQuota(role.name, view.quotas.get(role.name), {
+        ...quantities(role.allocated.unreserved().nonRevocable().add(role.reserved)),
+        ...consumed.get(role.name),
+      }),
     })),
   };
 }

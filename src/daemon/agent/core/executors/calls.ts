@@ -43,5 +43,10 @@ export function passToScheduler(
   { executor_id, framework_id }: executor.Call,
   { data }: executor.Call_Message,
 ): void {
-  if (context.state.registered) sendWhenDurable(context, { executor_message: { framework_id, executor_id, data } });
+  if (!context.state.registered) {
+    context.state.ignoredMessages += 1;
+    return;
+  }
+  context.state.passedMessages += 1;
+  sendWhenDurable(context, { executor_message: { framework_id, executor_id, data } });
 }

@@ -83,7 +83,7 @@ export function describeTask(framework: Pick<FrameworkRecord, 'info'>, run: Task
     labels: info.labels,
     discovery: info.discovery,
     container: hideInContainer(info.container),
-    user: info.command?.user ?? framework.info.user,
+    user: info.command?.user ?? info.executor?.command?.user ?? framework.info.user,
     health_check: hideInHealthCheck(info.health_check),
     kill_policy: info.kill_policy,
     limits: info.limits,

@@ -106,7 +106,7 @@ function killInBooks(context: Context, framework: FrameworkRecord, task: TaskRec
     executorId: task.message.executor_id,
     state: 'TASK_KILLED',
     reason: 'REASON_FRAMEWORK_REMOVED',
-    message: 'the framework was removed',
+    message: `Framework ${framework.id} removed`,
   });
   if (framework.tasks.has(task.id)) {
     updateTask(context, framework, task, status);

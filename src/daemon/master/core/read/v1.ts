@@ -39,6 +39,15 @@ export function describeFramework(framework: FrameworkView): master.Response_Get
   return { ...describeFrameworkAlone(framework), offers: Array.from(framework.offers.values(), describeOffer) };
 }
 
+/** An event has all three times, with 0 for a framework that is not removed, and offer constraints only if there are some. */
+export function describeFrameworkInEvent(framework: FrameworkView): master.Response_GetFrameworks_Framework {
+  return {
+    ...describeFramework(framework),
+    unregistered_time: timeInfo(framework.unregisteredAtUnixMs ?? 0),
+    offer_constraints: framework.offerConstraints,
+  };
+}
+
 /** Without its offers, which may be as many as there are agents. */
 export function describeFrameworkAlone(framework: FrameworkView): master.Response_GetFrameworks_Framework {
   return {
@@ -47,12 +56,12 @@ export function describeFrameworkAlone(framework: FrameworkView): master.Respons
     connected: framework.connected,
     recovered: framework.recovered,
     registered_time: timeInfo(framework.registeredAtUnixMs),
-    reregistered_time: optionalTime(framework.reregisteredAtUnixMs),
+    reregistered_time: timeInfo(framework.reregisteredAtUnixMs ?? framework.registeredAtUnixMs),
     unregistered_time: optionalTime(framework.unregisteredAtUnixMs),
     inverse_offers: Array.from(framework.inverseOffers.values(), ({ message }) => message),
     allocated_resources: framework.allocated().toEndpointFormat(),
     offered_resources: framework.offered().toEndpointFormat(),
-    offer_constraints: framework.offerConstraints,
+    offer_constraints: framework.offerConstraints ?? {},
   };
 }
 

@@ -3,7 +3,7 @@ import { merged } from '../../../../base/merged.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { seenAgent, seenFramework } from '../read/seen-cluster.js';
-import { describeAgent, describeFramework } from '../read/v1.js';
+import { describeAgent, describeFrameworkInEvent } from '../read/v1.js';
 import type { Context } from '../step/context.js';
 import type { Eyes } from '../validation/eyes.js';
 import type { Change } from './change.js';
@@ -33,7 +33,7 @@ function seenEvent(change: Change, event: master.Event, eyes: Eyes): master.Even
     case 'framework-updated': {
       const seen = seenFramework(change.framework, eyes);
       if (seen === undefined) return undefined;
-      const framework = describeFramework(seen);
+      const framework = describeFrameworkInEvent(seen);
       return change.type === 'framework-added'
         ? { type: 'FRAMEWORK_ADDED', framework_added: { framework } }
         : { type: 'FRAMEWORK_UPDATED', framework_updated: { framework } };
@@ -63,9 +63,12 @@ function eventOf(change: Change): master.Event | undefined {
       if (change.reason === 'GONE' || change.reason === 'PRUNED') return undefined;
       return { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: change.agentId } } };
     case 'framework-added':
-      return { type: 'FRAMEWORK_ADDED', framework_added: { framework: describeFramework(change.framework) } };
+      return { type: 'FRAMEWORK_ADDED', framework_added: { framework: describeFrameworkInEvent(change.framework) } };
     case 'framework-updated':
-      return { type: 'FRAMEWORK_UPDATED', framework_updated: { framework: describeFramework(change.framework) } };
+      return {
+        type: 'FRAMEWORK_UPDATED',
+        framework_updated: { framework: describeFrameworkInEvent(change.framework) },
+      };
     case 'framework-removed':
       if (change.reason === 'FORGOTTEN') return undefined;
       return { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: change.framework.info } };
