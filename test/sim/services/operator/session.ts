@@ -38,6 +38,8 @@ const CONVERGENCE_MS = 30 * 60_000;
 const POLL_MS = 5_000;
 /** A recent failure has left the problem list by then. */
 const ALL_IS_WELL_MS = 70_000;
+/** The manual promises this many versions of a deleted app. A rollback to an older one may be refused. */
+const KEPT_VERSIONS = 10;
 
 export class Session {
   readonly #scenario: Scenario;
@@ -188,7 +190,10 @@ export class Session {
 
   async #rollBackGroup(changesAgo: number, force: boolean): Promise<void> {
     const earlier = this.#model.history[changesAgo];
-    if (earlier !== undefined) await this.#replaceAll(earlier.definitions, { version: earlier.version }, force);
+    if (earlier === undefined) return;
+    const { json } = await this.#api.marathon('GET', `groups${GROUP}/versions`);
+    const newer = Object.values(json).filter((version) => String(version) > earlier.version);
+    if (newer.length < KEPT_VERSIONS) await this.#replaceAll(earlier.definitions, { version: earlier.version }, force);
   }
 
   #replaceAll(wanted: Definitions, body: object, force: boolean): Promise<void> {
