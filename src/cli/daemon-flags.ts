@@ -1,7 +1,9 @@
 /** From a flag table to what oclif takes: the only place where the two meet. */
 
 import { defaultTextOf, type FlagTable } from '../daemon/config/flag.js';
+import { findMesosFlag, isBooleanFlag, type MesosFlagTable } from '../daemon/config/mesos-flags.js';
 import type { FlagInput } from '../daemon/config/resolve-flags.js';
+import { normalizeFlagSpelling } from './arguments.js';
 import { Flags } from './oclif.js';
 
 const HELP_CONTEXT = { isRoot: true, env: {} };
@@ -33,7 +35,30 @@ export function daemonFlagsOf(table: FlagTable) {
   };
 }
 
-export function booleanNamesOf(table: FlagTable): ReadonlySet<string> {
+/**
+ * Splits a daemon's command line into the `words` for oclif and the values of those flags that only Mesos has. oclif does not know the latter,
+ * so they appear neither in help nor in completions.
+ */
+export function splitDaemonArguments(
+  argv: readonly string[],
+  table: FlagTable,
+  mesosTable: MesosFlagTable,
+): { readonly words: string[]; readonly mesosFlags: Readonly<Record<string, FlagInput>> } {
+  const rest = normalizeFlagSpelling(argv, booleanNamesOf(table));
+  const words: string[] = [];
+  const mesosFlags: Record<string, FlagInput> = {};
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const [, no, name = '', value] = /^--(no-)?([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    const flag = findMesosFlag(mesosTable, name);
+    // In Mesos, an empty value of a boolean flag is the same as no value.
+    if (flag !== undefined && isBooleanFlag(flag)) mesosFlags[name] = value || no === undefined;
+    else if (flag === undefined || no !== undefined) words.push(word);
+    else mesosFlags[name] = value ?? (rest[0]?.startsWith('-') === false ? rest.shift() : undefined) ?? '';
+  }
+  return { words, mesosFlags };
+}
+
+function booleanNamesOf(table: FlagTable): ReadonlySet<string> {
   return new Set(
     Object.values(table).flatMap(({ spec }) =>
       spec.kind.isBoolean === true ? [spec.name, ...(spec.aliases ?? [])] : [],

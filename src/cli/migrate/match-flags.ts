@@ -4,13 +4,18 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRejection } from '../../base/rejection.js';
-import { parseDuration } from '../../base/text/duration.js';
 import { splitList } from '../../base/text/split-list.js';
 import { defaultTextOf, type Flag, type FlagTable, mesosNameOf } from '../../daemon/config/flag.js';
 import { environmentVariables } from '../../daemon/config/flag-kinds.js';
+import {
+  findMesosFlag,
+  isUsualValue,
+  MESOS_AGENT_FLAGS,
+  MESOS_MASTER_FLAGS,
+  USUAL_IN_MESOS,
+} from '../../daemon/config/mesos-flags.js';
 import { CONTAINERIZERS } from '../../runtime/containerizer-names.js';
 import { AUTO_ISOLATION, DEFAULT_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime/isolators/names.js';
-import { MESOS_FLAGS, USUAL_IN_MESOS } from './mesos-flags.js';
 
 export interface MatchedFlag {
   /** As `/flags` has it. */
@@ -83,9 +88,9 @@ function matchFlag(row: Flag<unknown> | undefined, name: string, value: string):
   // Of an agent: it goes with the address of the masters.
   if (row === undefined && name === 'zk_session_timeout') return undefined;
   if (row === undefined) {
-    const known = Object.hasOwn(MESOS_FLAGS, name) ? MESOS_FLAGS[name] : undefined;
+    const known = findMesosFlag(MESOS_MASTER_FLAGS, name) ?? findMesosFlag(MESOS_AGENT_FLAGS, name);
     if (known === undefined) return told('mesoctl does not know it', true);
-    return known.usual?.some((usual) => isSame(usual, value)) === true ? undefined : told(known.here, known.isLost);
+    return isUsualValue(known, value) ? undefined : told(known.reason, known.isUnsupported);
   }
   if (Object.hasOwn(USUAL_IN_MESOS, name) && USUAL_IN_MESOS[name] === value) return undefined;
   if (name === 'isolation') return matchIsolation(value);
@@ -106,12 +111,6 @@ function matchFlag(row: Flag<unknown> | undefined, name: string, value: string):
   const flag = `--${row.spec.name}`;
   const words = row.spec.kind.isBoolean === true ? [parsed === true ? flag : `--no-${row.spec.name}`] : [flag, own];
   return { name, value: shown(value), words, remark: undefined, isLost: false };
-}
-
-/** Durations are written in many ways. */
-function isSame(usual: string, value: string): boolean {
-  const [left, right] = [parseDuration(usual), parseDuration(value)];
-  return usual === value || (!isRejection(left) && left === right);
 }
 
 /** undefined: a usual place, or ours. */

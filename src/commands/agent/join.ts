@@ -1,8 +1,8 @@
-import { normalizeFlagSpelling } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { booleanNamesOf, daemonFlagsOf, givenFlags } from '../../cli/daemon-flags.js';
+import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
+import { MESOS_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
 
 /** Starts an agent and keeps it until a signal comes. */
 export default class AgentJoin extends BaseCommand {
@@ -32,9 +32,10 @@ export default class AgentJoin extends BaseCommand {
   static override flags = daemonFlagsOf(AGENT_FLAGS);
 
   async run(): Promise<void> {
-    this.argv = normalizeFlagSpelling(this.argv, booleanNamesOf(AGENT_FLAGS));
+    const { words, mesosFlags } = splitDaemonArguments(this.argv, AGENT_FLAGS, MESOS_AGENT_FLAGS);
+    this.argv = words;
     const { args, flags } = await this.parse(AgentJoin);
-    const given = givenFlags(AGENT_FLAGS, flags);
+    const given = { ...mesosFlags, ...givenFlags(AGENT_FLAGS, flags) };
     const { runAgent } = await import('../../cli/run-agent.js');
     await runAgent(
       { flags: { ...given, master: args.masters ?? given.master }, env: process.env, configFile: flags.config },

@@ -1,7 +1,7 @@
-import { normalizeFlagSpelling } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { booleanNamesOf, daemonFlagsOf, givenFlags } from '../../cli/daemon-flags.js';
+import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon-flags.js';
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
+import { MESOS_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
 /** Starts a master and keeps it until a signal comes. */
 export default class MasterStart extends BaseCommand {
@@ -23,11 +23,12 @@ export default class MasterStart extends BaseCommand {
   static override flags = daemonFlagsOf(MASTER_FLAGS);
 
   async run(): Promise<void> {
-    this.argv = normalizeFlagSpelling(this.argv, booleanNamesOf(MASTER_FLAGS));
+    const { words, mesosFlags } = splitDaemonArguments(this.argv, MASTER_FLAGS, MESOS_MASTER_FLAGS);
+    this.argv = words;
     const { flags } = await this.parse(MasterStart);
     const { runMaster } = await import('../../cli/run-master.js');
     await runMaster(
-      { flags: givenFlags(MASTER_FLAGS, flags), env: process.env, configFile: flags.config },
+      { flags: { ...mesosFlags, ...givenFlags(MASTER_FLAGS, flags) }, env: process.env, configFile: flags.config },
       flags.debug,
     );
   }

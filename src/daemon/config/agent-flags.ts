@@ -192,6 +192,7 @@ export const AGENT_FLAGS = {
   }),
   effectiveCapabilities: optionalFlag<readonly CapabilityName[]>({
     name: 'effective-capabilities',
+    aliases: ['allowed-capabilities'],
     summary: 'capabilities of tasks that ask for none; needs linux/capabilities in --isolation',
     kind: kinds.capabilities,
     group: 'isolation',

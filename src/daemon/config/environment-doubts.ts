@@ -1,12 +1,18 @@
 /** Variables that are probably meant as flags and are none. Nobody checks a file of them before a service manager passes them on. */
 import { findNearest, mistakesIn } from '../../base/text/nearest.js';
 import { environmentNamesOf, type FlagTable } from './flag.js';
+import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS } from './mesos-flags.js';
 
 const PREFIX = 'MESOS_';
 /** With more, variables of Mesos that mean nothing here would be taken for ours. */
 const MOST_MISTAKES = 2;
-/** Of Mesos and of the scripts around it, and near to ours. */
-const OF_OTHERS = ['ARGS', 'AUTHENTICATEE', 'CREDENTIAL', 'HOME', 'HOST', 'IP6'];
+/** Variables of Mesos and of its start scripts, which are not misspellings of ours. */
+const OF_OTHERS = [
+  'ARGS',
+  'HOME',
+  'HOST',
+  ...Object.keys({ ...MESOS_MASTER_FLAGS, ...MESOS_AGENT_FLAGS }).map((name) => name.toUpperCase()),
+];
 
 /** `other`: the flags of the other daemon, which may share the environment. */
 export function doubtsAboutEnvironment(

@@ -16,8 +16,10 @@ import type { AgentConfig } from './agent-config.js';
 import { AGENT_FLAGS } from './agent-flags.js';
 import { doubtsAboutEnvironment } from './environment-doubts.js';
 import type { FlagTable } from './flag.js';
+import { checkIgnoredFlags, withoutIgnoredFlags } from './ignored-flags.js';
 import type { MasterConfig } from './master-config.js';
 import { MASTER_FLAGS } from './master-flags.js';
+import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS, type MesosFlagTable } from './mesos-flags.js';
 import { type FlagInput, resolveFlags } from './resolve-flags.js';
 import { withOlderTlsNames } from './tls-flags.js';
 
@@ -66,7 +68,7 @@ const FLAGS_OF_ISOLATORS = [
 export const RAFT_PORT_OFFSET = 10;
 
 export function loadMasterConfig(sources: ConfigSources): LoadedConfig<MasterConfig> {
-  const { values, texts, doubts, origins } = resolveSources(MASTER_FLAGS, AGENT_FLAGS, sources);
+  const { values, texts, doubts, origins } = resolveSources(MASTER_FLAGS, AGENT_FLAGS, MESOS_MASTER_FLAGS, sources);
   const raftIp = values.raftIp ?? values.ip;
   checkPeers(values);
   const warnings = [...doubts];
@@ -79,7 +81,9 @@ export function loadMasterConfig(sources: ConfigSources): LoadedConfig<MasterCon
     ? undefined
     : values.agentPingTimeoutMs * values.maxAgentPingTimeouts;
   const workDir = resolve(values.workDir);
-  return { config: { ...values, absentAgentTimeoutMs, raftIp, raftPort, workDir, flags: texts }, warnings };
+  // In Mesos, `--whitelist=*` is the old way to allow every agent.
+  const whitelist = values.whitelist === '*' ? undefined : values.whitelist;
+  return { config: { ...values, whitelist, absentAgentTimeoutMs, raftIp, raftPort, workDir, flags: texts }, warnings };
 }
 
 function checkPeers({ name, peers, join }: Pick<MasterConfig, 'name' | 'peers' | 'join'>): void {
@@ -93,7 +97,7 @@ function checkPeers({ name, peers, join }: Pick<MasterConfig, 'name' | 'peers' |
 }
 
 export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfig> {
-  const { values, texts, doubts, origins } = resolveSources(AGENT_FLAGS, MASTER_FLAGS, sources);
+  const { values, texts, doubts, origins } = resolveSources(AGENT_FLAGS, MASTER_FLAGS, MESOS_AGENT_FLAGS, sources);
   const { masters } = values;
   if (masters === undefined)
     throw new MesoError('BAD_INPUT', 'which masters is this agent to join?', {
@@ -154,6 +158,7 @@ function checkLending(config: Omit<AgentConfig, 'masters' | 'flags'>): void {
 function resolveSources<Table extends FlagTable>(
   table: Table,
   other: FlagTable,
+  mesosFlags: MesosFlagTable,
   { flags, env, configFile }: ConfigSources,
 ) {
   const oddities: string[] = [];
@@ -162,11 +167,16 @@ function resolveSources<Table extends FlagTable>(
   const resolved = resolveFlags(table, {
     flags,
     env: withOlderTlsNames(env),
-    file,
+    file: withoutIgnoredFlags(mesosFlags, file),
     isRoot,
     readText: readTextFileSync,
   });
-  return { ...resolved, doubts: [...oddities, ...doubtsAboutEnvironment(env, table, other), ...resolved.doubts] };
+  const givenNames = Object.entries(table).flatMap(([key, { spec }]) => (resolved.origins.has(key) ? [spec.name] : []));
+  const ignored = checkIgnoredFlags(mesosFlags, { flags, env, file }, new Set(givenNames));
+  return {
+    ...resolved,
+    doubts: [...oddities, ...ignored, ...doubtsAboutEnvironment(env, table, other), ...resolved.doubts],
+  };
 }
 
 /** `oddities`: takes what is legal and probably not meant. */

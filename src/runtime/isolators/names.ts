@@ -71,6 +71,8 @@ const ALIASES: ReadonlyMap<string, readonly IsolatorName[]> = new Map<string, re
   ['cgroups', ['cgroups/cpu', 'cgroups/mem']],
   ['cgroups/blkio', ['cgroups/io']],
   ['posix/disk', ['disk/du']],
+  // The default of Mesos, which only creates sandboxes and links persistent volumes.
+  ['filesystem/posix', []],
   ['cgroups/all', ['cgroups/cpu', 'cgroups/mem', 'cgroups/pids']],
   ...BUILT_IN.map((name) => [name, []] as const),
 ]);
@@ -81,7 +83,6 @@ const LATER: ReadonlySet<string> = new Set([
   'cgroups/net_cls',
   'cgroups/net_prio',
   'cgroups/perf_event',
-  'filesystem/posix',
   'filesystem/shared',
   'network/port_mapping',
   'volume/csi',

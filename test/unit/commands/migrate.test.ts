@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { JsonParts } from '../../../src/cli/migrate/json-parts.js';
 import { matchFlags } from '../../../src/cli/migrate/match-flags.js';
-import { MESOS_FLAGS } from '../../../src/cli/migrate/mesos-flags.js';
 import { runMigrateCheck } from '../../../src/cli/migrate/run-migrate-check.js';
 import { masterLines, matchMasterFlags } from '../../../src/cli/migrate/start-lines.js';
 import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
-import { mesosNameOf } from '../../../src/daemon/config/flag.js';
+import { type FlagTable, mesosNameOf } from '../../../src/daemon/config/flag.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
 import { MASTER_FLAGS } from '../../../src/daemon/config/master-flags.js';
+import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS } from '../../../src/daemon/config/mesos-flags.js';
 import {
   AGENT_DEFAULTS,
   agent,
@@ -136,12 +136,19 @@ describe('flags of Mesos', () => {
   );
 
   it('are in one table: a flag that we get leaves the other', () => {
-    const names = new Set([...own].map(mesosNameOf));
-    expect(Object.keys(MESOS_FLAGS).filter((name) => names.has(name))).toEqual([]);
+    for (const [table, mesosTable] of [
+      [MASTER_FLAGS, MESOS_MASTER_FLAGS],
+      [AGENT_FLAGS, MESOS_AGENT_FLAGS],
+    ] as const) {
+      const names = Object.values<FlagTable[string]>(table).flatMap(({ spec }) => [spec.name, ...(spec.aliases ?? [])]);
+      expect(names.filter((name) => mesosNameOf(name) in mesosTable)).toEqual([]);
+    }
   });
 
   it('are told of with flags that exist', () => {
-    const named = Object.values(MESOS_FLAGS).flatMap(({ here }) => here.match(/--[a-z][a-z-]+/g) ?? []);
+    const named = Object.values({ ...MESOS_MASTER_FLAGS, ...MESOS_AGENT_FLAGS }).flatMap(
+      ({ reason }) => reason.match(/--[a-z][a-z-]+/g) ?? [],
+    );
     expect(named.length).toBeGreaterThan(5);
     expect(named.filter((flag) => flag !== '--version' && !own.has(flag.slice(2)))).toEqual([]);
   });

@@ -15,12 +15,17 @@ test.each([
     expect(warningsOf({ [typed]: '1' })).toEqual([`${typed} does nothing: is ${meant} meant?`]);
 });
 
-test('variables of the other daemon, of tasks and of Mesos alone are nobody’s mistake', () => {
+test('variables of the other daemon, of tasks and of Mesos alone are not taken for misspellings', () => {
   const names = ['SANDBOX', 'DIRECTORY', 'SLAVE_ID', 'SLAVE_PID', 'TASK_ID', 'CONTAINER_IP', 'CHECKPOINT', 'LOG_DIR'];
   const near = ['HOME', 'HOST', 'IP6', 'CREDENTIAL', 'AUTHENTICATEE'];
   const env = Object.fromEntries([...names, ...near].map((name) => [`MESOS_${name}`, '1']));
-  expect(ofMaster({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual([]);
-  expect(ofAgent({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual([]);
+  const ignored = (...names: string[]) => names.map((name) => expect.stringContaining(`MESOS_${name} has no effect`));
+  expect(ofMaster({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual(
+    ignored('LOG_DIR'),
+  );
+  expect(ofAgent({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual(
+    ignored('LOG_DIR', 'AUTHENTICATEE', 'CREDENTIAL', 'IP6'),
+  );
 });
 
 test('a comment behind a path is told to be a part of it', () => {

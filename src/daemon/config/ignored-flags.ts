@@ -1,0 +1,49 @@
+/**
+ * Handles the flags of Mesos that a daemon does not have (mesos-flags.ts): a harmless one yields a warning, and any other one an error with
+ * the reason. Messages never contain the value, which may hold a password. Pure.
+ */
+import { MesoError } from '../../base/error.js';
+import { unquoted } from '../../base/text/unquoted.js';
+import { findMesosFlag, isUsualValue, type MesosFlag, type MesosFlagTable } from './mesos-flags.js';
+import type { FlagSources } from './resolve-flags.js';
+
+/**
+ * Returns a warning for each of these flags in `sources`, or throws BAD_INPUT. `givenNames` are the daemon's own flags that have a value.
+ * A variable is never refused: released versions ignored it, so a daemon must still start with it after an upgrade.
+ */
+export function checkIgnoredFlags(
+  table: MesosFlagTable,
+  { flags, env, file = {} }: Pick<FlagSources, 'flags' | 'env' | 'file'>,
+  givenNames: ReadonlySet<string>,
+): readonly string[] {
+  const check = (origin: string, name: string, value: unknown): readonly string[] => {
+    const flag = findMesosFlag(table, name);
+    if (flag === undefined || value === undefined || value === null) return [];
+    const isUsual = typeof value !== 'object' && isUsualValue(flag, unquoted(String(value)));
+    const fix = isUsual ? undefined : requiredFix(flag, givenNames);
+    if (fix === undefined) return [`${origin} has no effect: ${flag.reason}`];
+    throw new MesoError('BAD_INPUT', `${origin} is not supported: ${flag.reason}. ${fix}`, {
+      details: { flag: name, origin },
+    });
+  };
+  return [
+    ...Object.entries(flags).flatMap(([name, value]) => check(`--${name}`, name, value)),
+    ...Object.entries(file).flatMap(([key, value]) => check(`"${key}" of the configuration file`, key, value)),
+    ...Object.entries(table).flatMap(([name, { reason }]) => {
+      const variable = `MESOS_${name.toUpperCase()}`;
+      return (env[variable]?.trim() ?? '') === '' ? [] : [`${variable} has no effect: ${reason}`];
+    }),
+  ];
+}
+
+/** Returns what the operator must do about an unusual value, or undefined if it is harmless. */
+function requiredFix({ isUnsupported, replacements }: MesosFlag, givenNames: ReadonlySet<string>): string | undefined {
+  if (isUnsupported === true) return 'Remove it to start without that feature';
+  if (replacements === undefined || replacements.some((name) => givenNames.has(name))) return undefined;
+  return `Use ${replacements.map((name) => `--${name}`).join(' or ')} instead`;
+}
+
+/** Returns the keys of a configuration file that are not in `table`. */
+export function withoutIgnoredFlags(table: MesosFlagTable, file: FlagSources['file']): FlagSources['file'] {
+  return file && Object.fromEntries(Object.entries(file).filter(([key]) => findMesosFlag(table, key) === undefined));
+}

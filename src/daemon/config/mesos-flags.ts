@@ -1,0 +1,220 @@
+/**
+ * The flags of Mesos that have no namesake here, and what mesoctl does instead. The daemons (ignored-flags.ts) and `migrate check` both
+ * decide by these tables. Pure.
+ */
+import { isRejection } from '../../base/rejection.js';
+import { parseDuration } from '../../base/text/duration.js';
+
+export interface MesosFlag {
+  /** Why the flag has no effect here. It follows the flag's name in messages. */
+  readonly reason: string;
+  /** Values that ask for nothing special: the defaults of any version of Mesos since 1.0, and what mesoctl does anyway. */
+  readonly usual: readonly string[];
+  /** Any other value asks for behaviour that mesoctl lacks. Daemons refuse it, and `migrate check` reports it as lost. */
+  readonly isUnsupported?: boolean;
+  /** Flags of mesoctl that do the same. Without one of them, daemons refuse a value that is not usual. */
+  readonly replacements?: readonly string[];
+}
+
+/** Keyed by the name that `/flags` has. */
+export type MesosFlagTable = Readonly<Record<string, MesosFlag>>;
+
+const ignored = (reason: string, ...usual: readonly string[]): MesosFlag => ({ reason, usual });
+const unsupported = (reason: string, ...usual: readonly string[]): MesosFlag => ({
+  reason,
+  usual,
+  isUnsupported: true,
+});
+
+const AUTHENTICATION = 'agents authenticate with certificates: see docs/security.md';
+const MODULES = 'modules of Mesos cannot be loaded';
+const LOGS = 'logs are JSON on stderr; --external-log-file names the file where another program stores them';
+const ELECTION = 'masters elect their leader without ZooKeeper: see docs/high-availability.md';
+const REGISTRY = 'the registry is always stored in the work directory of each master';
+const ALWAYS_ON = 'mesoctl always behaves as if it were true';
+const PORT_MAPPING =
+  'the isolator network/port_mapping is not supported; networks are "bridge" and those of --network-cni-config-dir';
+const APPC = 'appc images are not supported';
+const PERF = 'perf events are not collected';
+const PROVIDERS = 'resource providers are not supported';
+const NET_CLS = 'the packets of containers are not classified';
+const IPV6 = "containers on the host's network have all of its addresses";
+const SYSTEMD = 'tasks outlive their agent without help from systemd';
+const EXECUTOR_TCP = 'executors connect to their agent by TCP';
+const SUBSYSTEMS = "limit the agent's own resources in its systemd unit";
+
+/**
+ * The defaults in Mesos of flags that exist here with a default that depends on how the cluster is secured. `migrate check` omits these
+ * values, because passing them on would switch authentication off.
+ */
+export const USUAL_IN_MESOS: Readonly<Record<string, string>> = {
+  authenticate: 'false',
+  authenticate_agents: 'false',
+  authenticate_frameworks: 'false',
+  authenticate_http: 'false',
+  authenticate_http_executors: 'false',
+  authenticate_http_frameworks: 'false',
+  authenticate_http_readonly: 'false',
+  authenticate_http_readwrite: 'false',
+  authenticate_slaves: 'false',
+  authenticators: 'crammd5',
+  authorizer: 'local',
+  authorizers: 'local',
+  http_authenticators: 'basic',
+  http_framework_authenticators: 'basic',
+};
+
+const SHARED: MesosFlagTable = {
+  firewall_rules: unsupported('endpoints cannot be switched off; put a proxy in front'),
+  help: ignored('run "mesoctl help" instead', 'false'),
+  hooks: unsupported(MODULES),
+  hostname_lookup: ignored('names are never looked up; set --hostname', 'true'),
+  initialize_driver_logging: ignored(LOGS, 'true'),
+  ip_discovery_command: { ...ignored('--ip 0.0.0.0 takes the first address that others reach'), replacements: ['ip'] },
+  log_dir: ignored(LOGS),
+  logbufsecs: ignored(LOGS, '0'),
+  master_detector: unsupported(ELECTION),
+  memory_profiling: ignored("use Node's own profiler", 'false'),
+  modules: unsupported(MODULES),
+  modules_dir: unsupported(MODULES),
+  quiet: ignored('use --logging-level silent', 'false'),
+  version: unsupported('run "mesoctl --version" instead', 'false'),
+};
+
+export const MESOS_MASTER_FLAGS: MesosFlagTable = {
+  ...SHARED,
+  allocator: unsupported(MODULES, 'hierarchical', 'HierarchicalDRF'),
+  authentication_v0_timeout: ignored('the timeout for the authentication of drivers is fixed', '15secs'),
+  log_auto_initialize: ignored(REGISTRY, 'true'),
+  master_contender: unsupported(ELECTION),
+  max_executors_per_agent: unsupported(PORT_MAPPING),
+  max_executors_per_slave: unsupported(PORT_MAPPING),
+  // If it were only ignored, each master would bootstrap a cluster of its own.
+  quorum: { ...ignored(ELECTION, '1'), replacements: ['peers', 'join'] },
+  rate_limits: unsupported('the calls of frameworks have no rate limits'),
+  registry: ignored(REGISTRY, 'replicated_log'),
+  registry_fetch_timeout: ignored(REGISTRY, '1mins'),
+  registry_store_timeout: ignored(REGISTRY, '20secs'),
+  registry_strict: ignored(REGISTRY, 'false', 'true'),
+  webui_dir: ignored('the web UI is part of every master', '/usr/share/mesos/webui', '/usr/local/share/mesos/webui'),
+};
+
+export const MESOS_AGENT_FLAGS: MesosFlagTable = {
+  ...SHARED,
+  agent_features: ignored('each agent announces the capabilities that it has'),
+  agent_subsystems: unsupported(SUBSYSTEMS),
+  appc_simple_discovery_uri_prefix: ignored(APPC, 'http://'),
+  appc_store_dir: ignored(APPC, '/tmp/mesos/store/appc'),
+  authenticatee: ignored(AUTHENTICATION, 'crammd5'),
+  authentication_backoff_factor: ignored(AUTHENTICATION, '1secs'),
+  authentication_timeout_max: ignored(AUTHENTICATION, '1mins'),
+  authentication_timeout_min: ignored(AUTHENTICATION, '5secs'),
+  cgroups_cpu_enable_pids_and_tids_count: ignored(ALWAYS_ON, 'false'),
+  cgroups_destroy_timeout: ignored('the agent retries until a cgroup is removed', '1mins'),
+  cgroups_hierarchy: ignored('the agent finds the cgroup v2 mount by itself', '/sys/fs/cgroup'),
+  cgroups_limit_swap: unsupported('swap has no limit of its own', 'false'),
+  cgroups_net_cls_primary_handle: unsupported(NET_CLS),
+  cgroups_net_cls_secondary_handles: unsupported(NET_CLS),
+  container_logger: unsupported(
+    'task logs are always rotated in the sandbox: --max-log-size, --max-log-files',
+    'org_apache_mesos_SandboxContainerLogger',
+  ),
+  credential: ignored(AUTHENTICATION),
+  csi_plugin_config_dir: unsupported(
+    "CSI volumes are not supported; Docker's drivers are found in --volume-driver-dirs",
+  ),
+  default_container_dns: unsupported('containers use the name servers of their network or of the machine'),
+  default_container_info: unsupported('each task must describe its own container'),
+  disk_profile_adaptor: unsupported(PROVIDERS),
+  docker: ignored("the agent uses the engine's socket: --docker-socket", 'docker'),
+  docker_ignore_runtime: unsupported(
+    "an image's command and environment apply unless the task overrides them",
+    'false',
+  ),
+  docker_kill_orphans: ignored('an agent removes only its own containers', 'true'),
+  docker_mesos_image: ignored('the executor of Docker containers is part of the agent'),
+  docker_remove_delay: ignored('containers are removed when their task has ended', '6hrs'),
+  docker_stop_timeout: ignored("the task's kill_policy sets the grace period", '0ns'),
+  docker_volume_checkpoint_dir: ignored(
+    'that state is in the work directory',
+    '/var/run/mesos/isolators/docker/volume',
+  ),
+  docker_volume_chown: ignored("an empty volume that root owns is given to its task's user", 'false'),
+  domain_socket_location: ignored(EXECUTOR_TCP, '/var/run/mesos/agent.sock'),
+  executor_reregistration_retry_interval: ignored('the agent reconnects to executors by itself'),
+  gc_non_executor_container_sandboxes: ignored(ALWAYS_ON, 'false'),
+  hadoop_home: ignored('--fetcher-commands names a command for each scheme, such as hdfs'),
+  http_command_executor: ignored('command tasks need no executor', 'false'),
+  http_executor_domain_sockets: unsupported(EXECUTOR_TCP, 'false'),
+  http_heartbeat_interval: ignored('it is always 30 seconds', '30secs'),
+  image_providers: ignored('every agent runs Docker and OCI images', 'DOCKER'),
+  image_provisioner_backend: ignored('the agent chooses the backend', 'overlay', 'copy', 'aufs', 'bind'),
+  ip6: ignored(IPV6),
+  ip6_discovery_command: ignored(IPV6),
+  launcher: ignored('there is only one launcher', 'linux', 'posix'),
+  launcher_dir: ignored('mesoctl has no helper programs there', '/usr/libexec/mesos', '/usr/local/libexec/mesos'),
+  max_completed_executors_per_framework: ignored('the number of completed executors has a fixed limit', '150'),
+  network_cni_metrics: ignored(ALWAYS_ON, 'true'),
+  network_cni_root_dir_persist: ignored(ALWAYS_ON, 'false'),
+  perf_duration: ignored(PERF, '10secs'),
+  perf_events: unsupported(PERF),
+  perf_interval: ignored(PERF, '1mins'),
+  recover: unsupported('an agent always recovers its tasks; send it SIGUSR1 to end them', 'reconnect'),
+  resource_monitoring_interval: ignored('tasks are measured on request', '1secs'),
+  resource_provider_config_dir: unsupported(PROVIDERS),
+  runtime_dir: ignored('the agent chooses its runtime directory', '/var/run/mesos'),
+  sandbox_directory: unsupported('the sandbox is always at /mnt/mesos/sandbox', '/mnt/mesos/sandbox'),
+  secret_resolver: unsupported('secrets must be given by value'),
+  slave_subsystems: unsupported(SUBSYSTEMS),
+  strict: ignored('a damaged work directory is always reported', 'true'),
+  systemd_enable_support: ignored(SYSTEMD, 'true'),
+  systemd_runtime_directory: ignored(SYSTEMD, '/run/systemd/system'),
+  volume_gid_range: unsupported("an empty volume that root owns is given to its task's user, not to a group"),
+  xfs_quota_headroom: ignored('with --xfs-kill-containers, a task that reaches its quota is killed at once', '10MB'),
+  zk_session_timeout: ignored('agents do not use ZooKeeper', '10secs'),
+
+  // Bandwidth limits.
+  ...rows(unsupported(PORT_MAPPING), [
+    ...['egress_burst', 'egress_ceil_limit', 'egress_rate_limit_per_container', 'egress_rate_per_cpu'],
+    ...['ingress_burst', 'ingress_ceil_limit', 'ingress_rate_limit_per_container', 'ingress_rate_per_cpu'],
+    ...['maximum_egress_rate_limit', 'maximum_ingress_rate_limit'],
+    ...['minimum_egress_rate_limit', 'minimum_ingress_rate_limit'],
+  ]),
+  // These only tune that isolator, which --isolation refuses.
+  egress_flow_classifier_parent: ignored(PORT_MAPPING, 'root'),
+  ephemeral_ports_per_container: ignored(PORT_MAPPING, '1024'),
+  ...rows(ignored(PORT_MAPPING), [
+    ...['eth0_name', 'lo_name', 'network_link_speed'],
+    ...['network_rate_statistics_interval', 'network_rate_statistics_window'],
+  ]),
+  ...rows(ignored(PORT_MAPPING, 'false', 'true'), [
+    ...['egress_unique_flow_per_container', 'ingress_isolate_existing_containers'],
+    ...['network_enable_rate_statistics', 'network_enable_snmp_statistics'],
+    ...['network_enable_socket_statistics_details', 'network_enable_socket_statistics_summary'],
+  ]),
+};
+
+function rows(flag: MesosFlag, names: readonly string[]): MesosFlagTable {
+  return Object.fromEntries(names.map((name) => [name, flag]));
+}
+
+/** `name` may be written with dashes or underscores. */
+export function findMesosFlag(table: MesosFlagTable, name: string): MesosFlag | undefined {
+  const key = name.replaceAll('-', '_');
+  return Object.hasOwn(table, key) ? table[key] : undefined;
+}
+
+/** A boolean flag needs no value and has a `--no-` form. */
+export function isBooleanFlag({ usual }: MesosFlag): boolean {
+  return usual.includes('true') || usual.includes('false');
+}
+
+/** An empty value is usual, too. Durations and booleans are compared by their meaning. */
+export function isUsualValue(flag: MesosFlag, text: string): boolean {
+  const value = isBooleanFlag(flag) ? text.replace(/^0$/, 'false').replace(/^1$/, 'true') : text;
+  const duration = parseDuration(value);
+  return (
+    value === '' ||
+    flag.usual.some((usual) => usual === value || (!isRejection(duration) && parseDuration(usual) === duration))
+  );
+}
