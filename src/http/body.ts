@@ -36,6 +36,9 @@ export class BodyBudget {
   }
 }
 
+/** Mesos ignores every Content-Encoding but gzip, and some Java clients put their charset there. Only real compressions are refused. */
+const UNSUPPORTED_CODING = /\b(?:br|compress|deflate|zstd)\b/i;
+
 interface ReadOptions {
   readonly limits: HttpLimits;
   readonly bodies: BodyBudget;
@@ -45,7 +48,7 @@ interface ReadOptions {
 
 export async function readBody(request: IncomingMessage, options: ReadOptions): Promise<Buffer | Rejection> {
   const encoding = request.headers['content-encoding'];
-  if (encoding !== undefined && encoding !== 'identity' && encoding !== 'gzip')
+  if (encoding !== undefined && UNSUPPORTED_CODING.test(encoding))
     return reject('unsupported-media-type', `Content-Encoding '${encoding}' is not supported; use gzip or none`);
   const maxBytes = options.limits.maxBodyBytes;
   if (Number(request.headers['content-length'] ?? 0) > maxBytes) return tooLarge(maxBytes);

@@ -240,9 +240,20 @@ export class Exchange {
   /** 405 with the methods that would do. */
   refuseMethod(allowed: readonly string[]): void {
     const list = allowed.map((method) => `'${method}'`).join(', ');
-    this.reject(reject('method-not-allowed', `Expecting one of { ${list} }, but received '${this.method}'`), {
+    const text = `Expecting one of { ${list} }, but received '${this.method}'`;
+    this.reject(reject('method-not-allowed', this.#withStatusLine('405 Method Not Allowed', text)), {
       Allow: allowed.join(', '),
     });
+  }
+
+  /** 404 for a path that has no route. */
+  refusePath(text: string): void {
+    this.reject(reject('not-found', this.#withStatusLine('404 Not Found', text)));
+  }
+
+  /** Mesos begins these error texts with the status. */
+  #withStatusLine(status: string, text: string): string {
+    return this.#form === AS_MESOS ? `${status}. ${text}.` : text;
   }
 
   /** 307 to `location`, which must carry a port (docs/protocol.md#redirects). */

@@ -18,9 +18,10 @@ export interface Route {
   handle(exchange: Exchange): void | Promise<void>;
   /**
    * `first` (default): a wrong method is answered 405 before `handle`. `handler`: `handle` sees every method and calls
-   * `exchange.refuseMethod` itself, for routes whose order of checks puts something before the method.
+   * `exchange.refuseMethod` itself, for routes whose order of checks puts something before the method. `none`: every method
+   * is served like GET, as on the endpoints of Mesos that only read.
    */
-  readonly methodCheck?: 'first' | 'handler' | undefined;
+  readonly methodCheck?: 'first' | 'handler' | 'none' | undefined;
   /** A GET does more than read: no page of another site may link to it either (site-guard.ts). */
   readonly getActs?: boolean | undefined;
   /** Nothing is below its path. */
@@ -40,7 +41,7 @@ export class Router {
   /** Characters of the longest path of a route. */
   #longest = 0;
 
-  /** `processNames`: first components that may be left out, without slashes, for example `master` or `slave(1)`. `secretNames`: see `withoutSecret`. */
+  /** `processNames`: first components that may be left out, without slashes, for example `master` or `slave(1)`. `secretNames`: see `normalizeTarget`. */
   constructor(processNames: readonly string[], secretNames?: RegExp) {
     this.#processNames = processNames.map((name) => `/${name}`);
     this.#secretNames = secretNames;
@@ -69,11 +70,20 @@ export class Router {
     }
   }
 
-  /** The target of a request without a process name that is a secret. Before all else, so that no log and no answer has it. */
-  withoutSecret(target: string): string {
-    if (this.#secretNames === undefined) return target;
-    const [start = '', first = ''] = /^\/([^/?]*)\/?/.exec(target) ?? [];
-    return this.#secretNames.test(unescapePath(first)) ? `/${target.slice(start.length)}` : target;
+  /**
+   * Returns the canonical form of a request target. The server calls this first, so logs, authentication, authorization, redirects
+   * and handlers all see the same path. It removes a process name that is a secret, and it collapses repeated slashes where
+   * libprocess ignores them: before the endpoint's name (`//state`, `/master//state`), but not before the process name.
+   */
+  normalizeTarget(target: string): string {
+    if (this.#secretNames === undefined && !target.includes('//')) return target;
+    const [start = '', before = '', first = '', after = ''] = /^(\/+)([^/?]*)(\/*)/.exec(target) ?? [];
+    if (start === '') return target;
+    const name = unescapePath(first);
+    const rest = target.slice(start.length);
+    if (this.#secretNames?.test(name) === true) return `/${rest}`;
+    if (this.#processNames.includes(`/${name}`)) return `${before}${first}${after.slice(0, 1)}${rest}`;
+    return target.slice(before.length - 1);
   }
 
   /** All paths, sorted. */

@@ -26,16 +26,18 @@ import { BodyBudget } from './body.js';
 import type { Carrier } from './carrier.js';
 import { type Diversion, type Sorting, sortConnection } from './diversion.js';
 import { refusalAtDoor } from './door.js';
-import { type AnswerForm, Exchange, type ExchangeOptions, type Target, TEXT_PLAIN } from './exchange.js';
+import { type AnswerForm, Exchange, type ExchangeOptions, TEXT_PLAIN } from './exchange.js';
 import type { HostGuard } from './host-guard.js';
 import { ACCEPT_QUEUE, DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
 import { IdleConnections } from './idle-connections.js';
+import { IncomingRequest } from './incoming-request.js';
 import { Lanes } from './lanes/lanes.js';
 import type { LaneRule } from './lanes/plain-head.js';
 import { CallDecoder } from './large/call-decoder.js';
 import { describeListener } from './listener-owner.js';
 import { isBehindLastAnswer, NodeCarrier } from './node-carrier.js';
 import { NodeConnections } from './node-connections.js';
+import { parseMesosQuery, parseTarget } from './request-target.js';
 import type { Route, Router } from './router.js';
 import { FOREIGN_PAGE, isForeignPage, type Wish } from './site-guard.js';
 
@@ -125,6 +127,7 @@ export class HttpServer {
     this.#sorting = { diversions, timeoutMs: this.#limits.headersTimeoutMs, onTooSlow: endAsTooSlow, tryExempt };
     this.#server = createHttpServer(
       {
+        IncomingMessage: IncomingRequest,
         connectionsCheckingInterval: this.#limits.connectionCheckIntervalMs,
         headersTimeout: this.#limits.headersTimeoutMs,
         keepAliveTimeout: this.#limits.keepAliveTimeoutMs,
@@ -243,11 +246,11 @@ export class HttpServer {
 
   #onRequest(carrier: Carrier): void {
     const { request } = carrier;
-    request.url = this.#options.router.withoutSecret(request.url ?? '/');
+    request.url = this.#options.router.normalizeTarget(request.url ?? '/');
     const { headers, method, socket, url } = request;
     const userAgent = headers['user-agent'];
     this.#options.logger.debug({ method, url, from: socket.remoteAddress, userAgent }, 'request');
-    const target = parseTarget(url ?? '/');
+    const target = parseTarget(url ?? '/', this.#options.form === undefined ? parseMesosQuery : undefined);
     const exchange = new Exchange(
       carrier,
       isRejection(target) ? { path: '/', query: new URLSearchParams() } : target,
@@ -268,7 +271,7 @@ export class HttpServer {
       return;
     }
     if (found === undefined) {
-      exchange.reject(reject('not-found', `There is nothing at ${printable(exchange.path)}`));
+      exchange.refusePath(`There is nothing at ${printable(exchange.path)}`);
       return;
     }
     this.#identify(exchange, found.route.access.realm, (proven) => {
@@ -301,7 +304,7 @@ export class HttpServer {
     exchange.caller = caller;
     if (CALL_REALMS.has(route.access.realm)) this.#idle.noteCall(exchange.request.socket);
     const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
-    if (route.methodCheck !== 'handler' && !(route.methods as readonly string[]).includes(method)) {
+    if ((route.methodCheck ?? 'first') === 'first' && !(route.methods as readonly string[]).includes(method)) {
       exchange.refuseMethod(route.methods);
       return;
     }
@@ -401,23 +404,6 @@ function foreignHost(header: string | undefined): Rejection {
     'forbidden',
     `The Host header '${printable(header ?? '')}' is not a name of this server: use its IP address, or set --hostname or --allowed-hosts`,
   );
-}
-
-/** Path and query of a request target in origin or absolute form. */
-function parseTarget(url: string): Target | Rejection {
-  const origin = /^https?:\/\/[^/?#]*/i.exec(url)?.[0] ?? '';
-  const rest = url.slice(origin.length);
-  const mark = rest.indexOf('?');
-  const path = mark < 0 ? rest : rest.slice(0, mark);
-  if (!path.startsWith('/') && path !== '') return reject('malformed', 'The request target is not an absolute path');
-  try {
-    return {
-      path: decodeURIComponent(path === '' ? '/' : path),
-      query: new URLSearchParams(mark < 0 ? '' : rest.slice(mark + 1)),
-    };
-  } catch {
-    return reject('malformed', 'The path is not valid percent-encoded UTF-8');
-  }
 }
 
 function printable(text: string): string {

@@ -14,7 +14,8 @@ import { SecureDoor, type SecurePort, type SilencePolicy } from './secure-port.j
 import { PLAIN_REFUSAL } from './trust.js';
 
 /** For answers that are written by hand. */
-export { STATUS_CODES, validateHeaderValue } from 'node:http';
+/** The base class for the `IncomingMessage` option of `createHttpServer`. */
+export { IncomingMessage, STATUS_CODES, validateHeaderValue } from 'node:http';
 
 /** `secure`: what comes is decrypted; clients that do not speak TLS are cut where that is refused. */
 export function createSocketServer(onSocket: (socket: Socket) => void, secure?: SecurePort): Server {

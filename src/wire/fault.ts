@@ -24,3 +24,8 @@ export function excerpt(text: string): string {
   const short = text.length > 60 ? `${text.slice(0, 60)}...` : text;
   return JSON.stringify(short);
 }
+
+/** As `excerpt`, but in the single quotes of Mesos' error messages. */
+export function singleQuoted(text: string): string {
+  return `'${excerpt(text).slice(1, -1)}'`;
+}

@@ -47,8 +47,7 @@ function compile(type: MessageType<object>): ValueReader {
       throw new WireFault(`expected an object, found ${kindOf(value)}`);
     }
     layout ??= layoutOf(type);
-    context.depth += 1;
-    if (context.depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
+    descend(context);
     const message = readFields(value as Message, layout, context);
     context.depth -= 1;
     return message;
@@ -122,22 +121,34 @@ function listReader(field: Field): FieldReader {
       return;
     }
     const items: unknown[] = [];
-    for (let index = 0; index < value.length; index += 1) {
-      if (value[index] === null) continue;
-      const item = readElement(read, value[index], index, context);
-      if (item !== undefined) items.push(item);
-    }
+    readElements(read, value, items, context);
     if (items.length > 0) message[name] = items;
   };
 }
 
-function readElement(read: ValueReader, value: unknown, index: number, context: JsonContext): unknown {
+/** Appends the elements of `values` to `items`. Nested arrays are flattened, as in Mesos. */
+function readElements(read: ValueReader, values: readonly unknown[], items: unknown[], context: JsonContext): void {
+  let index = 0;
   try {
-    if (Array.isArray(value)) throw new WireFault('expected a single value, found an array');
-    return read(value, context);
+    for (; index < values.length; index += 1) {
+      const value = values[index];
+      if (Array.isArray(value)) {
+        descend(context);
+        readElements(read, value, items, context);
+        context.depth -= 1;
+      } else if (value !== null) {
+        const item = read(value, context);
+        if (item !== undefined) items.push(item);
+      }
+    }
   } catch (error) {
     throw error instanceof WireFault ? error.inside(`[${index}]`) : error;
   }
+}
+
+function descend(context: JsonContext): void {
+  context.depth += 1;
+  if (context.depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
 }
 
 function mapReader(field: Field): FieldReader {
@@ -230,19 +241,20 @@ function integerReader(bits: 32 | 64, isSigned: boolean): ValueReader {
 
 const floating: ValueReader = (value) => Number(numeric(value));
 
-const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
+const NOT_BASE64 = /[^A-Za-z0-9+/\t-\r ]/;
 
+/** As in Mesos, white space is skipped, the first `=` ends the data, and an incomplete last byte is dropped. */
 function bytesOf(value: unknown): Uint8Array {
   if (typeof value !== 'string') throw new WireFault(`expected base64 text, found ${kindOf(value)}`);
-  const digits = value.endsWith('=') ? value.indexOf('=') : value.length;
-  if (!BASE64.test(value) || digits % 4 === 1) throw new WireFault('not valid base64');
-  return new Uint8Array(Buffer.from(value, 'base64'));
+  const [digits = ''] = value.split('=', 1);
+  if (NOT_BASE64.test(digits)) throw new WireFault('not valid base64');
+  return new Uint8Array(Buffer.from(digits, 'base64'));
 }
 
 function boolOf(value: unknown): boolean {
   if (typeof value === 'boolean') return value;
-  if (value === 'true') return true;
-  if (value === 'false') return false;
+  const word = typeof value === 'string' ? value.trim() : undefined;
+  if (word === 'true' || word === 'false') return word === 'true';
   throw new WireFault(`expected true or false, found ${typeof value === 'string' ? excerpt(value) : kindOf(value)}`);
 }
 

@@ -18,44 +18,64 @@ export function encodeJson<T extends object>(type: MessageType<T>, message: T): 
   return jsonEncoderOf(type)(message);
 }
 
+/** How error messages begin, for requests whose errors clients know from Mesos. */
+export interface JsonErrorPrefixes {
+  /** The text is not JSON. */
+  readonly syntax: string;
+  /** The JSON does not fit the message type. */
+  readonly conversion: string;
+}
+
 /** The message in `text`, which must be one JSON object, or a Rejection 'malformed' saying where and what is wrong. */
-export function decodeJson<T extends object>(type: MessageType<T>, text: string): T | Rejection {
-  const value = parseJsonText(text);
-  return value instanceof Rejection ? value : decodeJsonValue(type, value);
+export function decodeJson<T extends object>(
+  type: MessageType<T>,
+  text: string,
+  prefixes?: JsonErrorPrefixes,
+): T | Rejection {
+  const value = parseJsonText(text, prefixes?.syntax);
+  return value instanceof Rejection ? value : decodeJsonValue(type, value, prefixes?.conversion);
 }
 
 /**
  * The plain value of a JSON text (bigint for integers beyond 2^53), or a Rejection 'malformed'. For bodies of legacy endpoints that are no
  * single message, such as arrays; their elements go through `decodeJsonValue`.
  */
-export function parseJsonText(text: string, parse: (text: string) => unknown = parseJson): unknown {
+export function parseJsonText(
+  text: string,
+  prefix = 'Failed to parse JSON',
+  parse: (text: string) => unknown = parseJson,
+): unknown {
   try {
     return parse(text);
   } catch (error) {
-    if (error instanceof WireFault) return reject('malformed', `Failed to parse JSON: ${error.text}`);
+    if (error instanceof WireFault) return reject('malformed', `${prefix}: ${error.text}`);
     throw error;
   }
 }
 
 /** As `parseJsonText`, of what a person wrote: see `parseWrittenJson`. */
 export function parseWrittenJsonText(text: string, onTwice?: (key: string, line: number) => void): unknown {
-  return parseJsonText(text, (written) => parseWrittenJson(written, onTwice));
+  return parseJsonText(text, undefined, (written) => parseWrittenJson(written, onTwice));
 }
 
 /** As `decodeJson`, for a value that `parseJsonText` returned or a part of it. */
-export function decodeJsonValue<T extends object>(type: MessageType<T>, value: unknown): T | Rejection {
+export function decodeJsonValue<T extends object>(
+  type: MessageType<T>,
+  value: unknown,
+  prefix?: string,
+): T | Rejection {
   const context: JsonContext = { depth: 0, incomplete: false };
   let message: T;
   try {
     message = jsonDecoderOf(type)(value, context) as T;
   } catch (error) {
     if (error instanceof WireFault)
-      return reject('malformed', `Failed to parse ${type.fullName} from JSON: ${error.text}`);
+      return reject('malformed', `${prefix ?? `Failed to parse ${type.fullName} from JSON`}: ${error.text}`);
     throw error;
   }
   if (!context.incomplete) return message;
   const missing = missingRequired(type, message);
-  return missing.length === 0
-    ? message
-    : reject('malformed', `${type.fullName}: missing required fields: ${missing.join(', ')}`);
+  if (missing.length === 0) return message;
+  const start = prefix === undefined ? `${type.fullName}: missing` : `${prefix}: Missing`;
+  return reject('malformed', `${start} required fields: ${missing.join(', ')}`);
 }

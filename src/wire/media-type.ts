@@ -50,7 +50,7 @@ export function parseContentType(contentType: HeaderValue): MessageFormat | Reje
 export function negotiateFormat(accept: HeaderValue): MessageFormat | Rejection {
   return (
     acceptedFormat(accept) ??
-    reject('not-acceptable', `Expecting 'Accept' to allow ${APPLICATION_JSON} or ${APPLICATION_PROTOBUF}`)
+    reject('not-acceptable', `Expecting 'Accept' to allow '${APPLICATION_PROTOBUF}' or '${APPLICATION_JSON}'`)
   );
 }
 

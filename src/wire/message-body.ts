@@ -4,12 +4,17 @@
  */
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from './codec.js';
-import { decodeJson, encodeJson } from './json.js';
+import { decodeJson, encodeJson, type JsonErrorPrefixes } from './json.js';
 import type { MessageFormat } from './media-type.js';
 import type { MessageType } from './schema.js';
 
 /** Takes a byte-order mark away: files that people send have one. */
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
+
+const CALL_ERRORS: JsonErrorPrefixes = {
+  syntax: 'Failed to parse body into JSON',
+  conversion: 'Failed to convert JSON into Call protobuf',
+};
 
 /** `message` in `format`, without framing; see `encodeRecord` for streams. */
 export function encodeMessage<T extends object>(
@@ -20,17 +25,20 @@ export function encodeMessage<T extends object>(
   return format === 'json' ? encodeJson(type, message) : encodeProtobuf(type, message);
 }
 
-/** The message in `bytes`, or a Rejection 'malformed'. */
+/** Returns the call in `bytes`, or a Rejection 'malformed' whose text begins as that of Mesos does. */
 export function decodeMessage<T extends object>(
   format: MessageFormat,
   type: MessageType<T>,
   bytes: Uint8Array,
 ): T | Rejection {
-  if (format === 'protobuf') return decodeProtobuf(type, bytes);
+  if (format === 'protobuf') {
+    const call = decodeProtobuf(type, bytes);
+    return isRejection(call) ? reject('malformed', `Failed to parse body into Call protobuf: ${call.message}`) : call;
+  }
   const text = decodeJsonText(bytes);
   return isRejection(text)
-    ? reject('malformed', `Failed to parse ${type.fullName} from JSON: ${text.message}`)
-    : decodeJson(type, text);
+    ? reject('malformed', `${CALL_ERRORS.syntax}: ${text.message}`)
+    : decodeJson(type, text, CALL_ERRORS);
 }
 
 /** The text of a JSON body. */

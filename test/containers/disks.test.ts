@@ -86,7 +86,7 @@ describe.skipIf(missing !== undefined)('on real disks (needs loop devices)', { t
     it('of a MOUNT disk is all of it or nothing', async () => {
       const offer = await user.takeOffer([freeDisk(16, mount(mountRoot))]);
       await user.accept(offer, reserve('half', disk(8, { source: mount(mountRoot) })));
-      expect(await user.refused('half')).toEqual(['OPERATION_ERROR', expect.stringContaining('do not contain')]);
+      expect(await user.refused('half')).toEqual(['OPERATION_ERROR', expect.stringContaining('does not contain')]);
     });
 
     it('is not made of a MOUNT disk that holds data, nor of one that is not mounted any more', async () => {
@@ -258,7 +258,7 @@ describe.skipIf(missing !== undefined)('on real disks (needs loop devices)', { t
     });
 
     it.each<[string, (agent_id: Json) => Json, number, string]>([
-      ['grow beyond its disk', (agent_id) => grown(agent_id, spare(500)), 409, 'do not contain'],
+      ['grow beyond its disk', (agent_id) => grown(agent_id, spare(500)), 409, 'does not contain'],
       ['grow by another disk', (agent_id) => grown(agent_id, disk(1)), 400, 'not of the same disk'],
       [
         'grow by free disk',
@@ -270,7 +270,7 @@ describe.skipIf(missing !== undefined)('on real disks (needs loop devices)', { t
       ['shrink to nothing', (agent_id) => shrunk(agent_id, 40), 400, 'cannot shrink by 40 MB'],
       ['shrink by nothing', (agent_id) => shrunk(agent_id, 0), 400, 'is above 0'],
       ['shrink by less', (agent_id) => shrunk(agent_id, -1), 400, 'is above 0'],
-      ['change an unknown size', (agent_id) => shrunk(agent_id, 1, of(41)), 409, 'do not contain'],
+      ['change an unknown size', (agent_id) => shrunk(agent_id, 1, of(41)), 409, 'does not contain'],
     ])('does not %s, and nothing changes', async (_, callOf, status, text) => {
       const before = JSON.stringify(await operator.total());
       const answer = await operator.call(callOf(await operator.agentId()));

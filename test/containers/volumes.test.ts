@@ -117,7 +117,7 @@ describe('a persistent volume', () => {
       [
         { type: 'UNRESERVE_RESOURCES', unreserve_resources: { agent_id: agentId, resources: [disk(100)] } },
         409,
-        /do not contain/,
+        /does not contain/,
       ],
     ];
     for (const [call, status, text] of wrong) {

@@ -85,8 +85,10 @@ describe('a master that demands credentials', () => {
   test('answers whoever shows the right ones, and then looks at the rest', async () => {
     expect((await get(port, '/state', as('old:pw'))).status).toBe(200);
     expect((await get(port, '/state', as('old:no'))).status).toBe(401);
+    for (const path of ['//state', '/master//state'])
+      expect((await ask(port, { method: 'OPTIONS', path })).status).toBe(401);
     expect((await get(port, '/state', { authorization: 'Basic ***' })).status).toBe(401);
-    expect((await ask(port, { method: 'DELETE', path: '/state', headers: as('old:pw') })).status).toBe(405);
+    expect((await ask(port, { method: 'DELETE', path: '/teardown', headers: as('old:pw') })).status).toBe(405);
     expect((await post(port, '/api/v1', { type: 'GET_STATE' }, as('old:pw'))).status).toBe(200);
     expect((await post(port, '/api/v1/scheduler', { type: 'REVIVE' }, as('old:pw'))).status).toBe(400);
   });

@@ -71,8 +71,8 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
   ['RESERVE in two formats at once', reserve(on('cpus', 1, { role: ROLE })), 'exclude each other'],
   ['RESERVE of a volume', reserve(TAKEN), 'reserved before it is created'],
   ['RESERVE of a shared resource', reserve(on('disk', 1, { shared: {} })), 'only persistent volumes can be shared'],
-  ['RESERVE of more than there is', reserve(on('cpus', 1000)), 'do not contain', 409],
-  ['RESERVE of what nobody has', reserve(on('quarks', 1)), 'do not contain', 409],
+  ['RESERVE of more than there is', reserve(on('cpus', 1000)), 'does not contain', 409],
+  ['RESERVE of what nobody has', reserve(on('quarks', 1)), 'does not contain', 409],
   [
     'RESERVE of ports that begin after their end',
     reserve({ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 2, end: 1 }] }, reservations: [ENG] }),
@@ -86,7 +86,7 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
     'not dyn',
   ],
   ['UNRESERVE of a volume', unreserve(TAKEN), 'until it is destroyed'],
-  ['UNRESERVE of more than is reserved', unreserve(on('disk', 999)), 'do not contain', 409],
+  ['UNRESERVE of more than is reserved', unreserve(on('disk', 999)), 'does not contain', 409],
   [
     "UNRESERVE of another's",
     unreserve(on('disk', 1, { reservations: [dynamic(ROLE, { principal: 'x' })] })),
@@ -121,11 +121,11 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
   ],
   ['CREATE of an id that is taken', create(volume('taken', 1)), "'taken' of role 'eng' is in use"],
   ['CREATE of one id twice', create(volume('n', 1), volume('n', 2)), 'two new volumes have the same id'],
-  ['CREATE of more than is reserved', create(volume('n', 999)), 'do not contain', 409],
+  ['CREATE of more than is reserved', create(volume('n', 999)), 'does not contain', 409],
   [
     'CREATE on a disk that is not there',
     create(volume('n', 1, {}, { source: { type: 'PATH', path: { root: '/p' } } })),
-    'do not contain',
+    'does not contain',
     409,
   ],
   ['DESTROY of nothing', destroy(), 'is empty'],
@@ -138,12 +138,12 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
   ['GROW_VOLUME by free disk', grow(TAKEN, plain('disk', 1)), 'with the same reservations'],
   ['GROW_VOLUME by nothing', grow(TAKEN, on('disk', 0)), 'its amount is zero'],
   ['GROW_VOLUME of a shared volume', grow(SHARED, on('disk', 1)), 'a shared volume cannot be resized'],
-  ['GROW_VOLUME beyond the disk', grow(TAKEN, on('disk', 999)), 'do not contain', 409],
+  ['GROW_VOLUME beyond the disk', grow(TAKEN, on('disk', 999)), 'does not contain', 409],
   ['SHRINK_VOLUME to nothing', shrink(TAKEN, 100), 'cannot shrink by 100 MB'],
   ['SHRINK_VOLUME by nothing', shrink(TAKEN, 0), 'above 0'],
   ['SHRINK_VOLUME by less than nothing', shrink(TAKEN, -5), 'above 0'],
   ['SHRINK_VOLUME of a shared volume', shrink(SHARED, 1), 'a shared volume cannot be resized'],
-  ['SHRINK_VOLUME of an unknown volume', shrink(volume('none', 100), 1), 'do not contain', 409],
+  ['SHRINK_VOLUME of an unknown volume', shrink(volume('none', 100), 1), 'does not contain', 409],
 ];
 
 /** Where the framework counts, or nothing an operator could ask for. */

@@ -133,7 +133,7 @@ describe('documents', () => {
     expect((await post(port, '/api/v1/operator?_ts=1', { type: 'GET_HEALTH' })).body).toBe(
       '{"type":"GET_HEALTH","get_health":{"healthy":true}}',
     );
-    expect((await ask(port, { method: 'DELETE', path: '/state' })).status).toBe(405);
+    expect((await ask(port, { method: 'DELETE', path: '/state' })).status).toBe(200);
   });
 
   test('/redirect is 307 with a port even on the leader, /version and /health need nobody', async () => {
@@ -245,7 +245,7 @@ describe('POST /teardown', () => {
   test.each([
     ['', "Missing 'frameworkId'"],
     ['frameworkId=', "Missing 'frameworkId'"],
-    ['frameworkId=nobody', "framework 'nobody' is not known"],
+    ['frameworkId=nobody', "No framework found with specified ID: 'nobody'"],
   ])('of "%s" is 400', async (body, text) => {
     const reply = await teardown('/master/teardown', body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);

@@ -206,9 +206,9 @@ describe('maintenance', () => {
     ],
     ['a machine without a name', 'POST', '/maintenance/schedule', text(scheduleOf({})), 'neither hostname nor ip'],
     ['an object of machines', 'POST', '/machine/down', { hostname: 'a' }, 'Expecting a JSON array of machines'],
-    ['no machine', 'POST', '/machine/down', [], 'No machine is named'],
+    ['no machine', 'POST', '/machine/down', [], 'List of machines is empty'],
     ['a number', 'POST', '/machine/up', [1], 'MachineID'],
-    ['a machine that is up', 'POST', '/machine/up', [{ hostname: 'a' }], 'a is not in the maintenance schedule'],
+    ['a machine that is up', 'POST', '/machine/up', [{ hostname: 'a' }], 'a is not part of a maintenance schedule'],
   ])('%s is 400 and changes nothing', async (_what, method, path, body, message) => {
     const reply = await request(method, path, body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(message)]);

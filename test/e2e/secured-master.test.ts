@@ -99,7 +99,7 @@ test.each([
 });
 
 test('a method that is none comes after the question who asks', async () => {
-  expect((await ask('DELETE', '/state', as('vic'))).status).toBe(405);
+  expect((await ask('DELETE', '/teardown', as('vic'))).status).toBe(405);
 });
 
 test('levels say who may do what', async () => {

@@ -81,11 +81,11 @@ describe('the operator API', () => {
     [
       'a weight of 0',
       update({ role: 'eng', weight: 0 }),
-      "Failed to validate master::Call: Invalid weight '0' of role 'eng': weights must be positive",
+      "Failed to validate update weights request JSON for role 'eng': Invalid weight '0': Weights must be positive",
     ],
     ['a negative weight', update({ role: 'eng', weight: -1 }), 'positive'],
     ['no weight', update({ role: 'eng' }), 'weight'],
-    ['no role', update({ weight: 1 }), "Expecting 'update_weights.weight_infos.role' to be present"],
+    ['no role', update({ weight: 1 }), "Invalid role ''"],
     ['an empty role', update({ role: '', weight: 1 }), 'must not be empty'],
     ['no role name', update({ role: '/eng', weight: 1 }), 'slash'],
     [
@@ -128,7 +128,7 @@ describe('/weights', () => {
   });
 
   test.each([
-    ['nothing', '', 'Failed to parse JSON'],
+    ['nothing', '', 'Failed to parse update weights request JSON'],
     ['an object', '{"role":"eng","weight":1}', 'array'],
     ['a list of numbers', '[1]', 'WeightInfo'],
     ['no weight', '[{"role":"eng"}]', 'weight'],

@@ -49,10 +49,16 @@ export function addDaemonRoutes(
     '/flags': [{ realm: 'readonly', need: atDoor('view_flags') }, () => JSON.stringify({ flags: site.config.flags })],
   };
   for (const [path, [access, write]] of Object.entries(documents))
-    router.add(path, { methods: ['GET', 'POST'], access, handle: (exchange) => exchange.sendJson(write()) });
+    router.add(path, {
+      methods: ['GET', 'POST'],
+      methodCheck: 'none',
+      access,
+      handle: (exchange) => exchange.sendJson(write()),
+    });
   const metrics = endpoint('/metrics/snapshot');
   router.add('/metrics/snapshot', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     access: metrics,
     handle: async (exchange) => exchange.sendJson(await writeSnapshot(siteFor(exchange.caller).metrics())),
   });
@@ -64,16 +70,19 @@ export function addDaemonRoutes(
   });
   router.add('/system/stats.json', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     access: { realm: 'readonly', need: 'nothing' },
     handle: (exchange) => exchange.sendJson(JSON.stringify(describeSystem())),
   });
   router.add('/help', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     access: { realm: 'readonly', need: 'nothing' },
     handle: (exchange) => exchange.send({ status: 200, contentType: TEXT_PLAIN, body: listRoutes(router) }),
   });
   router.add('/health', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     access: OPEN,
     handle: (exchange) => exchange.send({ status: 200 }),
   });

@@ -80,6 +80,7 @@ export function addFileRoutes(router: Router, shown: ShownFiles, access: Access)
   for (const [name, handler] of Object.entries(HANDLERS))
     router.add(`/files/${name}`, {
       methods: ['GET', 'POST'],
+      methodCheck: 'none',
       access,
       handle(exchange) {
         const path = exchange.query.get('path') ?? '';
@@ -88,6 +89,7 @@ export function addFileRoutes(router: Router, shown: ShownFiles, access: Access)
     });
   router.add('/files/debug', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     access: endpoint('/files/debug'),
     handle: (exchange) => exchange.sendJson(JSON.stringify(Object.fromEntries(shown.files.attachments()))),
   });
@@ -114,7 +116,7 @@ async function read({ files, judge }: ShownFiles, exchange: Exchange, path: stri
 /** One whole file, streamed, however large, cut off when its reader stalls. */
 async function download({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
   const file = await files.download(path, judge?.(exchange));
-  if (isRejection(file)) return exchange.reject(file);
+  if (isRejection(file)) return file.code === 'not-found' ? exchange.refusePath(file.message) : exchange.reject(file);
   const { name, sizeBytes, stream } = file;
   const writer: StreamWriter | undefined = exchange.openStream({
     contentType: downloadMediaType(name),

@@ -60,6 +60,7 @@ export function addVerbosityRoute(router: Router, verbosity: Verbosity): void {
   // A GET with a query sets it.
   router.add('/logging/toggle', {
     methods: ['GET', 'POST'],
+    methodCheck: 'none',
     getActs: true,
     access: endpoint('/logging/toggle', 'readwrite'),
     handle: (exchange) => toggle(verbosity, exchange),

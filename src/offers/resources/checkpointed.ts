@@ -15,7 +15,7 @@ export function checkpointedOf(total: Resources): Resources {
 /** `configured` with what was made of it at run time; `conflict`: it does not hold that (any more). */
 export function applyCheckpointed(configured: Resources, checkpointed: Resources): Resources | Rejection {
   const origin = Resources.of(checkpointed.toWire().map(asConfigured));
-  if (!configured.contains(origin)) return reject('conflict', `${configured} do not contain ${origin}`);
+  if (!configured.contains(origin)) return reject('conflict', `${configured} does not contain ${origin}`);
   return configured.subtract(origin).add(checkpointed);
 }
 

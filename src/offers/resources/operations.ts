@@ -49,7 +49,7 @@ export function applyOperation(total: Resources, operation: mesos.Offer_Operatio
  * described as it was: a volume that is resized keeps its path and mode, however the operation writes them.
  */
 export function applyConversion(resources: Resources, { consumed, converted }: Conversion): Resources | Rejection {
-  if (!resources.contains(consumed)) return reject('conflict', `${resources} do not contain ${consumed}`);
+  if (!resources.contains(consumed)) return reject('conflict', `${resources} does not contain ${consumed}`);
   const rest = resources.subtract(consumed);
   const taken = volumeIds(rest);
   for (const id of volumeIds(converted))

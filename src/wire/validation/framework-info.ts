@@ -3,7 +3,7 @@
  * failover timeout, offer filters, suppressed roles, offer constraints. See docs/protocol.md#subscribing.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt, singleQuoted } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
 import { validateId } from './ids.js';
@@ -31,7 +31,7 @@ export function validateSubscription(subscription: FrameworkSubscription): Rejec
   const own = new Set(rolesOfFramework(info));
   const suppressed = suppressedRoles.find((role) => !own.has(role));
   if (suppressed !== undefined)
-    return reject('invalid', `Suppressed role ${excerpt(suppressed)} is not a role of the framework`);
+    return reject('invalid', `Suppressed role ${singleQuoted(suppressed)} is not contained in the list of roles`);
   if (offerConstraints === undefined) return undefined;
   const foreign = Object.keys(offerConstraints.role_constraints ?? {}).find((role) => !own.has(role));
   if (foreign !== undefined)
@@ -56,14 +56,27 @@ function isMultiRole(info: mesos.FrameworkInfo): boolean {
 function rolesComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
   const roles = info.roles ?? [];
   if (isMultiRole(info)) {
-    if (info.role !== undefined) return reject('invalid', "A MULTI_ROLE framework must set 'roles', not 'role'");
-    if (new Set(roles).size !== roles.length) return reject('invalid', "'roles' holds a role twice");
+    if (info.role !== undefined)
+      return reject(
+        'invalid',
+        "'FrameworkInfo.role' must not be set when the framework is MULTI_ROLE capable: set 'roles'",
+      );
+    const seen = new Set<string>();
+    const duplicate = roles.find((role) => seen.size === seen.add(role).size);
+    if (duplicate !== undefined)
+      return reject('invalid', `'FrameworkInfo.roles' contains duplicate items: ${excerpt(duplicate)}`);
   } else if (roles.length > 0) {
-    return reject('invalid', "A framework without the capability MULTI_ROLE must set 'role', not 'roles'");
+    return reject(
+      'invalid',
+      "'FrameworkInfo.roles' must not be set when the framework is not MULTI_ROLE capable: set 'role'",
+    );
   }
+  const prefix = isMultiRole(info)
+    ? "'FrameworkInfo.roles' contains invalid role"
+    : "'FrameworkInfo.role' is not a valid role";
   for (const role of rolesOfFramework(info)) {
     const invalid = validateRole(role);
-    if (invalid !== undefined) return invalid;
+    if (invalid !== undefined) return reject('invalid', `${prefix}: ${invalid.message}`);
   }
   return undefined;
 }
@@ -79,7 +92,7 @@ function failoverComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
   if (Math.abs(seconds) <= MAX_DURATION_SECONDS) return undefined;
   return reject(
     'invalid',
-    `'failover_timeout' of ${seconds} seconds is not a duration: at most ${MAX_DURATION_SECONDS}`,
+    `The framework failover_timeout (${seconds}) is invalid: it must be at most ${MAX_DURATION_SECONDS} seconds`,
   );
 }
 

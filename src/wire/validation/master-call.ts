@@ -56,17 +56,36 @@ const PAYLOADS: PayloadTable<master.Call_Type, master.Call> = {
 /** 64-bit nanoseconds hold so many. */
 const MAX_DURATION_SECONDS = 9_223_372_035;
 
-/** Why `call` cannot be a call, as `Failed to validate master::Call: ...`; undefined when it can. UNKNOWN passes (501). */
+/** Returns why `call` is invalid, in a text that begins as that of Mesos does. UNKNOWN passes (501). */
 export function validateMasterCall(call: master.Call): Rejection | undefined {
-  const weights = call.update_weights?.weight_infos ?? [];
-  const complaint =
-    validateCallShape(call, PAYLOADS) ??
-    resizeComplaint(call) ??
-    validateWeights(weights, 'update_weights.weight_infos') ??
-    quotaComplaint(call) ??
-    scheduleComplaint(call) ??
-    graceComplaint(call.drain_agent?.max_grace_period);
-  return failedCall('master', complaint);
+  return failedCall('master', validateCallShape(call, PAYLOADS) ?? resizeComplaint(call)) ?? validateContent(call);
+}
+
+/** Validates only the payload that belongs to the call's type. Mesos ignores the others. */
+function validateContent(call: master.Call): Rejection | undefined {
+  switch (call.type) {
+    case 'UPDATE_WEIGHTS':
+      return validateWeights(call.update_weights?.weight_infos ?? []);
+    case 'UPDATE_QUOTA':
+      return withPrefix('Invalid QuotaConfig', validateQuotaConfigs(call.update_quota?.quota_configs ?? []));
+    case 'SET_QUOTA':
+      return withPrefix(
+        'Failed to validate set quota request',
+        validateQuotaRequest(call.set_quota?.quota_request ?? {}),
+      );
+    case 'REMOVE_QUOTA':
+      return failedCall('master', validateRole(call.remove_quota?.role ?? ''));
+    case 'UPDATE_MAINTENANCE_SCHEDULE':
+      return scheduleComplaint(call);
+    case 'DRAIN_AGENT':
+      return failedCall('master', graceComplaint(call.drain_agent?.max_grace_period));
+    default:
+      return undefined;
+  }
+}
+
+function withPrefix(prefix: string, error: Rejection | undefined): Rejection | undefined {
+  return error && reject(error.code, `${prefix}: ${error.message}`);
 }
 
 /** The proto leaves the agent open for resource providers that live outside agents; there are none. */
@@ -77,20 +96,15 @@ function resizeComplaint(call: master.Call): Rejection | undefined {
   return undefined;
 }
 
-function quotaComplaint(call: master.Call): Rejection | undefined {
-  if (call.type === 'UPDATE_QUOTA') return validateQuotaConfigs(call.update_quota?.quota_configs ?? []);
-  if (call.type === 'SET_QUOTA' && call.set_quota !== undefined)
-    return validateQuotaRequest(call.set_quota.quota_request);
-  if (call.type === 'REMOVE_QUOTA' && call.remove_quota !== undefined) return validateRole(call.remove_quota.role);
-  return undefined;
-}
-
 /** A machine with an ip that is none would be nobody's: its agents would be offered on. */
 function scheduleComplaint({ update_maintenance_schedule: update }: master.Call): Rejection | undefined {
   for (const { machine_ids = [] } of update?.schedule.windows ?? [])
     for (const { ip = '' } of machine_ids)
       if (ip !== '' && !isAddress(ip))
-        return reject('invalid', `Machine ip ${excerpt(ip)} of the schedule is not an IP address`);
+        return reject(
+          'invalid',
+          `Failed to parse IPv4: machine ip ${excerpt(ip)} of the schedule is not an IP address`,
+        );
   return undefined;
 }
 

@@ -25,7 +25,7 @@ describe('documents', () => {
     const [, inner = ''] = /^f\.g\((.*)\);$/s.exec(script.body) ?? [];
     expect(document.safeParse(JSON.parse(inner)).success).toBe(true);
     expect((await get(`${path}${path.includes('?') ? '&' : '?'}jsonp=alert(1)`)).status).toBe(400);
-    expect((await ask(running.port, { method: 'PATCH', path })).status).toBe(405);
+    expect((await ask(running.port, { method: 'PATCH', path })).status).toBe(200);
   });
 });
 

@@ -135,7 +135,7 @@ describe('an operation without directories', () => {
     const before = agent.total;
     agent.apply(1, { type: 'RESERVE', reserve: { resources: [reserved('disk', 1001)] } });
     expect(agent.takeOutcomes()).toMatchObject([
-      { status: { state: 'OPERATION_FAILED', message: expect.stringContaining('do not contain') } },
+      { status: { state: 'OPERATION_FAILED', message: expect.stringContaining('does not contain') } },
     ]);
     expect(agent.total).toBe(before);
     expect(agent.store.read().resources).toEqual([]);

@@ -10,6 +10,18 @@ function routerOf(paths: readonly string[], processNames: readonly string[] = ['
   return router;
 }
 
+test.each([
+  ['//state?next=//a', '/state?next=//a'],
+  ['//', '/'],
+  ['/master///quota/a//b', '/master/quota/a//b'],
+  ['/slave%281%29//state', '/slave%281%29/state'],
+  ['//master/state', '//master/state'],
+  ['//secret//state', '/state'],
+  ['http://host/state', 'http://host/state'],
+])('normalizes the target %s to %s', (target, expected) => {
+  expect(new Router(['master', 'slave(1)'], /^secret$/).normalizeTarget(target)).toBe(expected);
+});
+
 describe('longest prefix routing', () => {
   const router = routerOf(['/', '/api/v1', '/api/v1/scheduler', '/state', '/metrics/snapshot', '/slaves']);
   test.each([

@@ -62,7 +62,7 @@ describe('answers', () => {
     const { url } = await start({ '/call': accepted });
     const response = await fetch(`${url}/call`);
     expect([response.status, response.headers.get('allow')]).toEqual([405, 'POST']);
-    expect(await response.text()).toBe("Expecting one of { 'POST' }, but received 'GET'");
+    expect(await response.text()).toBe("405 Method Not Allowed. Expecting one of { 'POST' }, but received 'GET'.");
   });
 
   test('jsonp wraps reads and refuses what is no function name', async () => {

@@ -122,7 +122,7 @@ describe('what became of a call', () => {
     expect(newest(pair)).toMatchObject({
       outcome: 'REFUSED',
       http_status: 400,
-      reason: "stream id 'foreign' is not the one of the present subscription",
+      reason: expect.stringContaining("The stream ID 'foreign' included in this request didn't match"),
     });
     const framework_info = { ...scheduler.info, user: 'other' };
     scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info } });

@@ -100,14 +100,14 @@ describe('the maintenance schedule', () => {
     ['a negative duration', schedule({ machine_ids: [H1], unavailability: negative }), 'negative duration'],
     ['a schedule without a machine that is down', schedule(window(H2)), 'h1 (10.0.0.1) is DOWN and cannot leave'],
     ['no schedule while a machine is down', schedule(), 'cannot leave the schedule'],
-    ['the start of nothing', start(), 'No machine is named'],
-    ['the start of one that is not scheduled', start({ hostname: 'h9' }), 'h9 is not in the maintenance schedule'],
+    ['the start of nothing', start(), 'List of machines is empty'],
+    ['the start of one that is not scheduled', start({ hostname: 'h9' }), 'h9 is not part of a maintenance schedule'],
     ['the start of one that is down', start(H1), 'is not DRAINING, it is DOWN'],
     ['the start of one twice', start(H2, H2), 'named twice'],
     ['the start of one that may and one that may not', start(H2, H1), 'is not DRAINING'],
-    ['the stop of nothing', stop(), 'No machine is named'],
+    ['the stop of nothing', stop(), 'List of machines is empty'],
     ['the stop of one that drains', stop(H2), 'is not DOWN, it is DRAINING'],
-    ['the stop of one that is up', stop({ hostname: 'h9' }), 'not in the maintenance schedule'],
+    ['the stop of one that is up', stop({ hostname: 'h9' }), 'not part of a maintenance schedule'],
   ])('%s is 400 and changes nothing', (_what, call, message) => {
     const harness = new Harness();
     harness.operatorCall(schedule(window(H1, H2)));

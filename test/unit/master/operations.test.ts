@@ -190,8 +190,8 @@ describe('operations that are refused', () => {
     ['to another role', reserve(on('cpus', 1, { reservations: [{ ...ENG, role: 'x' }] })), "reserved to role 'x'"],
     ['by another principal', reserve(on('cpus', 1, { reservations: [{ ...ENG, principal: 'x' }] })), "'x'"],
     ['without principal', reserve(on('cpus', 1, { reservations: [{ type: 'DYNAMIC', role: 'eng' }] })), 'no principal'],
-    ['more than offered', reserve(on('cpus', 5)), 'do not contain'],
-    ['of what is not reserved', unreserve(on('cpus', 1)), 'do not contain'],
+    ['more than offered', reserve(on('cpus', 5)), 'does not contain'],
+    ['of what is not reserved', unreserve(on('cpus', 1)), 'does not contain'],
     [
       'a volume of another principal',
       create(

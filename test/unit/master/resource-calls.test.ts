@@ -143,7 +143,7 @@ describe('operator calls on resources', () => {
 
   const refinedStatic = on('cpus', 1, { reservations: [{ type: 'STATIC', role: 'eng' }] });
   it.each<[string, (id: mesos.AgentID) => master.Call, 400 | 409, string]>([
-    ['an unknown agent', () => reserve({ value: 'none' }, [on('cpus', 1)]), 400, "'none' is not registered"],
+    ['an unknown agent', () => reserve({ value: 'none' }, [on('cpus', 1)]), 400, 'No agent found with specified ID'],
     ['nothing', (id) => reserve(id, []), 400, 'is empty'],
     [
       'allocated resources',
@@ -166,11 +166,11 @@ describe('operator calls on resources', () => {
       400,
       'not the same',
     ],
-    ['more than there is', (id) => reserve(id, [on('cpus', 5)]), 409, 'do not contain'],
+    ['more than there is', (id) => reserve(id, [on('cpus', 5)]), 409, 'does not contain'],
     ['what a task uses', (id) => reserve(id, [on('cpus', 4)]), 409, 'tasks use what is asked for'],
-    ['what is not reserved', (id) => unreserve(id, [on('cpus', 1)]), 409, 'do not contain'],
+    ['what is not reserved', (id) => unreserve(id, [on('cpus', 1)]), 409, 'does not contain'],
     ['a volume of free disk', (id) => create(id, [volume(10, { reservations: undefined })]), 400, 'reserved disk'],
-    ['a volume without disk', (id) => create(id, [volume(10)]), 409, 'do not contain'],
+    ['a volume without disk', (id) => create(id, [volume(10)]), 409, 'does not contain'],
     ['an unknown volume', (id) => destroy(id, [volume(10)]), 400, 'no such volume'],
   ])('refuse %s, and nothing changes', (_, callOf, status, message) => {
     const pair = offered({ roles: ['eng', 'x'] });

@@ -99,11 +99,11 @@ describe('operations that are refused', () => {
 
   it('part of a mount disk', () => {
     const total = Resources.of([disk(10, { disk: { source: MOUNT } })]);
-    expect(messageOf(applyOperation(total, create(volume(5, 'v1', on(MOUNT)))))).toContain('do not contain');
+    expect(messageOf(applyOperation(total, create(volume(5, 'v1', on(MOUNT)))))).toContain('does not contain');
     expect(messageOf(applyOperation(total, create(volume(10, 'v1', on(MOUNT)))))).toBe('accepted');
   });
 
   it('part of a volume', () => {
-    expect(messageOf(applyOperation(Resources.of([volume(10)]), destroy(volume(5))))).toContain('do not contain');
+    expect(messageOf(applyOperation(Resources.of([volume(10)]), destroy(volume(5))))).toContain('does not contain');
   });
 });

@@ -253,6 +253,19 @@ describe('decodeJson accepts', () => {
     expect(decoded(mesos.UUID, '{"value":""}').value.length).toBe(0);
   });
 
+  it.each([
+    ['YWJj\r\n YWJj\n', 'abcabc'],
+    ['YQ==\n', 'a'],
+    ['YQ==YQ==', 'a'],
+    ['YWJjY', 'abc'],
+  ])('the base64 text %j as Mesos does', (value, text) => {
+    expect(Buffer.from(decoded(mesos.UUID, JSON.stringify({ value })).value).toString()).toBe(text);
+  });
+
+  it('nested lists as one list', () => {
+    expect(decoded(scheduler.Call_Revive, '{"roles":[["a",null],[],"b"]}')).toEqual({ roles: ['a', 'b'] });
+  });
+
   it('all escapes, in either parser', () => {
     const text = '"\\u00e9\\n\\"\\\\\\/\\ud83d\\ude80"';
     expect(decoded(mesos.Label, `{"key":${text}}`)).toEqual({ key: 'é\n"\\/🚀' });
@@ -378,10 +391,10 @@ describe('decodeJson refuses', () => {
     ],
     ['an array for a single value', mesos.TaskID, '{"value":["a"]}', 'value: expected a single value, found an array'],
     [
-      'a list in a list',
+      'lists nested without end',
       scheduler.Call_Revive,
-      '{"roles":[["a"]]}',
-      'roles[0]: expected a single value, found an array',
+      `{"roles":${'['.repeat(150)}${']'.repeat(150)}}`,
+      'nested more than 100 levels deep',
     ],
     ['a number for a string', mesos.TaskID, '{"value":7}', 'value: expected a string, found a number'],
     [
@@ -415,7 +428,6 @@ describe('decodeJson refuses', () => {
     ['a number for a boolean', mesos.CommandInfo, '{"shell":1}', 'shell: expected true or false, found a number'],
     ['other words for a boolean', mesos.CommandInfo, '{"shell":"yes"}', 'shell: expected true or false, found "yes"'],
     ['bad base64', mesos.UUID, '{"value":"a-b_"}', 'value: not valid base64'],
-    ['base64 of an impossible length', mesos.UUID, '{"value":"aaaaa"}', 'value: not valid base64'],
     [
       'a negative unsigned integer',
       mesos.Value_Range,

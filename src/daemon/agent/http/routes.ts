@@ -47,5 +47,10 @@ export function addAgentRoutes(router: Router, site: AgentSite): void {
   router.add('/api/mesoctl/v1', callRoute(createAgentExtensionApi(site)));
   router.add('/api/v1/executor', callRoute(createExecutorApi(site)));
   for (const [path, [access, handler]] of Object.entries(READ_ROUTES))
-    router.add(path, { methods: ['GET', 'POST'], access, handle: (exchange) => handler(site, exchange) });
+    router.add(path, {
+      methods: ['GET', 'POST'],
+      methodCheck: 'none',
+      access,
+      handle: (exchange) => handler(site, exchange),
+    });
 }

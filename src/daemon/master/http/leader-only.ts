@@ -80,7 +80,7 @@ export function handleReady(site: Pick<MasterSite, 'leader'>, exchange: Exchange
  */
 export function handleRedirect(site: MasterSite, exchange: Exchange): void {
   if (!/^(\/master)?\/redirect$/.test(exchange.path)) {
-    exchange.reject(reject('not-found', 'There is nothing below /redirect'));
+    exchange.refusePath('There is nothing below /redirect');
     return;
   }
   const state = site.leader();

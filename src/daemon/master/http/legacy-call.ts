@@ -38,8 +38,13 @@ export async function postCall(
 }
 
 /** A JSON array of messages; `expected` says of what, as in "machines with hostname and ip". */
-export function readList<T extends object>(type: MessageType<T>, text: string, expected: string): T[] | Rejection {
-  const list = parseJsonText(text);
+export function readList<T extends object>(
+  type: MessageType<T>,
+  text: string,
+  expected: string,
+  syntaxPrefix?: string,
+): T[] | Rejection {
+  const list = parseJsonText(text, syntaxPrefix);
   if (isRejection(list)) return list;
   if (!Array.isArray(list)) return reject('malformed', `Expecting a JSON array of ${expected}`);
   const messages: T[] = [];

@@ -3,6 +3,7 @@
  * with the framework. The operator calls of the same names, for clients from before the v1 API. See docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { parseMesosQuery } from '../../../http/request-target.js';
 import type * as master from '../../../wire/gen/master.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { postCall, readList } from './legacy-call.js';
@@ -45,21 +46,24 @@ export const handleDestroyVolumes = formEndpoint((form) => {
 export const handleTeardown = formEndpoint((form) => {
   const value = form.get('frameworkId') ?? '';
   return value === ''
-    ? reject('invalid', "Missing 'frameworkId' in the form: write frameworkId=ID")
+    ? reject('invalid', "Missing 'frameworkId' query parameter in the request body: write frameworkId=ID")
     : { type: 'TEARDOWN', teardown: { framework_id: { value } } };
 });
 
 function formEndpoint(read: (form: URLSearchParams) => master.Call | Rejection): MasterHandler {
-  return (site, exchange) => postCall(site, exchange, (body) => read(new URLSearchParams(body)));
+  return (site, exchange) => postCall(site, exchange, (body) => read(parseMesosQuery(body)));
 }
 
 function agentIn(form: URLSearchParams): mesos.AgentID | Rejection {
   const value = form.get('slaveId') ?? '';
-  return value === '' ? reject('invalid', "Missing 'slaveId' in the form: write slaveId=ID&...") : { value };
+  return value === ''
+    ? reject('invalid', "Missing 'slaveId' query parameter in the request body: write slaveId=ID&...")
+    : { value };
 }
 
 function listIn(form: URLSearchParams, name: string): mesos.Resource[] | Rejection {
   const text = form.get(name);
-  if (text === null) return reject('invalid', `Missing '${name}' in the form: write ${name}=[...]`);
+  if (text === null)
+    return reject('invalid', `Missing '${name}' query parameter in the request body: write ${name}=[...]`);
   return readList(mesos.Resource, text, `resources in '${name}'`);
 }

@@ -14,14 +14,20 @@ import type { MasterSite } from './site.js';
 export async function handleQuota(site: MasterSite, exchange: Exchange): Promise<void> {
   if (exchange.method === 'POST')
     await postCall(site, exchange, (body) => {
-      const quota_request = decodeJson(quota.QuotaRequest, body);
+      const quota_request = decodeJson(quota.QuotaRequest, body, {
+        syntax: 'Failed to parse set quota request JSON',
+        conversion: 'Failed to validate set quota request JSON',
+      });
       return isRejection(quota_request) ? quota_request : { type: 'SET_QUOTA', set_quota: { quota_request } };
     });
   else if (exchange.method === 'DELETE')
     await postCall(site, exchange, () => {
       const role = roleOf(exchange.path);
       return role === ''
-        ? reject('invalid', "Expecting the role in the path, as in '/master/quota/ROLE'")
+        ? reject(
+            'invalid',
+            "Failed to parse remove quota request for path '/master/quota': add the role, as in '/master/quota/ROLE'",
+          )
         : { type: 'REMOVE_QUOTA', remove_quota: { role } };
     });
   else if (await passesBarrier(site, exchange))

@@ -6,7 +6,7 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { encodeJson } from '../../../wire/json.js';
-import { validateWeights, withTrimmedRoles } from '../../../wire/validation/weights.js';
+import { withTrimmedRoles } from '../../../wire/validation/weights.js';
 import { passesBarrier } from './leader-only.js';
 import { postCall, readList } from './legacy-call.js';
 import type { MasterSite } from './site.js';
@@ -27,9 +27,13 @@ async function sendWeights(site: MasterSite, exchange: Exchange): Promise<void> 
 
 function putWeights(site: MasterSite, exchange: Exchange): Promise<void> {
   return postCall(site, exchange, (body) => {
-    const given = readList(mesos.WeightInfo, body, 'objects with role and weight');
+    const given = readList(
+      mesos.WeightInfo,
+      body,
+      'objects with role and weight',
+      'Failed to parse update weights request JSON',
+    );
     if (isRejection(given)) return given;
-    const weight_infos = withTrimmedRoles(given);
-    return validateWeights(weight_infos, 'weights') ?? { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos } };
+    return { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: withTrimmedRoles(given) } };
   });
 }

@@ -116,6 +116,7 @@ export function addMasterRoutes(router: Router, site: MasterSite): void {
   for (const [path, [access, handler]] of Object.entries(READ_ROUTES))
     router.add(path, {
       methods: ['GET', 'POST'],
+      methodCheck: 'none',
       access,
       handle: (exchange) => handler(siteFor(site, exchange.caller), exchange),
     });

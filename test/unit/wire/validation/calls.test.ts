@@ -168,11 +168,14 @@ describe('validateMasterCall', () => {
       },
       "Expecting 'grow_volume.agent_id' to be present",
     ],
-    [schedule('10.0.0'), 'Machine ip "10.0.0" of the schedule is not an IP address'],
-    [schedule('10.0.0.256'), 'Machine ip "10.0.0.256" of the schedule is not an IP address'],
-    [schedule('node-1'), 'Machine ip "node-1" of the schedule is not an IP address'],
   ] as readonly (readonly [master.Call, string])[])('refuses %j', (call, message) => {
     expect(validateMasterCall(call)?.message).toBe(`Failed to validate master::Call: ${message}`);
+  });
+
+  it.each(['10.0.0', '10.0.0.256', 'node-1'])('refuses a schedule with the ip %s', (ip) => {
+    expect(validateMasterCall(schedule(ip))?.message).toBe(
+      `Failed to parse IPv4: machine ip "${ip}" of the schedule is not an IP address`,
+    );
   });
 
   it.each([

@@ -85,15 +85,15 @@ describe('validateFrameworkInfo', () => {
   });
 
   it.each([
-    [{ ...info, roles: ['a'] }, "must set 'role', not 'roles'"],
-    [{ ...multi, role: '*' }, "must set 'roles', not 'role'"],
-    [{ ...multi, roles: ['a', 'b', 'a'] }, 'holds a role twice'],
+    [{ ...info, roles: ['a'] }, "'FrameworkInfo.roles' must not be set"],
+    [{ ...multi, role: '*' }, "'FrameworkInfo.role' must not be set"],
+    [{ ...multi, roles: ['a', 'b', 'a'] }, 'contains duplicate items'],
     [{ ...multi, roles: ['a', 'b/'] }, 'slash'],
     [{ ...info, role: '-a' }, 'dash'],
     [{ ...info, id: { value: 'a/b' } }, 'Framework id is not a valid id'],
-    [{ ...info, failover_timeout: 1e10 }, 'is not a duration'],
-    [{ ...info, failover_timeout: Number.NaN }, 'is not a duration'],
-    [{ ...info, failover_timeout: Number.POSITIVE_INFINITY }, 'is not a duration'],
+    [{ ...info, failover_timeout: 1e10 }, 'The framework failover_timeout'],
+    [{ ...info, failover_timeout: Number.NaN }, 'The framework failover_timeout'],
+    [{ ...info, failover_timeout: Number.POSITIVE_INFINITY }, 'The framework failover_timeout'],
     [filter(-1), 'finite number'],
     [filter(Number.NaN), 'finite number'],
     [filter(Number.POSITIVE_INFINITY), 'finite number'],
@@ -117,7 +117,7 @@ describe('validateFrameworkInfo', () => {
       validateSubscription({ info: subscribed, suppressedRoles: ['b'], offerConstraints: constraints('a') }),
     ).toBeUndefined();
     expect(validateSubscription({ info: subscribed, suppressedRoles: ['c'] })?.message).toContain(
-      'Suppressed role "c"',
+      "Suppressed role 'c'",
     );
     expect(validateSubscription({ info: subscribed, offerConstraints: constraints('c') })?.message).toContain(
       'role "c"',

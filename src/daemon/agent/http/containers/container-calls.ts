@@ -144,7 +144,11 @@ async function kill(
   const forbidden = id && refuseDeed(exchange, view, 'kill', id);
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(site, view, id);
-  if (container === undefined || container.isOver) return unknownContainer(id);
+  if (container === undefined || container.isOver)
+    return reject(
+      'not-found',
+      `Container '${id === undefined ? '' : formatContainerId(id)}' cannot be found (or is already killed)`,
+    );
   try {
     await container.signal(request?.signal ?? SIGKILL);
     exchange.send({ status: 200 });

@@ -68,7 +68,7 @@ function machinesOf(
     for (const id of ids) {
       const key = machineKey(id);
       if (isNobody(id)) return 'A machine of the schedule has neither hostname nor ip';
-      if (scheduled.has(key)) return `Machine ${machineName(id)} is more than once in the schedule`;
+      if (scheduled.has(key)) return `Machine ${machineName(id)} appears more than once in the schedule`;
       scheduled.set(key, { id, unavailability });
     }
   }
@@ -81,12 +81,12 @@ function chooseMachines(
   ids: readonly mesos.MachineID[],
   mode: 'DRAINING' | 'DOWN',
 ): ReadonlyMap<string, mesos.MachineInfo> | string {
-  if (ids.length === 0) return 'No machine is named';
+  if (ids.length === 0) return 'List of machines is empty';
   const chosen = new Map<string, mesos.MachineInfo>();
   for (const id of ids) {
     const key = machineKey(id);
     const info = machines.get(key);
-    if (info === undefined) return `Machine ${machineName(id)} is not in the maintenance schedule`;
+    if (info === undefined) return `Machine ${machineName(id)} is not part of a maintenance schedule`;
     if (info.mode !== mode) return `Machine ${machineName(id)} is not ${mode}, it is ${info.mode}`;
     if (chosen.has(key)) return `Machine ${machineName(id)} is named twice`;
     chosen.set(key, info);

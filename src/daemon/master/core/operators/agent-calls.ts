@@ -71,7 +71,7 @@ export function checkAgentChange(
 /** Returns the error with which MARK_AGENT_GONE would be refused now. */
 export function checkMarkGone(context: Context, agentId: string): Complaint | undefined {
   if (context.state.goneAgents.has(agentId) || isKnown(context, agentId)) return undefined;
-  return { status: 404, rejection: reject('not-found', `agent '${agentId}' is not known`) };
+  return { status: 404, rejection: reject('not-found', `Agent '${agentId}' not found`) };
 }
 
 export function deactivateAgent(context: Context, requestId: RequestId, agent_id: mesos.AgentID): void {
@@ -104,7 +104,7 @@ export function reactivateAgent(context: Context, requestId: RequestId, agent_id
 
 function validateReactivation({ state }: Context, agentId: string): Rejection | undefined {
   const deactivation = state.deactivatedAgents.get(agentId);
-  if (deactivation === undefined) return invalid(`Agent '${agentId}' is not deactivated`);
+  if (deactivation === undefined) return invalid(`Agent is not deactivated: '${agentId}'`);
   return deactivation.drain?.state === 'DRAINING'
     ? invalid(`Agent '${agentId}' is still draining: it can be reactivated when it is drained`)
     : undefined;

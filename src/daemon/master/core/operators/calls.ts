@@ -76,7 +76,7 @@ function handlerOf(context: Context, requestId: RequestId, call: master.Call): H
 function teardown(context: Context, requestId: RequestId, frameworkId: string): void {
   const framework = context.state.frameworks.get(frameworkId);
   if (framework === undefined) {
-    context.outbox.refuse(requestId, 400, reject('invalid', `framework '${frameworkId}' is not known`));
+    context.outbox.refuse(requestId, 400, reject('invalid', `No framework found with specified ID: '${frameworkId}'`));
     return;
   }
   removeFramework(context, framework, 'teardown', (removed) => {

@@ -54,7 +54,7 @@ function verdictOn(context: Context, call: master.Call): Complaint | undefined {
       const id = call.teardown?.framework_id.value ?? '';
       return context.state.frameworks.has(id)
         ? undefined
-        : complaintOf(reject('invalid', `framework '${id}' is not known`));
+        : complaintOf(reject('invalid', `No framework found with specified ID: '${id}'`));
     }
     default: {
       const message = `calls of type ${call.type ?? 'UNKNOWN'} cannot be checked`;

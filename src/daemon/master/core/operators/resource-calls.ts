@@ -70,7 +70,7 @@ export function changeResources(
   const agent = context.state.agents.get(agentId);
   const refusal =
     agent === undefined
-      ? reject('invalid', `agent '${agentId}' is not registered`)
+      ? reject('invalid', `No agent found with specified ID: '${agentId}'`)
       : convert(context, agent, operation, caller);
   if (refusal === undefined) context.outbox.respond(requestId, 202);
   else context.outbox.refuse(requestId, STATUS[refusal.code] ?? 400, refusal);
@@ -92,11 +92,11 @@ function convert(
   if (resourcesIn(operation).some(({ allocation_info }) => allocation_info !== undefined))
     return reject('invalid', "resources of operator calls carry no 'allocation_info'");
   const info = preparedOperation(operation, undefined);
-  if (isRejection(info)) return info;
+  if (isRejection(info)) return invalidOperation(agent, operation, info);
   if (operationComplaint(context.approver, caller, info) !== undefined) return FORBIDDEN;
   const { roles } = context.config;
   const conversion = admittedConversion({ agent, framework: undefined, principal: caller.principal, roles }, info);
-  if (isRejection(conversion)) return conversion;
+  if (isRejection(conversion)) return invalidOperation(agent, operation, conversion);
   if (agent.link === undefined)
     return reject('conflict', `agent '${agent.id}' is not connected: try again when it is back`);
   const taken = takeAvailable(context, agent, conversion);
@@ -108,6 +108,13 @@ function convert(
   return undefined;
 }
 
+/** Begins a validation error as Mesos does. Other rejections are returned unchanged. */
+function invalidOperation(agent: AgentRecord, { type }: mesos.Offer_Operation, error: Rejection): Rejection {
+  return error.code === 'invalid'
+    ? reject('invalid', `Invalid ${type} operation on agent ${agent.id}: ${error.message}`)
+    : error;
+}
+
 /** Nothing is rescinded in vain: what tasks do not use must be enough. */
 function takeAvailable(
   context: Context,
@@ -116,7 +123,7 @@ function takeAvailable(
 ): Rejection | undefined {
   const unused = agent.unused();
   if (!unused.contains(consumed))
-    return reject('conflict', `tasks use what is asked for: ${unused} are unused, which do not contain ${consumed}`);
+    return reject('conflict', `tasks use what is asked for: the unused ${unused} does not contain ${consumed}`);
   rescindSharers(context, agent, consumed);
   for (const offer of [...agent.offers.values()]) {
     if (context.allocator.updateAvailable(agent.id, consumed, converted) === undefined) return undefined;

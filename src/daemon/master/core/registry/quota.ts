@@ -57,7 +57,9 @@ export function setQuota(context: Context, requestId: RequestId, request: quota.
     overcommitted: 409,
     objection: () =>
       context.state.quotas.has(role)
-        ? invalid(`role '${role}' has a quota already: change it by UPDATE_QUOTA, or remove it first`)
+        ? invalid(
+            `Failed to validate set quota request: role '${role}' has a quota already: change it by UPDATE_QUOTA, or remove it first`,
+          )
         : undefined,
   });
 }
@@ -144,7 +146,7 @@ function limitComplaint({ allocator }: Context, configs: readonly quota.QuotaCon
       const used = uses.get(role)?.get(name) ?? 0;
       if (used > limit)
         return invalid(
-          `role '${role}' uses ${used} ${name}, more than the limit of ${limit}: use 'force' to set it anyway`,
+          `Invalid QuotaConfig: role '${role}' uses ${used} ${name}, more than the limit of ${limit}: use 'force' to set it anyway`,
         );
     }
   return undefined;
@@ -163,7 +165,7 @@ function capacityComplaint({ state }: Context, after: Quotas): Rejection | undef
     if (amount > there)
       return reject(
         'conflict',
-        `guarantees of ${amount} ${name} are more than the ${there} that the cluster has: use 'force' to set them anyway`,
+        `Invalid QuotaConfig: guarantees of ${amount} ${name} are more than the ${there} that the cluster has: use 'force' to set them anyway`,
       );
   }
   return undefined;

@@ -50,9 +50,13 @@ function refusalOf(framework: FrameworkRecord, { caller, streamId }: CallEvent):
   if (framework.stream === undefined || framework.removing)
     return refusal(403, 'forbidden', 'Framework is not subscribed');
   if (streamId === undefined)
-    return refusal(400, 'invalid', "the 'Mesos-Stream-Id' header is missing: every call but SUBSCRIBE carries it");
+    return refusal(400, 'invalid', "All non-subscribe calls should include the 'Mesos-Stream-Id' header");
   if (streamId !== framework.stream.streamId)
-    return refusal(400, 'invalid', `stream id '${streamId}' is not the one of the present subscription`);
+    return refusal(
+      400,
+      'invalid',
+      `The stream ID '${streamId}' included in this request didn't match the stream ID currently associated with framework ID ${framework.id}`,
+    );
   return undefined;
 }
 

@@ -56,7 +56,8 @@ export function handleUpdateFramework(
 }
 
 function fixedFieldsRejection(before: mesos.FrameworkInfo, after: mesos.FrameworkInfo): Rejection | undefined {
-  const changed = (field: string) => reject('invalid', `'${field}' of a framework cannot change`);
+  const changed = (field: string) =>
+    reject('invalid', `FrameworkInfo update is not valid: '${field}' of a framework cannot change`);
   if ((before.principal ?? '') !== (after.principal ?? '')) return changed('principal');
   if (before.user !== after.user) return changed('user');
   if ((before.checkpoint ?? false) !== (after.checkpoint ?? false)) return changed('checkpoint');
