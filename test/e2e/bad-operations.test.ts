@@ -90,7 +90,7 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
   [
     "UNRESERVE of another's",
     unreserve(on('disk', 1, { reservations: [dynamic(ROLE, { principal: 'x' })] })),
-    'do not',
+    'does not contain',
     409,
   ],
   ['CREATE of nothing', create(), 'is empty'],
@@ -177,7 +177,7 @@ const BY_OPERATOR: readonly [what: string, call: (agentId: object) => Operation,
     'RESERVE_RESOURCES on nobody',
     () => resources('RESERVE', { value: 'nobody' }, [on('cpus', 1)]),
     400,
-    'not registered',
+    'No agent found',
   ],
   [
     'RESERVE_RESOURCES of what is allocated',
