@@ -8,6 +8,7 @@ import type * as master from '../../wire/gen/master.js';
 import { handleScrape, type ScrapedSite } from '../metrics/scrape.js';
 import { type Metric, writeSnapshot } from '../metrics/snapshot.js';
 import { collectSystemMetrics } from '../metrics/system-metrics.js';
+import { integer, type JsonObject, stringifyLegacy } from './legacy-json.js';
 import { versionInfo, versionJson } from './version.js';
 
 interface DaemonSite extends ScrapedSite {
@@ -72,7 +73,7 @@ export function addDaemonRoutes(
     methods: ['GET', 'POST'],
     methodCheck: 'none',
     access: { realm: 'readonly', need: 'nothing' },
-    handle: (exchange) => exchange.sendJson(JSON.stringify(describeSystem())),
+    handle: (exchange) => exchange.sendJson(stringifyLegacy(describeSystem())),
   });
   router.add('/help', {
     methods: ['GET', 'POST'],
@@ -89,11 +90,15 @@ export function addDaemonRoutes(
 }
 
 /** The metrics `system/...`, by the names that this document has for them. */
-function describeSystem(): Readonly<Record<string, number>> {
+function describeSystem(): JsonObject {
   const metrics = new Map<string, number>();
   collectSystemMetrics(metrics);
   return Object.fromEntries(
-    Array.from(metrics, ([name, value]) => [name.replace('system/', '').replace(/^load/, 'avg_load'), value]),
+    Array.from(metrics, ([name, value]) =>
+      name.startsWith('system/load')
+        ? [name.replace('system/', 'avg_'), value]
+        : [name.replace('system/', ''), integer(value)],
+    ),
   );
 }
 
