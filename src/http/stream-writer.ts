@@ -19,7 +19,7 @@ export interface StreamLimits {
   readonly maxQueuedBytes: number;
   /** The stream is cut when something is queued and nothing has been taken for this long. Ms. */
   readonly stallMs: number;
-  /** After `end`, how long the reader has to take the rest. Ms. */
+  /** After `end` or `interrupt`, how long the reader has to take the rest. Ms. */
   readonly endDeadlineMs: number;
 }
 
@@ -41,7 +41,7 @@ export type StreamCloseReason =
   | 'client-closed'
   | 'queue-full'
   | 'stalled'
-  | 'destroyed'; // by `destroy`
+  | 'destroyed'; // by `destroy` or `interrupt`
 
 export interface StreamObserver {
   /** The queue went above the backlog limit (true) or back below half of it (false). */
@@ -128,17 +128,31 @@ export class StreamWriter {
 
   /** Ends the response after what is queued; the reader has `endDeadlineMs` to take it. */
   end(): void {
-    if (this.#closed || this.#ending) return;
-    this.#send();
-    if (this.#closed) return;
-    this.#ending = true;
-    this.#endTimer = setTimeout(() => this.#close('stalled'), this.#limits.endDeadlineMs);
-    this.#response.end();
+    if (this.#beginEnding()) this.#response.end();
+  }
+
+  /**
+   * Sends what is queued and then closes the connection without the last chunk, which is what a client sees when the server's process exits.
+   * The close is a FIN and must not become a TCP reset: Singularity reconnects after the former and aborts after the latter.
+   */
+  interrupt(): void {
+    if (!this.#beginEnding()) return;
+    this.#response.socket?.end(() => this.#close('destroyed'));
   }
 
   /** Cuts the connection now; what is queued is lost. */
   destroy(): void {
     this.#close('destroyed');
+  }
+
+  /** Flushes the queue and starts the reader's deadline. Returns false if the stream is already ending or closed. */
+  #beginEnding(): boolean {
+    if (this.#closed || this.#ending) return false;
+    this.#send();
+    if (this.#closed) return false;
+    this.#ending = true;
+    this.#endTimer = setTimeout(() => this.#close('stalled'), this.#limits.endDeadlineMs);
+    return true;
   }
 
   #queue(record: Buffer, snapshotBytes: number): void {

@@ -182,8 +182,13 @@ export class EventStreams {
     stream?.writer?.end();
   }
 
-  /** Ends all of them, without telling anybody. */
-  endAll(): void {
-    for (const connectionId of [...this.#open.keys()]) this.end(connectionId);
+  /**
+   * Closes every stream without its last chunk, as the exit of a Mesos master does, and reports nothing to the core. Some clients take a complete
+   * response for the end of their framework and never subscribe again (docs/protocol.md#how-streams-end).
+   */
+  interruptAll(): void {
+    const streams = [...this.#open.values()];
+    this.#open.clear();
+    for (const { writer } of streams) writer?.interrupt();
   }
 }

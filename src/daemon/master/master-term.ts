@@ -157,11 +157,11 @@ export class MasterTerm {
     return this.#options.masterInfo;
   }
 
-  /** Steps nothing any more and lets go of every client: streams end after what is queued, waiting requests are told `why`. */
+  /** Stops the core and disconnects every client. Streams are cut after what is queued, and waiting requests are rejected with `why`. */
   close(why: string): void {
     this.#closing = why;
     this.loop.stop();
-    this.streams.endAll();
+    this.streams.interruptAll();
     this.drivers?.close();
     this.pending.rejectAll(why);
     this.links.close();

@@ -193,3 +193,14 @@ it('is shown with its tasks, those apart that it does not have yet', async () =>
     frameworks: [{ executors: has({ id: executor_id.value, name: 'many tasks', tasks, queued_tasks: [] }) }],
   });
 });
+
+// This test stops the agent of the file, so it stays the last one.
+it('closes the stream without the last chunk when the agent stops', async () => {
+  const response = await post({ type: 'SUBSCRIBE', subscribe: {} });
+  const outcome = response.text().then(
+    () => 'complete',
+    () => 'cut',
+  );
+  await agent.stop();
+  expect(await outcome).toBe('cut');
+});

@@ -122,6 +122,20 @@ describe('stream writer', () => {
     client.socket.destroy();
   });
 
+  test('interrupt delivers what is queued, and then closes with a FIN and without the last chunk', async () => {
+    const { port, streams } = await start();
+    const client = rawClient(port, REQUEST);
+    const stream = await first(streams);
+    stream.writer.write(Buffer.alloc(8_000_000, 'a'));
+    stream.writer.write(Buffer.from('last'));
+    stream.writer.interrupt();
+    expect(stream.writer.write(encodeRecord('y'))).toBe(false);
+    await until('the FIN arrives', () => client.socket.readableEnded);
+    expect(client.text().slice(-12)).toBe('a\r\n4\r\nlast\r\n');
+    await until('closed', () => stream.closed.length > 0);
+    expect(stream.closed).toEqual(['destroyed']);
+  });
+
   test.each(['destroy', 'end'] as const)('a client that goes away by %s is noticed without a write', async (how) => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);

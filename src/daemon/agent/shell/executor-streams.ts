@@ -67,8 +67,10 @@ export class ExecutorStreams {
     stream?.writer.end();
   }
 
-  /** The agent ends: executors look for the next one. */
+  /** Closes every stream without its last chunk, as the exit of a Mesos agent does. Executors then wait for the next agent process. */
   close(): void {
-    for (const id of [...this.#open.keys()]) this.end(id);
+    const streams = [...this.#open.values()];
+    this.#open.clear();
+    for (const { writer } of streams) writer.interrupt();
   }
 }
