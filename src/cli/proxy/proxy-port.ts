@@ -6,6 +6,8 @@ import { createSocketServer, listen } from '../../net/listen.js';
 import { openTunnel, type TunnelCluster } from './open-tunnel.js';
 
 const BACKLOG = 511;
+/** Time that a client has to read the rest of a response after its tunnel has closed, in ms. */
+const FLUSH_DEADLINE_MS = 10_000;
 
 export interface ProxyPort {
   readonly bound: Endpoint;
@@ -41,13 +43,22 @@ async function serve(socket: Socket, cluster: TunnelCluster, over: AbortSignal):
   socket.pause();
   try {
     const tunnel = await openTunnel(cluster, over);
-    tunnel.on('error', () => socket.destroy()).on('close', () => socket.destroy());
+    tunnel.on('error', () => tunnel.destroy()).on('close', () => closeAfterFlush(socket));
     socket.on('close', () => tunnel.destroy());
     if (socket.destroyed) tunnel.destroy();
     else socket.pipe(tunnel).pipe(socket);
   } catch (error) {
     refuse(socket, messageOf(error));
   }
+}
+
+/** Delivers the bytes that the master sent before closing. Without them, a slow client would see a complete event stream as cut. */
+function closeAfterFlush(socket: Socket): void {
+  if (socket.destroyed) return;
+  const timer = setTimeout(() => socket.destroy(), FLUSH_DEADLINE_MS);
+  socket.once('close', () => clearTimeout(timer));
+  // Unread input would turn the close into a TCP reset.
+  socket.resume().destroySoon();
 }
 
 function refuse(socket: Socket, why: string): void {
