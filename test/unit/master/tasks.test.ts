@@ -58,6 +58,18 @@ describe('status updates', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.tasks.has('t')).toBe(true);
   });
 
+  it('end with TASK_LOST if the agent leaves before it has sent the terminal update', () => {
+    const { scheduler, agent } = runningPair(['held', 'sent']);
+    const status = { task_id: { value: 'held' }, state: 'TASK_RUNNING' as const, uuid: new Uint8Array(16).fill(9) };
+    agent.frame({ status_update: { framework_id: { value: scheduler.id }, status, latest_state: 'TASK_FINISHED' } });
+    agent.update('sent', 'TASK_FINISHED');
+    const before = scheduler.updates.length;
+    agent.frame({ unregister: {} });
+    expect(scheduler.updates.slice(before)).toMatchObject([
+      { task_id: { value: 'held' }, state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' },
+    ]);
+  });
+
   it('of a removed framework make the agent end it', () => {
     const { scheduler, agent } = runningPair(['t']);
     scheduler.call({ type: 'TEARDOWN' });

@@ -4,6 +4,7 @@
  */
 import { present } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isTerminal } from '../../../../wire/task-state.js';
 import { endWhatWasDetached } from '../frameworks/removal.js';
 import { MAX_LOST_AGENTS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -154,11 +155,13 @@ function depart(context: Context, agent: AgentRecord, ending: Ending): void {
 }
 
 function endTask(context: Context, framework: FrameworkRecord, task: TaskRecord, ending: Ending): void {
+  const status = lossStatus(context, framework, task, ending);
   if (task.isTerminal) {
+    // The agent may still hold the terminal update behind an unacknowledged one. The scheduler would then never see the task end.
+    if (!isTerminal(task.lastStatus?.state ?? task.state)) tellUpdate(context, framework, status);
     completeTask(context, framework, task);
     return;
   }
-  const status = lossStatus(context, framework, task, ending);
   updateTask(context, framework, task, status);
   tellUpdate(context, framework, status);
   if (ending.unreachableTime === undefined) completeTask(context, framework, task);
