@@ -11,5 +11,12 @@ export async function runMaster(sources: ConfigSources, debug: boolean): Promise
   const { config, warnings } = loadMasterConfig(sources);
   const logger = createDaemonLogger('mesoctl-master', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);
-  await withDaemonStatus(() => runDaemon((signal) => startMaster(config, logger, { signal })));
+  // Without a handler, Node opens a debugger port on SIGUSR1, and any local user could run code in the master.
+  const ignore = () => logger.warn({}, 'ignoring SIGUSR1, which only an agent handles; use SIGTERM to stop a master');
+  process.on('SIGUSR1', ignore);
+  try {
+    await withDaemonStatus(() => runDaemon((signal) => startMaster(config, logger, { signal })));
+  } finally {
+    process.removeListener('SIGUSR1', ignore);
+  }
 }
