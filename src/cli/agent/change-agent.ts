@@ -13,6 +13,7 @@ import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 import { confirm, confirmByName } from '../confirm.js';
+import { warnAboutDrain } from './drain-warning.js';
 
 export type AgentChange =
   | { readonly kind: 'drain'; readonly maxGraceMs: number | undefined; readonly markGone: boolean }
@@ -46,6 +47,7 @@ export async function changeAgent(change: AgentChange, options: ChangeAgentOptio
   );
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without an agent');
   const { dryRun } = options;
+  if (change.kind === 'drain') await warnAboutDrain(agent, session);
   if (!dryRun && !(await mayChange(agent, change, options, session))) return 1;
   const look = sh`mesoctl agent show ${agent.agent_id.value}`;
   await sendChange(callOf(agent, change), { dryRun, look }, session);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type AgentChange, type ChangeAgentOptions, changeAgent } from '../../../src/cli/agent/change-agent.js';
 import { schemaErrors } from '../../harness/schemas.js';
-import { agentOf, FakeCluster, PREFIX } from './support/fake-cluster.js';
+import { agentOf, FakeCluster, type FakeThings, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 
 const ID = `${PREFIX}-S1`;
@@ -18,9 +18,9 @@ const OPTIONS: ChangeAgentOptions = {
 };
 const DRAIN: AgentChange = { kind: 'drain', maxGraceMs: undefined, markGone: false };
 
-function setUp(options: FakeConsoleOptions = {}, tasks = 3) {
+function setUp(options: FakeConsoleOptions = {}, tasks = 3, things: FakeThings = {}) {
   const usage = { agent_id: { value: ID }, tasks };
-  const cluster = new FakeCluster({ agents: [agentOf(1, { usage }), agentOf(2)] });
+  const cluster = new FakeCluster({ agents: [agentOf(1, { usage }), agentOf(2)], ...things });
   const console = new FakeConsole(options);
   const session = { client: cluster, console, timeoutMs: 300, nowMs: Date.now };
   const run = (change: AgentChange, more: Partial<ChangeAgentOptions> = {}) =>
@@ -62,6 +62,36 @@ describe('agent drain', () => {
     const { cluster, run } = setUp();
     cluster.judge = () => Promise.reject(new MesoError('BAD_INPUT', 'm2:5050 refused CHECK: in the schedule'));
     await expect(run(DRAIN, { dryRun: true })).rejects.toMatchObject({ code: 'REFUSED' });
+  });
+
+  it('warns before the question and in a dry run if Singularity has tasks on the agent', async () => {
+    const frameworks = [frameworkOf(1, { name: 'singularity-prod' }), frameworkOf(2, { name: 'marathon' })];
+    const tasks = [
+      taskOf('here'),
+      taskOf('ended', { state: 'TASK_FINISHED' }),
+      taskOf('elsewhere', { agent_id: { value: `${PREFIX}-S2` } }),
+      taskOf('other', { framework_id: frameworkOf(2).framework_id }),
+    ];
+    const warning =
+      /^mesoctl: warning: framework 'singularity-prod' has 1 task on this agent\. .*REASON_AGENT_DRAINING.*\n/;
+    for (const dryRun of [false, true]) {
+      const { console, run } = setUp({ canAsk: true, answers: ['y'] }, 2, { frameworks, tasks });
+      expect(await run(DRAIN, { dryRun })).toBe(0);
+      expect(console.stderr).toMatch(warning);
+    }
+    const unaffected = setUp({}, 1, { frameworks, tasks: tasks.slice(1) });
+    await unaffected.run(DRAIN, { yes: true });
+    expect(unaffected.console.stderr).not.toContain('warning');
+  });
+
+  it('drains although the frameworks cannot be read', async () => {
+    const { cluster, console, run } = setUp();
+    cluster.watch = () => {
+      throw new MesoError('REFUSED', 'not allowed');
+    };
+    expect(await run(DRAIN, { yes: true })).toBe(0);
+    expect(console.stderr).toContain('cannot check which frameworks the drain affects: not allowed');
+    expect(cluster.calls).toHaveLength(1);
   });
 
   it('with --mark-gone wants the name', async () => {
