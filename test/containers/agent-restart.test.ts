@@ -189,7 +189,7 @@ describe('restarts', () => {
     const task = await startTrapping('');
     const agentId = task.statuses()[0].agent_id.value;
     const left = agent.unregister();
-    expect((await task.ended()).state).toBe('TASK_KILLED');
+    expect(await task.ended()).toMatchObject({ state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' });
     expect(await left).toMatchObject({ code: 0 });
     expect(findMarked(task.containerId)).toEqual([]);
     await agent.restart();

@@ -126,8 +126,8 @@ describe('an agent', () => {
     await fixture.master.waitFor('t1', 'TASK_RUNNING');
     await agent.unregister();
     expect(await agent.ended).toEqual({ kind: 'unregistered' });
-    expect(fixture.master.states('t1').at(-1)).toBe('TASK_KILLED');
-    await until('unregister arrives', () => fixture.master.frames.at(-1)?.unregister !== undefined);
+    await until('unregister arrives', () => fixture.master.frames.some((frame) => frame.unregister !== undefined));
+    expect(fixture.master.states('t1').at(-1)).toBe('TASK_RUNNING');
     expect(machine.running.size).toBe(0);
     fixture.master.frames.splice(0);
     await fixture.start(parts);

@@ -282,22 +282,42 @@ describe('registration', () => {
 });
 
 describe('the end of the agent', () => {
-  test('by SIGUSR1: tasks are killed, schedulers hear of it, then the master', () => {
+  test('by SIGUSR1: the agent unregisters first, then kills its tasks and reports nothing about them', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
-    agent.takeUpdates();
+    agent.drain();
     agent.post({ kind: 'unregister' });
+    expect(agent.sent.at(-1)).toEqual({ unregister: {} });
     expect(agent.take('terminate-container')).toHaveLength(1);
     agent.frame(runTasks([taskInfo('t2')]));
     expect(agent.launches).toHaveLength(1);
-    agent.terminate(containerId, { waitStatus: 15 });
     expect(agent.take('end')).toHaveLength(0);
-    agent.post({ kind: 'link-lost' });
-    agent.join(1);
-    expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
+    agent.terminate(containerId, { waitStatus: 15 });
+    expect(agent.takeUpdates()).toEqual([]);
     expect(agent.take('end')).toMatchObject([{ type: 'afterPersist', end: { kind: 'unregistered' } }]);
-    expect(agent.sent.at(-1)).toEqual({ unregister: {} });
     expect(agent.store.read().agent).toBeUndefined();
+  });
+
+  test('by SIGUSR1: the agent does not register again while its tasks are being killed', () => {
+    const agent = new CoreHarness();
+    agent.start('t1');
+    agent.post({ kind: 'unregister' });
+    agent.post({ kind: 'link-lost' });
+    agent.post({ kind: 'link-up', welcome: welcome() });
+    agent.advance(2_000);
+    expect(agent.sent.at(-1)).toEqual({ unregister: {} });
+  });
+
+  test('by SIGUSR1 while disconnected: the tasks run until a master has taken the agent back and can report them', () => {
+    const agent = new CoreHarness();
+    agent.start('t1');
+    agent.drain();
+    agent.post({ kind: 'link-lost' });
+    agent.post({ kind: 'unregister' });
+    expect(agent.take('terminate-container')).toHaveLength(0);
+    agent.join(1);
+    expect(agent.sent.at(-1)).toEqual({ unregister: {} });
+    expect(agent.take('terminate-container')).toHaveLength(1);
   });
 
   test('by SIGUSR1 while a master takes it in: that master hears of it', () => {
@@ -318,14 +338,26 @@ describe('the end of the agent', () => {
     expect(agent.take('end')).toHaveLength(1);
   });
 
-  test('by SIGUSR1 does not wait for ever for acknowledgements', () => {
+  test('by SIGUSR1 without a master: the tasks are killed after five seconds', () => {
     const agent = new CoreHarness();
-    agent.terminate(agent.start('t1'), { waitStatus: 0 });
+    const containerId = agent.start('t1');
+    agent.post({ kind: 'link-lost' });
     agent.post({ kind: 'unregister' });
     agent.advance(4_999);
-    expect(agent.take('end')).toHaveLength(0);
+    expect(agent.take('terminate-container')).toHaveLength(0);
     agent.advance(1);
+    expect(agent.take('terminate-container')).toHaveLength(1);
+    agent.terminate(containerId, { waitStatus: 15 });
     expect(agent.take('end')).toHaveLength(1);
+  });
+
+  test('by order of the master: TASK_KILLED is not sent, because it could overtake TASK_LOST', () => {
+    const agent = new CoreHarness();
+    const containerId = agent.start('t1');
+    agent.drain();
+    agent.frame({ shutdown: { message: 'its machine is down' } });
+    agent.terminate(containerId, { waitStatus: 15 });
+    expect(agent.takeUpdates()).toEqual([]);
   });
 
   test('by order of the master: tasks are killed, everything is forgotten', () => {

@@ -24,7 +24,7 @@ export const MAX_CHECK_TIMEOUT_MS = 3_600_000;
 export const MAX_PENDING_CHECK_UPDATES = 100;
 
 export const REGISTRATION_BACKOFF_MAX_MS = 60_000;
-/** How long an agent that unregisters waits for the last updates to be acknowledged. */
+/** How long a disconnected agent waits after SIGUSR1 for a master to unregister with, before it kills its tasks. */
 export const UNREGISTER_PATIENCE_MS = 5_000;
 
 export const MAX_COMPLETED_FRAMEWORKS = 50;

@@ -38,7 +38,10 @@ export function endContainer(
   settleContainer(context, container);
   if (container.parentId !== undefined) context.state.changedMembers.push(...tasks);
   const executor = executorOf(context.state, container);
-  if (executor.container === container && executor.info !== undefined) endExecutor(context, executor, waitStatus);
+  if (executor.container === container) {
+    context.state.endedExecutors += 1;
+    if (executor.info !== undefined) endExecutor(context, executor, waitStatus);
+  }
   if (context.state.frameworks.get(container.frameworkId)?.terminating === true)
     for (const task of tasks) completeTask(context, task);
 }
@@ -68,13 +71,15 @@ function endExecutor(context: TaskContext, executor: ExecutorRun, status: number
 export function endIdle(context: TaskContext, executor: ExecutorRun): void {
   if (executor.container.phase === 'over' || liveTasksOf(executor).length > 0) return;
   const atMs = context.now.monotonicMs + EXECUTOR_IDLE_MS;
-  if (executor.tasks.size === 0) endBuiltIn(context, executor);
+  // An agent that shuts down for good gets no more acknowledgements.
+  if (executor.tasks.size === 0 || context.state.ending !== undefined) endBuiltIn(context, executor);
   else executor.idleTimer ??= context.timers.arm(atMs, { kind: 'executor-idle', executor });
 }
 
 /** Nothing is left to wait for, or it has waited long enough. */
 export function endBuiltIn(context: TaskContext, executor: ExecutorRun): void {
   executor.container.phase = 'over';
+  context.state.endedExecutors += 1;
   endExecutor(context, executor, 0);
 }
 

@@ -1,9 +1,10 @@
 /**
- * The end of the agent itself, by SIGUSR1 or by order of the master: kills every task, waits for the containers to be gone, and forgets
- * everything but the reservations and volumes, so that a later start is a new agent (docs/protocol.md#agent-recovery). An agent that unregisters
- * gives its schedulers some time to learn how their tasks ended; a refused one has nobody to tell.
+ * The permanent shutdown of the agent, by SIGUSR1 or by order of the master. It kills every task, waits for the containers to be gone, and clears
+ * everything but the reservations and volumes, so that a later start is a new agent (docs/protocol.md#agent-recovery).
+ *
+ * Invariants: the master reports the tasks as lost, so the agent sends no status update once the shutdown has begun. After SIGUSR1 the agent
+ * unregisters before it kills anything, unless no master accepts it in time, and it never registers again after it has unregistered.
  */
-import type { TimerHandle } from '../../../../base/timers.js';
 import { stopExecutor } from '../executors/stop.js';
 import { UNREGISTER_PATIENCE_MS } from '../limits.js';
 import { sendWhenDurable } from '../step/context.js';
@@ -13,8 +14,7 @@ import type { TaskContext } from '../tasks/context.js';
 export class Ending {
   readonly #context: TaskContext;
   readonly #isAsking: () => boolean;
-  #patience: TimerHandle | undefined;
-  #patienceIsOver = false;
+  #isWaitingForMaster = false;
   #done = false;
 
   /** `isAsking`: whether a master may be admitting this agent at this moment. */
@@ -24,36 +24,45 @@ export class Ending {
   }
 
   begin(why: 'unregister' | 'shutdown', message: string): void {
-    const { out, state } = this.#context;
+    const { now, out, state, timers } = this.#context;
     if (state.ending !== undefined) return;
     state.ending = { why, message };
     out.log('warn', 'ending, killing all tasks', { why, reason: message, tasks: liveTasks(state).length });
-    for (const executor of liveExecutors(state)) stopExecutor(this.#context, executor, 'AGENT_SHUTDOWN');
+    const isKnownToMaster = state.agentInfo.id !== undefined || this.#isAsking();
+    this.#isWaitingForMaster = why === 'unregister' && isKnownToMaster;
+    if (!this.#isWaitingForMaster) this.#killAll();
+    else if (state.registered) this.#unregister();
+    else timers.arm(now.monotonicMs + UNREGISTER_PATIENCE_MS, { kind: 'end-patience' });
   }
 
   onPatienceOver(): void {
-    this.#patienceIsOver = true;
+    if (!this.#isWaitingForMaster) return;
+    this.#context.out.log('warn', 'cannot unregister: no master is connected; it will mark this agent unreachable', {});
+    this.#killAll();
   }
 
   /** Called at the end of every step. */
   maybeFinish(): void {
     const { operations, out, state } = this.#context;
-    if (state.ending === undefined || this.#done || state.liveContainers.size > 0 || operations.isBusy) return;
-    if (state.ending.why === 'unregister' && this.#stillTelling()) return;
+    const { ending } = state;
+    if (ending === undefined || this.#done) return;
+    if (ending.why === 'unregister' && state.registered && ending.hasUnregistered !== true) this.#unregister();
+    if (this.#isWaitingForMaster || state.liveContainers.size > 0 || operations.isBusy) return;
     this.#done = true;
     out.persist({ kind: 'clear' }, 'machine');
-    if (state.ending.why === 'unregister') {
-      if (state.registered) sendWhenDurable(this.#context, { unregister: {} });
-      out.emit({ type: 'afterPersist', kind: 'end', end: { kind: 'unregistered' } });
-    } else out.emit({ type: 'afterPersist', kind: 'end', end: { kind: 'shut-down', message: state.ending.message } });
+    if (ending.why === 'unregister') out.emit({ type: 'afterPersist', kind: 'end', end: { kind: 'unregistered' } });
+    else out.emit({ type: 'afterPersist', kind: 'end', end: { kind: 'shut-down', message: ending.message } });
   }
 
-  #stillTelling(): boolean {
-    const { now, state, streams, timers } = this.#context;
-    const isNobodyThere = state.agentInfo.id === undefined && !this.#isAsking();
-    const isToldAll = state.registered && streams.isEmpty && state.operations.size === 0;
-    if (isNobodyThere || isToldAll || this.#patienceIsOver) return false;
-    this.#patience ??= timers.arm(now.monotonicMs + UNREGISTER_PATIENCE_MS, { kind: 'end-patience' });
-    return true;
+  #unregister(): void {
+    const { state } = this.#context;
+    state.ending &&= { ...state.ending, hasUnregistered: true };
+    sendWhenDurable(this.#context, { unregister: {} });
+    if (this.#isWaitingForMaster) this.#killAll();
+  }
+
+  #killAll(): void {
+    this.#isWaitingForMaster = false;
+    for (const executor of liveExecutors(this.#context.state)) stopExecutor(this.#context, executor, 'AGENT_SHUTDOWN');
   }
 }

@@ -148,7 +148,8 @@ export class Registration {
   onRegisterTimer(): void {
     const current = this.#link;
     const { state } = this.#context;
-    if (current === undefined || state.registered || state.ending?.why === 'shutdown') return;
+    const hasLeft = state.ending?.why === 'shutdown' || state.ending?.hasUnregistered === true;
+    if (current === undefined || state.registered || hasLeft) return;
     // The master hears now which executors there are.
     if (current.attempts === 0) state.untoldExits = [];
     const description = describeAgent(this.#context);

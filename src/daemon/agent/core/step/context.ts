@@ -69,7 +69,9 @@ export interface AgentState {
   /** What became of such orders while the master does not count this agent in. */
   readonly untoldResizes: link.TaskResized[];
   /** Set once the agent is to end; no task is accepted from then on. */
-  ending: { readonly why: 'unregister' | 'shutdown'; readonly message: string } | undefined;
+  ending:
+    | { readonly why: 'unregister' | 'shutdown'; readonly message: string; readonly hasUnregistered?: boolean }
+    | undefined;
   readonly endedTasks: Map<string, number>;
   launchErrors: number;
   /** Executors that had to give back what they were lent. */

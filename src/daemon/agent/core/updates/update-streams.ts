@@ -1,7 +1,7 @@
 /**
  * The streams of status updates, one per task: each update is kept until the scheduler has acknowledged it, only the
  * oldest of a stream is under way, and it is sent again with growing pauses. Nothing is sent unless the agent is
- * registered; on (re-)registration the heads of all streams leave at once. See docs/protocol.md#status-updates.
+ * registered and stays in the cluster; on (re-)registration the heads of all streams leave at once. See docs/protocol.md#status-updates.
  *
  * Invariants: an update leaves after it is durable; a stream's updates leave in the order they were added; a stream
  * ends with the acknowledgement of a terminal update or when its framework goes, that of an unknown task also with its last update.
@@ -53,10 +53,6 @@ export class UpdateStreams {
     let count = 0;
     for (const stream of this.#streams.values()) count += stream.pending.length;
     return count;
-  }
-
-  get isEmpty(): boolean {
-    return this.#streams.size === 0;
   }
 
   has(frameworkId: string, taskId: string): boolean {
@@ -172,7 +168,8 @@ export class UpdateStreams {
     const { now, state, timers } = this.#context;
     timers.cancel(stream.retryTimer);
     const head = stream.pending[0];
-    if (head === undefined || !state.registered) return;
+    // The master reports the tasks of an agent that shuts down for good as lost. TASK_KILLED must not arrive first.
+    if (head === undefined || !state.registered || state.ending !== undefined) return;
     sendWhenDurable(this.#context, {
       status_update: {
         framework_id: { value: stream.frameworkId },
