@@ -28,6 +28,8 @@ export class TestScheduler {
   ): Promise<TestScheduler>;
   readonly events: readonly Json[];
   readonly closed: boolean;
+  /** How the stream closed. `cut` is a FIN without the last chunk. Undefined while it is open. */
+  readonly ending: 'complete' | 'cut' | 'reset' | undefined;
   /** Set by benchmarks: takes every further event at once, instead of the list. */
   onEvent: ((event: Json) => void) | undefined;
   /** Set by benchmarks: an http.Agent that keeps the connections of calls. */

@@ -38,6 +38,8 @@ function send(url, options, payload) {
 export class TestScheduler {
   events = [];
   closed = false;
+  /** How the stream closed: `complete`, `cut` (a FIN without the last chunk) or `reset`. Undefined while it is open. */
+  ending;
   /** Set by benchmarks: takes every further event at once, instead of the list. */
   onEvent;
   /** Set by benchmarks: an http.Agent that keeps the connections of calls. */
@@ -73,7 +75,10 @@ export class TestScheduler {
         }
         this.streamId = response.headers['mesos-stream-id'];
         response.on('data', (chunk) => this.#read(chunk));
+        const { socket } = response;
         response.on('close', () => {
+          const broken = socket.errored?.syscall === undefined ? 'cut' : 'reset';
+          this.ending = response.complete ? 'complete' : broken;
           this.closed = true;
         });
         response.on('error', () => undefined);
