@@ -152,7 +152,7 @@ export class LogFile {
   async #rotate(full: FileHandle): Promise<void> {
     const { ino: inode, size } = await full.stat({ bigint: true });
     const next = this.#start + Number(size);
-    // The rotation must go on when the disk is full. Readers then catch up at the next one.
+    // The rotation must continue when the disk is full. Readers then catch up at the next one.
     const record = (start: number) =>
       writeOffsetRecord(this.sandbox, this.name, { inode, start, next }, this.options.owner).catch(() => undefined);
     await record(this.#start);
