@@ -1,15 +1,21 @@
 // Who is heard on a secured agent without TLS: programs of executors, by their containers.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { TLSSocket } from 'node:tls';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import {
   AgentAuthenticator,
   type AgentAuthenticatorOptions,
 } from '../../../src/daemon/agent/access/agent-authenticator.js';
+import { openAgentAccess } from '../../../src/daemon/agent/access/open-access.js';
 import type { AskedRealm } from '../../../src/daemon/http/callers/request-authenticator.js';
 import { type Proven, Unproven } from '../../../src/http/authenticator.js';
+import type { Caller } from '../../../src/security/caller.js';
+import { silentLogger } from '../http/fixture.js';
 
 const CLAIMS = { frameworkId: 'f', executorId: 'e', containerId: 'c' };
 const ANN: Proven = { proof: 'ticket', principal: 'ann' };
@@ -29,7 +35,7 @@ function ask(
 ) {
   const authenticator = new AgentAuthenticator({
     requests: { authenticate: () => shown },
-    refusesPlain: true,
+    plain: 'refused',
     demandsTokens: false,
     callers: { accept: () => undefined, find: async () => CLAIMS },
     hasRecovered: () => true,
@@ -84,8 +90,49 @@ describe('a plain connection to a secured agent', () => {
   });
 });
 
+describe('a plain connection to an agent with --ssl-support-downgrade', () => {
+  const downgrade = { plain: 'taken' } as const;
+
+  it('identifies an executor without a token by its container, as without the flag', async () => {
+    for (const realm of ['executor', 'readwrite'] as const)
+      expect(await ask({ realm }, downgrade)).toEqual({ proof: 'executor', claims: CLAIMS });
+    expect(await ask({ authorization: 'Basic x' }, downgrade, ANN)).toEqual({ proof: 'executor', claims: CLAIMS });
+    expect(await ask({}, { ...downgrade, hasRecovered: () => false })).toMatchObject({
+      rejection: { code: 'unavailable' },
+    });
+  });
+
+  it('accepts the credentials of other clients, and is 401 without any', async () => {
+    expect(await ask({ realm: 'readwrite', authorization: 'Basic x' }, downgrade, ANN)).toBe(ANN);
+    expect(await ask({}, { ...downgrade, ...nobody })).toBe(UNKNOWN);
+    expect(await ask({ realm: 'readonly' }, downgrade)).toBe(UNKNOWN);
+  });
+
+  it('needs a token with --authenticate-http-executors', async () => {
+    expect(await ask({}, { ...downgrade, demandsTokens: true })).toBe(UNKNOWN);
+  });
+});
+
+it('an executor is limited to its own containers where operators must authenticate, also without --acls', async () => {
+  const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-access-'));
+  onTestFinished(() => rmSync(workDir, { recursive: true }));
+  const httpCredentials = join(workDir, 'credentials');
+  writeFileSync(httpCredentials, 'ann secret\n', { mode: 0o600 });
+  const { approver } = await openAgentAccess({
+    config: { workDir, httpCredentials, authenticatesOperators: true },
+    logger: silentLogger,
+    findView: () => undefined,
+    port: { plain: 'refused' },
+  });
+  const mayKill = (caller: Caller, rootContainer: string) =>
+    approver?.approves(caller, 'kill_nested_containers', { rootContainer });
+  const executor: Caller = { proof: 'executor', claims: CLAIMS };
+  expect([mayKill(executor, 'c'), mayKill(executor, 'other')]).toEqual([true, false]);
+  expect(mayKill({ proof: 'credentials', principal: 'ann' }, 'other')).toBe(true);
+});
+
 it('over TLS, and in open clusters, only what is shown counts', async () => {
   expect(await ask({ encrypted: true }, {}, ANN)).toBe(ANN);
   expect(await ask({ encrypted: true })).toBe(UNKNOWN);
-  expect(await ask({}, { refusesPlain: false }, ANN)).toBe(ANN);
+  expect(await ask({}, { plain: undefined }, ANN)).toBe(ANN);
 });

@@ -62,8 +62,8 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
   const { authenticatesExecutors: demandsTokens = false, httpCredentials, jwtSecretKey } = config;
   const file = httpCredentials === undefined ? undefined : readCredentials(httpCredentials, '--http-credentials');
   if (file?.doubt !== undefined) logger.warn({ path: httpCredentials }, file.doubt);
-  // Rules that allow everything are some: they hold executors to their own containers.
-  const acls = config.acls ?? (demandsTokens ? ALLOWING : undefined);
+  // Even rules that allow everything limit executors to their own containers. Without rules, an executor would pass for an authenticated operator.
+  const acls = config.acls ?? (demandsTokens || modes.readwrite === 'demanded' ? ALLOWING : undefined);
   const approver = createApprover({ acls, hasAccounts: secured !== undefined });
   const givesTokens = secured !== undefined || jwtSecretKey !== undefined || demandsTokens;
   const executorKey = givesTokens
@@ -84,7 +84,7 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
     requests,
     callers: new ExecutorCallers(findView),
     hasRecovered: () => findView() !== undefined,
-    refusesPlain,
+    plain: port?.plain,
     demandsTokens,
   });
   const authenticator = secured === undefined ? inner : new TicketRevocation(inner, secured.findRevoked);
