@@ -40,9 +40,10 @@ export function killContainer(context: TaskContext, container: ContainerRun, req
   if (container.waits) {
     container.waits = false;
     endContainer(context, container, failedLaunch(context, container, ''));
-  } else if (container.phase === 'launching')
+  } else if (container.phase === 'launching') {
+    logDestruction(context, container, 'aborting the launch of an executor or task');
     out.emit({ type: 'now', kind: 'abort-launch', containerId: container.id });
-  else beginKill(context, container);
+  } else beginKill(context, container);
 }
 
 /** A running container with a kill intent: the first signal, or the one after a restart of the agent. */
@@ -103,8 +104,17 @@ export function onSignalled(context: TaskContext, containerId: string): void {
 export function onKillDeadline(context: TaskContext, container: ContainerRun): void {
   if (container.phase !== 'running' || awaitsSignal(container)) return;
   const { now, out, timers } = context;
+  logDestruction(context, container, 'destroying the container of an executor or task');
   out.emit({ type: 'afterPersist', kind: 'destroy-container', containerId: container.id });
   container.killTimer = timers.arm(now.monotonicMs + DESTROY_RETRY_MS, { kind: 'kill-deadline', container });
+}
+
+/** The line is a warning for a custom executor, and where the agent itself has a reason. Otherwise it records an ordinary kill. */
+function logDestruction({ out, state }: TaskContext, container: ContainerRun, message: string): void {
+  const { frameworkId, id: containerId, kill } = container;
+  const { executorId } = executorOf(state, container);
+  const level = programIn(state, container) === undefined && kill?.message === undefined ? 'info' : 'warn';
+  out.log(level, message, { frameworkId, executorId, containerId, cause: kill?.cause, reason: kill?.message });
 }
 
 function announceKill(context: TaskContext, container: ContainerRun): void {

@@ -24,6 +24,12 @@ import { isUnused, stopExecutor, tellKill } from './stop.js';
 import { endStream, tellProgram } from './tell.js';
 import { takeUpdate } from './updates.js';
 
+/**
+ * An executor whose process is still running has this many re-registration timeouts to return, where Mesos gives it one. Libraries such as PyMesos
+ * ignore MESOS_SUBSCRIPTION_BACKOFF_MAX and wait up to 17 s between attempts. The exit of an executor is noticed without this timer.
+ */
+const REREGISTRATION_TIMEOUT_FACTOR = 15;
+
 /** `stream`: the number of the call, whose answer it is. */
 export function subscribe(context: TaskContext, speaker: Speaker, stream: number, call: executor.Call_Subscribe): void {
   const { executor, program } = speaker;
@@ -120,7 +126,7 @@ export function awaitReturn(context: TaskContext, executor: ExecutorRun): void {
 
 function patienceMs({ options: { config } }: TaskContext, { gotTask }: ExecutorProgram): number {
   return gotTask
-    ? (config.executorReregistrationTimeoutMs ?? EXECUTOR_REREGISTRATION_TIMEOUT_MS)
+    ? REREGISTRATION_TIMEOUT_FACTOR * (config.executorReregistrationTimeoutMs ?? EXECUTOR_REREGISTRATION_TIMEOUT_MS)
     : (config.executorRegistrationTimeoutMs ?? EXECUTOR_REGISTRATION_TIMEOUT_MS);
 }
 
