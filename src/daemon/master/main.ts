@@ -43,7 +43,7 @@ import { createWorkDir } from '../lifecycle/work-dir.js';
 import { LINK_UPGRADE_PROTOCOL } from '../link/link-protocol.js';
 import type { LinkRelay } from '../link/relay/link-relay.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../link/relay/trunk.js';
-import { dialerOfDrivers, type OwnTls, readOwnTls, securePortOf } from '../security/own-tls.js';
+import { dialerOfDrivers, type OwnTls, readOwnTls, securePortOf, warnAboutOwnClients } from '../security/own-tls.js';
 import type { SecurityMode } from '../security/security-mode.js';
 import { openAdminSocket } from './admin-socket.js';
 import { createRelay, exposeRelay, relaysAgents } from './agent-relay.js';
@@ -102,6 +102,7 @@ export async function startMaster(
   checkOwnFiles(config);
   const security = securityOfMaster(config);
   const tls = readOwnTls(config, logger);
+  warnAboutOwnClients(tls, security !== 'off', logger);
   const whitelist = config.whitelist === undefined ? null : readWhitelist(config.whitelist, logger);
   const allocatorOptions = readAllocatorOptions(config);
   const doorman = new Doorman({ config, security, clock: systemClock, logger });

@@ -80,6 +80,14 @@ export function securePortOf(
   return { keys: cluster?.keys, shown, onShown, plain, rules };
 }
 
+/** A master's services process and web UI connect to its port without a certificate, and use TLS only in a secured cluster. */
+export function warnAboutOwnClients({ rules, shown, takesPlain }: OwnTls, isSecured: boolean, logger: Logger): void {
+  const isRefused = isSecured ? rules.requiresClientCertificate === true : shown !== undefined && !takesPlain;
+  if (!isRefused) return;
+  const remedy = isSecured ? 'remove --ssl-require-client-cert' : 'add --ssl-support-downgrade, or secure the cluster';
+  logger.warn({ remedy }, "the TLS flags refuse this master's own clients: its web UI, apps and jobs will not work");
+}
+
 /** For old drivers that came with TLS. They are shown what they saw then: they may demand a certificate. */
 export function dialerOfDrivers(tls: OwnTls, keys: KeyRing | undefined): (address: Address) => Socket {
   return (address) => dialAsServer(address, serverOptions(tls.shown, keys?.identity, tls.rules), tls.verifiesDrivers);

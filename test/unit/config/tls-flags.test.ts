@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { loadMasterConfig } from '../../../src/daemon/config/load-config.js';
-import { readOwnTls, securePortOf } from '../../../src/daemon/security/own-tls.js';
+import { readOwnTls, securePortOf, warnAboutOwnClients } from '../../../src/daemon/security/own-tls.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -71,4 +71,16 @@ it.each([
   [{ LIBPROCESS_SSL_CA_FILE: keyFile }, /no certificate in PEM/],
 ])('refuses %o', (env, problem) => {
   expect(() => readOwnTls(master(env as Record<string, string>), silentLogger)).toThrow(problem);
+});
+
+it.each([
+  [{}, false, true],
+  [{ tlsSupportsDowngrade: true }, false, false],
+  [{}, true, false],
+  [{ tlsRequiresClientCert: true, tlsSupportsDowngrade: true }, true, true],
+])("warns if the flags refuse the master's own clients: %j, secured: %s", (flags, isSecured, warns) => {
+  const warn = vi.fn();
+  const tls = readOwnTls({ tlsCertFile: certFile, tlsKeyFile: keyFile, ...flags }, silentLogger);
+  warnAboutOwnClients(tls, isSecured, { ...silentLogger, warn });
+  expect(warn.mock.calls.length > 0).toBe(warns);
 });
