@@ -25,7 +25,9 @@ describe('documents', () => {
     const [, inner = ''] = /^f\.g\((.*)\);$/s.exec(script.body) ?? [];
     expect(document.safeParse(JSON.parse(inner)).success).toBe(true);
     expect((await get(`${path}${path.includes('?') ? '&' : '?'}jsonp=alert(1)`)).status).toBe(400);
-    expect((await ask(running.port, { method: 'PATCH', path })).status).toBe(200);
+    // Mesos checks the method only on these.
+    const checksMethod = /^\/(?:quota|weights|maintenance)/.test(path);
+    expect((await ask(running.port, { method: 'PATCH', path })).status).toBe(checksMethod ? 405 : 200);
   });
 });
 

@@ -132,7 +132,10 @@ describe('a container of its own', () => {
     await until('it is gone', () => findByClient('plugin') === '');
     expect(machine.containerizer?.signals).toEqual([[expect.any(String), 15]]);
     expect((await waited)[0]).toBe(200);
-    expect((await post({ type: 'KILL_CONTAINER', kill_container: id('plugin') }))[0]).toBe(404);
+    expect(await post({ type: 'KILL_CONTAINER', kill_container: id('plugin') })).toEqual([
+      404,
+      "Container 'plugin' cannot be found (or is already killed)",
+    ]);
   });
 
   it('is refused with a word on what is wrong', async () => {
