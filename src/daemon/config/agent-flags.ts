@@ -355,7 +355,7 @@ export const AGENT_FLAGS = {
   executorReregistrationTimeoutMs: flag<number>(
     {
       name: 'executor-reregistration-timeout',
-      summary: 'time that executors have to come back after a restart of the agent',
+      summary: 'longest retry interval of executors; after a restart the agent waits 15 times as long for them',
       kind: kinds.duration({ min: 1, max: 15_000 }),
       group: 'tasks',
     },
