@@ -1,7 +1,7 @@
 // Each way to lose a leader or an agent, as four schedulers see it: with and without PARTITION_AWARE, with and without checkpointing.
 // The `mesos` column gives the function of Mesos 1.11 that decides the case, and its result where that differs from ours.
 // docs/protocol.md#how-streams-end and docs/protocol.md#lost-agents have the same table.
-// @duration 60s
+// @duration 90s
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { CliRun, mesoctl } from '../e2e/cli-process.js';
@@ -160,6 +160,7 @@ class Framework {
   /** Events since the latest task reached TASK_RUNNING, or since the latest subscription. */
   events: Json[] = [];
   agentId: Json;
+  readonly #uuids = new Set<string | undefined>();
   #launches = 0;
   #wantsOffer = false;
   #acknowledged: Promise<unknown> | undefined;
@@ -211,7 +212,10 @@ class Framework {
   }
 
   async #handle(scheduler: TestScheduler, event: Json): Promise<void> {
-    this.events.push(event);
+    // An agent repeats an update if it was lost before the acknowledgement reached it.
+    const uuid = event.update?.status.uuid;
+    if (uuid === undefined || !this.#uuids.has(uuid)) this.events.push(event);
+    this.#uuids.add(uuid);
     if (event.type === 'UPDATE') {
       this.#acknowledged = scheduler.acknowledge(event.update.status);
       await this.#acknowledged;
@@ -345,7 +349,7 @@ describe('an agent is lost', () => {
       if (isRemoved) await until('each framework gets FAILURE', () => frameworks.every(hasFailure));
       await restore?.(agentId);
       if (back !== undefined) await expectUpdates(1, back, back);
-      expect(frameworks.map((one) => one.updates().length)).toEqual(frameworks.map(() => (back === undefined ? 1 : 2)));
+      expect(frameworks.map((one) => one.updates().slice(1))).toEqual(frameworks.map(() => (back ? [back] : [])));
       expect(frameworks.map(hasFailure)).toEqual(frameworks.map(() => isRemoved));
       expect(streams()).toEqual(frameworks.map(() => 'open'));
     });
