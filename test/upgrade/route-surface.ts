@@ -6,8 +6,10 @@ const WITHOUT_KEYS = /^\/(api\/.*|files\/.*|ui.*|logging\/.*|health|redirect|met
 
 export async function readRoute(client: ClusterClient, endpoint: Endpoint, path: string): Promise<readonly string[]> {
   // No route has this method. The rejection lists the methods of the route, and lists none if the path has no route.
-  const { headers } = await client.request(endpoint, 'TRACE', path);
-  const methods = (headers.allow ?? '').split(', ').filter(Boolean);
+  const { headers, status: probeStatus } = await client.request(endpoint, 'TRACE', path);
+  // As in Mesos, routes that only read accept every method.
+  const acceptsAll = headers.allow === undefined && (probeStatus < 300 || probeStatus === 307 || probeStatus === 400);
+  const methods = acceptsAll ? ['GET', 'POST'] : (headers.allow ?? '').split(', ').filter(Boolean);
   if (!methods.includes('GET') || WITHOUT_KEYS.test(path)) return methods;
   const { status, text, headers: documentHeaders } = await client.request(endpoint, 'GET', path);
   const isDocument = status === 200 && documentHeaders['content-type']?.includes('json') === true;
