@@ -75,7 +75,8 @@ export function serverOptions(
 /** What is wrong with what an operator has set; undefined: nothing. */
 export function whyUnusable(own: OwnCertificate | undefined, rules: TlsRules): string | undefined {
   try {
-    createSecureContext(serverOptions(own, undefined, rules));
+    // Without `ca`, Node would parse its bundled root certificates, which costs each daemon 50 ms at its start.
+    createSecureContext({ ca: [], ...serverOptions(own, undefined, rules) });
     return undefined;
   } catch (error) {
     return messageOf(error);
