@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundle } from './bundle.mjs';
+import { bundle, WORKERS } from './bundle.mjs';
 import { keepCode } from './keep-code.mjs';
 import { buildWeb } from './web.mjs';
 
@@ -66,7 +66,7 @@ function packagesOf(files) {
 async function buildProgram() {
   const files = await bundle();
   await run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']);
-  await keepCode().catch((error) => console.error(`build: commands will start slower: ${error.message}`));
+  await keepCode(WORKERS).catch((error) => console.error(`build: commands will start slower: ${error.message}`));
   return files;
 }
 

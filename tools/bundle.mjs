@@ -8,10 +8,10 @@ import { build, transform } from 'esbuild';
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const src = join(root, 'src');
 
-/** Modules for those who import them, and those that begin with waiting (Ink). Workers are found by where they lie and what they are called. */
-const MODULES = ['client/index.ts', 'cli/start.ts', 'cli/completion/main.ts', 'views/tui/ink-canvas.tsx'];
-/** The command line is CommonJS, because V8 takes compiled code only for that: see src/cli/start.ts. oclif finds all of these by their paths. */
-const PROGRAM = ['cli/main.ts', 'cli/help.ts', 'cli/unknown-command.ts'];
+/** Entry points that stay ES modules, because other code imports them or because they use top-level await. */
+const MODULES = ['client/index.ts', 'views/tui/ink-canvas.tsx', 'daemon/emulator/heap-worker.ts'];
+/** The command line is CommonJS, because V8 takes compiled code only for that: see src/base/system/cached-code.ts. oclif finds all of these by their paths. */
+const PROGRAM = ['cli/main.ts', 'cli/help.ts', 'cli/unknown-command.ts', 'cli/completion/main.ts'];
 
 /** What packages written for CommonJS expect, in an ES module. The names must be nobody else's. */
 const COMMON_JS = [
@@ -65,7 +65,7 @@ const staticPackages = {
   },
 };
 
-/** What begins with waiting cannot be CommonJS: a file in dist/shared/ imports it as it is, with the help of src/cli/start.ts. */
+/** What begins with waiting cannot be CommonJS: a file in dist/shared/ imports it as it is, with the help of src/base/system/cached-code.ts. */
 const CANVAS = '../views/tui/ink-canvas.js';
 const canvasApart = {
   name: 'canvas apart',
@@ -73,6 +73,20 @@ const canvasApart = {
     builder.onResolve({ filter: /\/ink-canvas\.js$/ }, () => ({ path: CANVAS, external: true }));
   },
 };
+
+/** Importing a built-in module evaluates all its lazy exports, so node:fs would load streams and promises. `require` does not. */
+const requiredBuiltins = {
+  name: 'required builtins',
+  setup(builder) {
+    const namespace = 'builtin';
+    builder.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace } : undefined,
+    );
+    builder.onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: `module.exports = require('${path}');` }));
+  },
+};
+
+const URL_OF_FILE = `const $url = require('node:url').pathToFileURL(__filename).href;`;
 
 const COMMON = {
   bundle: true,
@@ -93,20 +107,24 @@ const sources = readdirSync(src, { recursive: true })
   .filter((name) => /\.tsx?$/.test(name))
   .sort();
 
+/** The workers that are bundled as CommonJS, by their paths below src/ and dist/ without an extension. */
+export const WORKERS = sources
+  .filter((name) => name.endsWith('-worker.ts') && !MODULES.includes(name))
+  .map((name) => name.slice(0, -'.ts'.length));
+
 /** Writes the program, or ES modules made of these `entries`, below `outdir`, which lies in a directory dist/. Resolves with the files that went into it. */
 export async function bundle({ entries, outdir = join(root, 'dist'), outbase = src } = {}) {
-  const modules = [...MODULES, ...sources.filter((name) => name.endsWith('-worker.ts'))].map((name) => join(src, name));
   const results = await Promise.all([
     build({
       ...COMMON,
-      entryPoints: entries ?? modules,
+      entryPoints: entries ?? MODULES.map((name) => join(src, name)),
       outbase,
       outdir,
       chunkNames: 'shared/[name]-[hash]',
       banner: { js: COMMON_JS },
       plugins: [staticPackages, placeOfModules, lateStringWidth],
     }),
-    ...(entries === undefined ? [bundleProgram(outdir)] : []),
+    ...(entries === undefined ? [bundleProgram(outdir), bundleWorkers(outdir), bundleLoaders(outdir)] : []),
   ]);
   const outputs = results.flatMap(({ metafile }) => Object.values(metafile.outputs));
   return outputs.flatMap(({ inputs }) => Object.keys(inputs).filter((name) => inputs[name].bytesInOutput > 0));
@@ -129,6 +147,35 @@ async function bundleProgram(outdir) {
   return result;
 }
 
+/** Each worker is one CommonJS file. */
+function bundleWorkers(outdir) {
+  return build({
+    ...COMMON,
+    splitting: false,
+    entryPoints: WORKERS.map((out) => ({ in: join(src, `${out}.ts`), out })),
+    outdir,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    supported: { 'dynamic-import': false },
+    define: { ...COMMON.define, 'import.meta.url': '$url' },
+    banner: { js: `'use strict';\n${URL_OF_FILE}` },
+    plugins: [staticPackages, placeOfModules, lateStringWidth],
+  });
+}
+
+/** The ES modules that load the command line and the workers. They share no chunks, because each file delays the start. */
+function bundleLoaders(outdir) {
+  const workers = WORKERS.map((out) => ({ in: join(src, 'base/system/worker-entry.ts'), out }));
+  return build({
+    ...COMMON,
+    splitting: false,
+    entryPoints: [{ in: join(src, 'cli/start.ts'), out: 'cli/start' }, ...workers],
+    outdir,
+    banner: { js: COMMON_JS },
+    plugins: [requiredBuiltins],
+  });
+}
+
 async function writeCommonJs({ path, text }) {
   const { code } = await transform(text.replaceAll(`import("${CANVAS}")`, `module.import("${CANVAS}")`), {
     format: 'cjs',
@@ -136,7 +183,7 @@ async function writeCommonJs({ path, text }) {
     target: 'node20',
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': '$url' },
-    banner: text.includes('import.meta.url') ? `const $url = require('node:url').pathToFileURL(__filename).href;` : '',
+    banner: text.includes('import.meta.url') ? URL_OF_FILE : '',
   });
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, code);

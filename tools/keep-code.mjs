@@ -1,4 +1,4 @@
-// What V8 compiles for the commands that are run most is kept beside the files of the program, see src/cli/start.ts: `keepCode` runs them, each
+// What V8 compiles for the commands that are run most is kept beside the files of the program, see src/base/system/cached-code.ts: `keepCode` runs them, each
 // by this file, on a master of its own on a free port of this machine. Where that cannot be, commands only start slower.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,10 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
 
 const self = fileURLToPath(import.meta.url);
 
-const WITHOUT_MASTER = ['--help', 'task list --help', 'task lits'];
+const WITHOUT_MASTER = ['--help', 'task list --help', 'task lits', '__complete zsh task l'];
 const WITH_MASTER = [
   'task list',
   'agent list --json',
@@ -19,13 +20,23 @@ const WITH_MASTER = [
   'quota list',
   'task launch --timeout 1s true',
 ];
+/** V8 accepts a code cache only under the flags that wrote it. These workers are processes with flags; the value is the default. */
+const WORKER_FLAGS = {
+  'services/services-worker': ['--max-old-space-size=1024'],
+  'runtime/fetcher/fetch-worker': ['--expose-gc'],
+};
+const CACHE_WORKER = '--cache-worker';
 const READY_MS = 20_000;
 /** Of all of them together a few seconds are needed. */
 const LONGEST_MS = 60_000;
 
-function run(words) {
+function run(words, flags = []) {
   const { PATH = '', HOME = '/' } = process.env;
-  return spawn(process.execPath, [self, ...words], { env: { PATH, HOME }, stdio: 'ignore', timeout: LONGEST_MS });
+  return spawn(process.execPath, [...flags, self, ...words], {
+    env: { PATH, HOME },
+    stdio: 'ignore',
+    timeout: LONGEST_MS,
+  });
 }
 
 /** Resolves with the address, or undefined. */
@@ -38,8 +49,27 @@ async function addressOf(master, readyFile) {
   return undefined;
 }
 
-/** One after the other: each adds to what the ones before it have kept. */
-export async function keepCode() {
+/** `workers`: paths below dist/, without an extension. */
+export async function keepCode(workers) {
+  await Promise.all([cacheCommands(), cacheWorkers(workers)]);
+}
+
+async function cacheWorkers(workers) {
+  for (const name of workers) await once(run([CACHE_WORKER, name], WORKER_FLAGS[name]), 'exit');
+}
+
+/** A worker cannot run without its daemon, so all its functions are compiled instead of those that a run would use. */
+async function cacheWorker(name) {
+  const { compile } = await import('../dist/cli/start.js');
+  const path = join(import.meta.dirname, `../dist/${name}.cjs`);
+  setFlagsFromString('--no-lazy');
+  const script = compile(path);
+  setFlagsFromString('--lazy');
+  writeFileSync(`${path}.code`, script.createCachedData());
+}
+
+/** The commands run sequentially, because each adds to the cache that the earlier ones wrote. */
+async function cacheCommands() {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-build-'));
   const readyFile = join(dir, 'ready');
   const master = run([
@@ -68,7 +98,8 @@ export async function keepCode() {
   }
 }
 
-if (process.argv[1] === self) {
+if (process.argv[1] === self && process.argv[2] === CACHE_WORKER) await cacheWorker(process.argv[3]);
+else if (process.argv[1] === self) {
   const { scripts, start } = await import('../dist/cli/start.js');
   process.on('exit', () => {
     for (const [path, script] of scripts) {

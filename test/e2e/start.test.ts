@@ -3,19 +3,19 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { projectRoot } from '../harness/process.mjs';
 
 /** A copy of the program, as a package has it. */
 let home: string;
-beforeEach(() => {
+beforeAll(() => {
   home = mkdtempSync(join(tmpdir(), 'mesoctl-start-'));
   const filter = (path: string) => !path.startsWith(join(projectRoot, 'dist/test'));
   for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
     cpSync(join(projectRoot, name), join(home, name), { recursive: true, filter });
   symlinkSync(join(projectRoot, 'node_modules'), join(home, 'node_modules'));
 });
-afterEach(() => rmSync(home, { recursive: true }));
+afterAll(() => rmSync(home, { recursive: true }));
 
 /** Prints how V8 took the code of each file: false, true where it was refused, null where there was none. */
 const COUNTING = `
@@ -40,4 +40,16 @@ it('V8 takes the code that the build has kept, refuses what is none, and needs n
   expect(start()).toEqual({ help, refused: new Set([true]) });
   for (const name of kept) rmSync(join(home, 'dist', name));
   expect(start()).toEqual({ help, refused: new Set([null]) });
+});
+
+it('V8 accepts the code cache of a worker thread and of the services process', () => {
+  const script = `
+    const { compile } = await import(process.argv[1]);
+    console.log(compile(process.argv[2]).cachedDataRejected);`;
+  const isRejected = (name: string, ...flags: readonly string[]) => {
+    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.js')];
+    return spawnSync(process.execPath, [...args, join(projectRoot, `dist/${name}.cjs`)], { encoding: 'utf8' }).stdout;
+  };
+  expect(isRejected('raft/node/raft-worker')).toBe('false\n');
+  expect(isRejected('services/services-worker', '--max-old-space-size=1024')).toBe('false\n');
 });
