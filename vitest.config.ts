@@ -7,6 +7,9 @@ import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
 import { NO_RERUN_TAG } from './tools/test/results.mjs';
 import { TierSequencer } from './tools/test/sequencer.mjs';
 
+/** Tests run much cold code and allocate heavily. These flags save about a fifth of their CPU time. */
+const V8_FLAGS = ['--sparkplug', '--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'];
+
 function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration {
   const pattern = tier.kind === undefined ? '*.test.{ts,tsx}' : `*.${tier.kind}.test.ts`;
   return {
@@ -17,7 +20,7 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
       name: tier.name,
       include: foldersOf(tier).map((folder) => `${folder}**/${pattern}`),
       exclude: tier.kind === undefined ? EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`) : [],
-      env: tier.env ?? {},
+      env: { ...tier.env, ...(tier.seedOffset !== undefined && { MESOCTL_SEED: String(commitSeed(tier.seedOffset)) }) },
       // Files of one tier share a worker, which then loads each source module only once. `vi.mock` needs a new one.
       isolate: tier.kind === 'mocked' || tier.hasPrivateNetwork === true,
       pool: tier.hasPrivateNetwork === true ? privateNetworkPool : 'forks',
@@ -33,8 +36,8 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000 } },
     // Tests of daemons mostly wait, so one worker per core would leave the cores idle.
     maxWorkers: Math.min(2 * availableParallelism() + 1, 16),
-    // Tests run much cold code and allocate heavily. These flags save about a fifth of their CPU time.
-    execArgv: ['--sparkplug', '--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
+    // Without its stack, a warning cannot be traced to one of the many files that a worker runs.
+    execArgv: [...V8_FLAGS, '--trace-warnings'],
     sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(commitSeed()) },
     setupFiles: ['test/harness/setup.ts'],

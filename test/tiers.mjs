@@ -8,6 +8,7 @@
  * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
  * @property {string} [kind] The tier takes only the files named *.KIND.test.ts.
  * @property {Record<string, string>} [env] Environment variables of the tier's workers.
+ * @property {number} [seedOffset] Is added to the commit's seed, so that the tier checks other cases than `npm test`.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
  * @property {string[]} [sources] Path prefixes of the code that the tier exists to test. A change there selects it in CI.
@@ -77,34 +78,6 @@ export const SYSTEM_TIERS = [
     needs: [...GUEST, ...DOCKER, 'lxc', 'xfsprogs', 'e2fsprogs'],
     sources: ['src/runtime/cgroups/', 'src/runtime/isolators/', 'src/runtime/disk/', 'src/runtime/devices/'],
     seconds: 220,
-  },
-  {
-    name: 'simulation',
-    summary: 'Raft, services and the allocator in long simulations, and the bugs that these must find',
-    folders: UNIT_FOLDERS,
-    kind: 'slow',
-    sources: [
-      'src/raft/core/',
-      'src/raft/sqlite/',
-      'src/offers/',
-      'src/simulator/',
-      'src/services/core/',
-      'test/sim/',
-      'test/reference/',
-    ],
-    seconds: 100,
-    hasLongForm: true,
-    isNeverRerun: true,
-  },
-  {
-    name: 'properties',
-    summary: 'the property tests of the unit tier, with three times their CPU time budget',
-    folders: UNIT_FOLDERS,
-    kind: 'prop',
-    env: { MESOCTL_RANDOM_BUDGET_MS: '300' },
-    sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
-    seconds: 45,
-    isNeverRerun: true,
   },
   {
     name: 'cluster',
@@ -235,6 +208,36 @@ export const SYSTEM_TIERS = [
     sources: ['package-lock.json'],
     seconds: 45,
     hasLongForm: true,
+    isNeverRerun: true,
+  },
+  // Files start in the order of this table. These two tiers never wait, so they keep the cores busy at the end of a run.
+  {
+    name: 'simulation',
+    summary: 'Raft, services and the allocator in long simulations, and the bugs that these must find',
+    folders: UNIT_FOLDERS,
+    kind: 'slow',
+    sources: [
+      'src/raft/core/',
+      'src/raft/sqlite/',
+      'src/offers/',
+      'src/simulator/',
+      'src/services/core/',
+      'test/sim/',
+      'test/reference/',
+    ],
+    seconds: 100,
+    hasLongForm: true,
+    isNeverRerun: true,
+  },
+  {
+    name: 'properties',
+    summary: 'the property tests of the unit tier, with another seed and twice their CPU time budget',
+    folders: UNIT_FOLDERS,
+    kind: 'prop',
+    env: { MESOCTL_RANDOM_BUDGET_MS: '200' },
+    seedOffset: 1,
+    sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
+    seconds: 35,
     isNeverRerun: true,
   },
 ];

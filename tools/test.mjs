@@ -1,7 +1,7 @@
 // The three test commands: `npm test`, `npm run test:system` and `npm run test:long`. See USAGE, and CONTRIBUTING.md.
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
+import { availableParallelism, constants } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs';
@@ -118,6 +118,8 @@ const options = {
   filters,
   pattern: values.pattern,
   isVerbose: values.verbose,
+  // The files of `npm test` run few processes each, so more of them are needed to keep the cores busy.
+  maxWorkers: tiers === DEFAULT_TIERS ? Math.min(3 * availableParallelism(), 16) : undefined,
   showsNotes: available !== DEFAULT_TIERS,
 };
 let interruption;
