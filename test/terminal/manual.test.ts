@@ -75,11 +75,10 @@ describe('the manual', () => {
   });
 
   it('groff has no warning for', () => {
-    for (const page of pages) {
-      const args = ['-man', '-ww', '-Tutf8', join(manDir, page)];
-      const { stderr, status } = spawnSync('groff', args, { encoding: 'utf8' });
-      expect({ page, stderr, status }).toEqual({ page, stderr: '', status: 0 });
-    }
+    // One run formats all pages, because loading the macros takes most of its time. A warning names its file.
+    const args = ['-man', '-ww', '-Tutf8', ...pages.map((page) => join(manDir, page))];
+    const { stderr, status } = spawnSync('groff', args, { encoding: 'utf8', stdio: ['ignore', 'ignore', 'pipe'] });
+    expect({ stderr, status }).toEqual({ stderr: '', status: 0 });
   });
 
   it('reads well', () => {

@@ -17,15 +17,19 @@ import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-conta
 export const NAMESPACES = ['namespaces/pid', 'namespaces/mnt', 'namespaces/ipc', 'namespaces/uts'] as const;
 export const ACCOUNTING = ['posix/cpu', 'posix/mem'] as const;
 const DEADLINE_MS = 60_000;
+const MAX_POLL_MS = 50;
 
 /** Waits for a condition; fails with `what` when it does not come true in time. */
 export async function until<T>(
   what: string,
   condition: () => T | undefined | false | Promise<T | undefined | false>,
 ): Promise<T> {
-  for (const deadlineMs = performance.now() + DEADLINE_MS; performance.now() < deadlineMs; await delay(5)) {
+  const startedMs = performance.now();
+  for (let waitedMs = 0; waitedMs < DEADLINE_MS; waitedMs = performance.now() - startedMs) {
     const value = await condition();
     if (value !== undefined && value !== false) return value;
+    // Many conditions scan /proc, so a long wait polls less often.
+    await delay(Math.min(5 + waitedMs / 5, MAX_POLL_MS));
   }
   throw new Error(`not within ${DEADLINE_MS} ms: ${what}`);
 }

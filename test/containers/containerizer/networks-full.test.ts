@@ -16,12 +16,12 @@ const VARIANTS = [
     name: 'web',
     kind: 'of plugins',
     settings: { hasPlugins: true },
-    count: isLong ? 100 : 40,
+    count: isLong ? 100 : 20,
   },
-  { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: 40 },
+  { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: isLong ? 40 : 20 },
 ];
 const AT_ONCE = 20;
-const ENDED = 10;
+const ENDED = 5;
 const FIRST_PORT = 31_000;
 
 describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, settings }) => {

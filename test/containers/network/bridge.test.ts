@@ -12,6 +12,8 @@ import { BridgeAgent, call, FakeContainer, isAnswered, serve } from './bridge-fi
 
 const MACHINE = '192.0.2.1';
 const NEIGHBOUR = '192.0.2.2';
+/** The interval at which an agent checks its bridge. Each check starts several programs. */
+const WATCH_MS = 1_000;
 
 describe('the network bridge', () => {
   let directory: string;
@@ -36,7 +38,7 @@ describe('the network bridge', () => {
   });
 
   function startAgent(name: string, subnet?: string): BridgeAgent {
-    const started = new BridgeAgent(machine, { stateDir: join(directory, name), subnet, watchIntervalMs: 200 });
+    const started = new BridgeAgent(machine, { stateDir: join(directory, name), subnet, watchIntervalMs: WATCH_MS });
     closing.push(() => started.kill());
     return started;
   }
