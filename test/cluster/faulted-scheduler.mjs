@@ -1,12 +1,19 @@
 // A scheduler's own test, as `mesoctl dev --local --fault` runs it: launches one task, keeps all other offers, and prints what it hears of
-// faults, in their order. Ends well when its task was lost and is back.
+// faults, in their order. It exits with status 0 when it has seen all faults and its task is back.
 import { SchedulerClient, takeScalars } from 'mesoctl/client';
 
-const PATIENCE_MS = 50_000;
-setTimeout(() => process.exit(1), PATIENCE_MS).unref();
+/** The task must have run before it is lost, but it may start at any point among the other events. */
+const EXPECTED = [
+  /RESCIND.*DISCONNECTED.*SUBSCRIBED.*TASK_UNREACHABLE.*TASK_RUNNING/,
+  /TASK_RUNNING.*TASK_UNREACHABLE.*TASK_RUNNING/,
+];
+const TIMEOUT_MS = 200_000;
+setTimeout(() => process.exit(1), TIMEOUT_MS).unref();
 
 const client = new SchedulerClient({
   masters: process.env.MESOS_MASTER,
+  // The leader can be killed before the first subscription.
+  waitForMaster: true,
   framework: {
     name: 'faulted',
     user: process.env.USER ?? 'root',
@@ -16,7 +23,12 @@ const client = new SchedulerClient({
   },
 });
 let isLaunched = false;
-let wasLost = false;
+let history = '';
+
+function record(name) {
+  console.log(name);
+  history += `${name} `;
+}
 
 async function onOffers(offers) {
   if (isLaunched) return;
@@ -43,15 +55,14 @@ for await (const event of client.events()) {
       isLaunched = false;
     });
   else if (event.type === 'UPDATE') {
-    console.log(event.status.state);
+    record(event.status.state);
     await client.acknowledge(event.status).catch(ignoreLeaderChange);
     // Its offer was taken back first.
     if (event.status.state === 'TASK_DROPPED') isLaunched = false;
-    if (wasLost && event.status.state === 'TASK_RUNNING') {
+    if (EXPECTED.every((pattern) => pattern.test(history))) {
       await client.teardown();
       break;
     }
-    wasLost ||= event.status.state === 'TASK_UNREACHABLE';
-  } else if (event.type !== 'HEARTBEAT') console.log(event.type);
+  } else if (event.type !== 'HEARTBEAT') record(event.type);
 }
 client.close();

@@ -15,6 +15,9 @@ import { type Cluster, type Daemon, startCluster } from './cluster.mjs';
 import { newAuthority } from './identities.js';
 import { until } from './process.mjs';
 
+/** For all masters together. On a busy machine a TLS handshake can take longer than the client's default of 1.5 s. */
+const CONNECT_TIMEOUT_MS = 15_000;
+
 export interface SecuredClusterOptions {
   /** undefined: one, which is told of no others. */
   readonly masters?: number;
@@ -90,7 +93,7 @@ export class SecuredCluster {
   }
 
   operator(access: Access): OperatorClient {
-    const operator = new OperatorClient({ masters: this.addresses, access });
+    const operator = new OperatorClient({ masters: this.addresses, access, unreachableTimeoutMs: CONNECT_TIMEOUT_MS });
     this.#operators.push(operator);
     return operator;
   }

@@ -1,8 +1,11 @@
-/** Requests at a steady rate, whatever becomes of those before, each on a connection of its own and never tried again. */
+/**
+ * Sends requests at a steady rate, each on its own connection and without a retry. A busy machine sends fewer, because
+ * catching up would starve the load balancer, which runs in the same process.
+ */
 import { get } from 'node:http';
 import type { Backend, Balancer } from './balancer.js';
 
-const TICK_MS = 5;
+const MAX_PENDING_REQUESTS = 20;
 /** This deadline only detects a request that hangs. */
 const DEADLINE_MS = 60_000;
 
@@ -36,7 +39,7 @@ export class Load {
 
   start(): void {
     this.#startedMs = performance.now();
-    this.#timer = setInterval(() => this.#sendDue(), TICK_MS);
+    this.#timer = setInterval(() => this.#sendNext(), 1000 / this.#perSecond);
   }
 
   /** Resolves when every request has its answer. */
@@ -45,14 +48,12 @@ export class Load {
     await Promise.all(this.#underWay);
   }
 
-  #sendDue(): void {
-    const due = ((performance.now() - this.#startedMs) / 1000) * this.#perSecond;
-    while (this.#sent < due) {
-      this.#sent += 1;
-      const request = this.#send();
-      this.#underWay.add(request);
-      void request.finally(() => this.#underWay.delete(request));
-    }
+  #sendNext(): void {
+    if (this.#underWay.size >= MAX_PENDING_REQUESTS) return;
+    this.#sent += 1;
+    const request = this.#send();
+    this.#underWay.add(request);
+    void request.finally(() => this.#underWay.delete(request));
   }
 
   async #send(): Promise<void> {

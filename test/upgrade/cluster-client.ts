@@ -107,7 +107,8 @@ export class ClusterClient {
   /** Returns the parsed response, or undefined if it is empty. Rejects unless the status is 2xx. */
   async json(endpoint: Endpoint, method: string, path: string, options: RequestOptions = {}): Promise<Json> {
     const { status, text } = await this.request(endpoint, method, path, options);
-    if (status < 200 || status >= 300) throw new Error(`${method} ${path} returned ${status}: ${text}`);
+    if (status < 200 || status >= 300)
+      throw Object.assign(new Error(`${method} ${path} returned ${status}: ${text}`), { status });
     return text === '' ? undefined : JSON.parse(text);
   }
 

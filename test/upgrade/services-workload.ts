@@ -72,18 +72,42 @@ export class ServicesWorkload {
     const containers = [{ name: 'main', exec: { command: { shell: COMMAND } }, resources: SMALL }];
     // The schedule is half a year away, so it never starts a second run during a test.
     const schedules = [{ id: 'yearly', cron: `0 2 1 ${((new Date().getMonth() + 6) % 12) + 1} *` }];
+    const jobPath = `/mesoctl/v1/jobs/${JOB_ID}`;
     await client.untilServicesRespond();
-    await client.services('POST', '/v2/apps', { ...app, id: '/shop/web', instances: 2, rollout });
-    await client.services('POST', '/v2/apps', { ...app, id: '/shop/db', container: { type: 'MESOS', volumes } });
-    await client.services('POST', '/v2/pods', { id: '/shop/site', user, containers });
-    await client.services('PUT', `/mesoctl/v1/jobs/${JOB_ID}`, { id: JOB_ID, run: app, schedules });
-    await client.services('POST', `/mesoctl/v1/jobs/${JOB_ID}/runs`, {});
+    await this.#change('POST', '/v2/apps', { ...app, id: '/shop/web', instances: 2, rollout }, () =>
+      this.#app('/shop/web'),
+    );
+    await this.#change('POST', '/v2/apps', { ...app, id: '/shop/db', container: { type: 'MESOS', volumes } }, () =>
+      this.#app('/shop/db'),
+    );
+    await this.#change('POST', '/v2/pods', { id: '/shop/site', user, containers }, () => this.#app('/shop/site'));
+    await this.#change('PUT', jobPath, { id: JOB_ID, run: app, schedules }, () => client.services('GET', jobPath));
+    await this.#change('POST', `${jobPath}/runs`, {}, async () => (await client.services('GET', jobPath)).runs[0]);
     for (const id of APP_IDS) await this.#untilApp(id, ({ state }) => state === 'running');
-    await client.services('PATCH', '/v2/apps/shop/web', { env: { VERSION: '2' } });
+    await this.#change(
+      'PATCH',
+      '/v2/apps/shop/web',
+      { env: { VERSION: '2' } },
+      async () => (await this.#app('/shop/web')).spec.env?.VERSION,
+    );
     await this.#untilApp('/shop/web', ({ rollout }) => rollout?.state === 'awaiting');
     this.#expected = await client.until('all tasks of the apps and the job run', async () => {
       const state = await this.#read();
       return state.runs[0].state === 'running' && Object.keys(state.processes).length === WORKLOAD_TASKS && state;
+    });
+  }
+
+  /**
+   * Sends a change until it is accepted. On a busy machine the scheduler can lose its lease during a request, which may or
+   * may not have taken effect. So a retry first calls `readResult`, which resolves with undefined or 404 if it has not.
+   */
+  async #change(method: string, path: string, body: object, readResult: () => Promise<unknown>): Promise<void> {
+    let isRetry = false;
+    await this.#client.until(`${method} ${path} is accepted`, async () => {
+      if (isRetry && (await readResult().catch(ignoreNotFound)) !== undefined) return true;
+      isRetry = true;
+      await this.#client.services(method, path, body);
+      return true;
     });
   }
 
@@ -116,4 +140,8 @@ export class ServicesWorkload {
       processes: await readTasks(client, await client.leader(), isOurs),
     };
   }
+}
+
+function ignoreNotFound(error: Error & { readonly status?: number }): undefined {
+  if (error.status !== 404) throw error;
 }

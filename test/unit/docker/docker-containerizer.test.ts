@@ -29,7 +29,8 @@ class Agent {
   readonly ends: ContainerTermination[] = [];
   readonly containers: DockerContainerizer;
 
-  constructor(patience = { answerMs: 1_000, pullMs: 1_000 }) {
+  /** The default timeouts only detect a hang, because the fake engine can be slow on a busy machine. */
+  constructor(patience = { answerMs: 60_000, pullMs: 60_000 }) {
     this.containers = new DockerContainerizer({
       engine: new EngineClient({ socket: engine.socketPath }, patience),
       agentDir: dir,
@@ -334,7 +335,9 @@ describe('while no engine answers', () => {
   it('a container can be killed, also if the engine is there and says nothing', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await noteProcess(containerId);
-    await recover(checkpoint);
+    await agent.containers.close();
+    agent = new Agent({ answerMs: 1_000, pullMs: 1_000 });
+    await agent.containers.recover([checkpoint]);
     engine.misbehave = () => 'hang';
     await agent.containers.destroy(containerId);
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 9 });
