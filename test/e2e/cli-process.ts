@@ -20,6 +20,11 @@ function commandEnvironment(env: Environment): NodeJS.ProcessEnv {
   return { ...inherited, ...env };
 }
 
+/** A command reports its progress after ten seconds of waiting. Whether it has to wait that long depends on the machine's load. */
+function withoutProgress(result: CliResult): CliResult {
+  return { ...result, stderr: result.stderr.replaceAll(/^.+, \d{2,}s\n/gm, '') };
+}
+
 /** One command in a process of its own. */
 export class CliRun {
   readonly child: ChildProcess;
@@ -41,7 +46,7 @@ export class CliRun {
       this.child.once('close', (code, signal) => {
         const { stdout, stderr } = this;
         const status = code ?? 128 + (SIGNAL_NUMBERS[signal ?? ''] ?? 0);
-        resolve({ status, stdout, stderr });
+        resolve(withoutProgress({ status, stdout, stderr }));
       });
     });
   }
@@ -104,7 +109,7 @@ export class CommandHost {
       this.#pending.set(id, (result) => {
         this.#pending.delete(id);
         if (result instanceof Error) reject(result);
-        else resolve(result);
+        else resolve(withoutProgress(result));
       });
     });
   };

@@ -190,10 +190,12 @@ export async function readMaster(copy: string, master: Daemon): Promise<Json> {
   const log = join(copy, 'master.log');
   await client.until('the services take over', () => readFileSync(log, 'utf8').includes('"records":'));
   await client.untilServicesRespond();
+  // No agent runs, so the services stop reporting instances as ready when the reconnection grace period is over. They are read first.
+  const services = await readServices(client);
   return toJson({
     accounts: await readAccounts(client, master),
     operator: await readOperatorSettings(client, master),
-    ...(await readServices(client)),
+    ...services,
   });
 }
 

@@ -111,7 +111,7 @@ describe('versions of the API', () => {
 });
 
 describe('a pull', () => {
-  const pull = (more: Partial<EnginePull> = {}, signal = never) => impatient().pull({ image: 'a/b', ...more }, signal);
+  const pull = (more: Partial<EnginePull> = {}, signal = never) => client.pull({ image: 'a/b', ...more }, signal);
 
   test('tells how far it is', async () => {
     engine.registry.set('a/b:latest', { layerBytes: [1000, 3000] });
@@ -144,6 +144,7 @@ describe('a pull', () => {
     ['cut', 'ENGINE_AWAY', /the connection was cut$/],
   ] as const)('may fail in its midst: %o', async (trouble, code, message) => {
     engine.registry.set('a/b:latest', { trouble });
+    if (trouble === 'hang') client = impatient();
     await expect(pull()).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
   });
 

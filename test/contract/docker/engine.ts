@@ -151,8 +151,11 @@ export function describeEngine(start: () => Promise<EngineUnderTest>): void {
       ['stdout', 'one\n'],
       ['stdout', 'three\n'],
     ]);
-    const third = whole.find(({ data }) => String(data) === 'three\n');
-    expect((await logOf(name, third?.time)).map(({ data }) => String(data))).toEqual(['three\n', 'four']);
+    // The engine stamps a line when it reads it, and reads the two streams in any order.
+    const since = whole.find(({ data }) => String(data) === 'three\n')?.time ?? '';
+    const later = await logOf(name, since);
+    expect(later).toEqual(whole.filter(({ time }) => time >= since));
+    expect(later.map(({ data }) => String(data))).toEqual(expect.arrayContaining(['three\n', 'four']));
     await engine.remove(name);
   });
 
