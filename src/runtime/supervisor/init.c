@@ -82,11 +82,18 @@ static int mount_plain(const struct mount_step *step, const char *target) {
   return step->flags & MS_REMOUNT ? remount(step, target) : mount(step->source, target, type, step->flags, data);
 }
 
+/* A volume's mount point was resolved by the agent. A link that has appeared on the way since then is not followed. */
+static int open_host_target(const struct mount_step *step) {
+  if (step->inside == NULL) return open(step->target, O_PATH | O_CLOEXEC);
+  int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+  return root < 0 ? -1 : open_inside(root, step->target + 1, O_PATH);
+}
+
 static int mount_one(const struct plan *plan, const struct mount_step *step) {
   bool is_bind = (step->flags & (MS_BIND | MS_REMOUNT)) == MS_BIND, of_task = is_in_sandbox(plan, step->target);
   if (!is_bind && !of_task) return mount_plain(step, step->target);
   char name[32];
-  int target = of_task ? open_through(plan->top, step->target, O_PATH) : open(step->target, O_PATH | O_CLOEXEC);
+  int target = of_task ? open_through(plan->top, step->target, O_PATH) : open_host_target(step);
   if (target < 0) return -1;
   snprintf(name, sizeof name, "/proc/self/fd/%d", target);
   int result = is_bind ? bind_at(plan, step, target) : mount_plain(step, name);

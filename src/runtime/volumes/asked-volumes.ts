@@ -7,10 +7,14 @@ import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
+import { isBelow } from '../path-below.js';
+import { checkHostPath, hostPathOf } from './host-path.js';
 import { containerPathOf, findOverlap, pathInside } from './volume.js';
 import type { FoundVolume } from './volume-mounts.js';
 
 const FIELD = 'container.volumes';
+/** The directory of a sandbox in which volumes are mounted before they cover a path of the host (host-mount-points.ts). */
+export const STAGING_DIR = '.mesoctl-volumes';
 
 export interface AskedVolume {
   readonly asked: mesos.Volume;
@@ -21,10 +25,34 @@ export interface AskedVolume {
 /** Throws MesoError LAUNCH_FAILED. */
 export function askedVolumes(spec: ContainerSpec): readonly AskedVolume[] {
   const all = (spec.containerInfo?.volumes ?? []).map((asked) => {
-    return { asked, containerPath: accept(placeOf(spec, asked.container_path)), readOnly: asked.mode === 'RO' };
+    return { asked, containerPath: accept(placeOf(spec, asked)), readOnly: asked.mode === 'RO' };
   });
   if (all.length > 0) accept(findOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`));
+  const usesStaging = all.find(({ containerPath }) => isBelow(containerPath, STAGING_DIR));
+  if (usesStaging !== undefined)
+    throw new MesoError('LAUNCH_FAILED', `${FIELD}.container_path '${usesStaging.containerPath}' is reserved`);
   return all;
+}
+
+/** Runs every check of a container's volumes that needs no file system. Throws MesoError LAUNCH_FAILED. */
+export function checkVolumes(spec: ContainerSpec): void {
+  for (const volume of askedVolumes(spec)) {
+    const hostPath = hostPathOf(volume.asked);
+    if (hostPath === undefined) findInSandbox(spec, volume);
+    else checkHostPath(hostPath);
+  }
+}
+
+/** Whether the path belongs to a file system of the kernel. /dev/shm holds ordinary files. */
+export function isKernelPath(path: string): boolean {
+  return ['/proc', '/sys', '/dev'].some((directory) => isBelow(path, directory)) && !isBelow(path, '/dev/shm');
+}
+
+/** Returns the path if a container without an image may cover it. */
+export function checkHostMountPoint(path: string): string | Rejection {
+  return isKernelPath(path)
+    ? reject('invalid', `${FIELD}.container_path '${path}' is in /proc, /sys or /dev, which only an image can change`)
+    : path;
 }
 
 /** undefined: it is no directory of a sandbox. Throws MesoError LAUNCH_FAILED. */
@@ -46,13 +74,15 @@ export function findInSandbox(
   return { ...seen, ...directoryOf(outer, inside, seen.readOnly) };
 }
 
-/** An absolute path is one in the container's own root file system. */
-function placeOf({ root }: ContainerSpec, given: string): string | Rejection {
+/** An absolute path lies in the container's image, or on the host if it has none. */
+function placeOf({ root }: ContainerSpec, volume: mesos.Volume): string | Rejection {
+  const given = volume.container_path;
   const field = `${FIELD}.container_path`;
-  if (root === undefined || !given.startsWith('/')) return containerPathOf(given, field);
+  if (!given.startsWith('/')) return containerPathOf(given, field);
   const path = pathInside(given.slice(1), field);
   if (isRejection(path)) return path;
   if (path === '') return reject('invalid', `${field} '${given}' names the whole root file system`);
+  if (root === undefined) return hostPathOf(volume) === given ? `/${path}` : checkHostMountPoint(`/${path}`);
   const inSandbox = relative(SANDBOX_IN_ROOT, `/${path}`);
   return inSandbox.startsWith('..') ? `/${path}` : containerPathOf(inSandbox, field);
 }

@@ -8,6 +8,7 @@ import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMask } from '../isolators/namespaces-mnt.js';
 import type { Owner } from '../sandbox/make-below.js';
 import { type AskedVolume, findInSandbox } from './asked-volumes.js';
+import { stageHostMounts } from './host-mount-points.js';
 import { findHostPath, hostPathOf } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
 import { placeVolumes } from './place-volumes.js';
@@ -57,11 +58,19 @@ export async function bringVolumes(
       return { source: await findHostPath(path, rules), containerPath, readOnly, ofMachine: true };
     return findInSandbox(spec, volume) ?? notFound(volume);
   };
-  const volumes: FoundVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
+  const found: FoundVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
   // One after the other: what the first one makes the next may name.
-  for (const volume of asked) volumes.push(await find(volume));
+  for (const volume of asked) found.push(await find(volume));
+  const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
+  const volumes = staged?.volumes ?? found;
   await placeVolumes({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: seenAs });
-  return mounts ? mountVolumes(spec, volumes, { hiding, isTaskRoot: owner.uid === 0, hasOtherIds }) : {};
+  if (!mounts) return {};
+  const contribution = mountVolumes(spec, volumes, { hiding, isTaskRoot: owner.uid === 0, hasOtherIds });
+  return {
+    ...contribution,
+    mounts: [...(contribution.mounts ?? []), ...(staged?.mounts ?? [])],
+    ...(staged?.replacesHostFiles === true && seenAs.uid !== 0 ? { privileges: { noNewPrivileges: true } } : {}),
+  };
 }
 
 function notFound({ containerPath }: AskedVolume): ContainerVolume {

@@ -24,11 +24,17 @@ export interface HostPathRules {
   readonly devices: boolean;
 }
 
+/** Throws MesoError LAUNCH_FAILED. */
+export function checkHostPath(given: string): void {
+  if (!given.startsWith('/') || given.split('/').includes('..'))
+    throw new MesoError('LAUNCH_FAILED', `the volume '${given}' of this machine is no absolute path without '..'`);
+}
+
 /** The path without links of what is there. Throws MesoError LAUNCH_FAILED. */
 export async function findHostPath(given: string, rules: HostPathRules): Promise<string> {
   const refuse = (why: string, cause?: unknown) =>
     new MesoError('LAUNCH_FAILED', `the volume '${given}' of this machine ${why}`, { cause });
-  if (!given.startsWith('/') || given.split('/').includes('..')) throw refuse("is no absolute path without '..'");
+  checkHostPath(given);
   const found = await realpath(given).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw refuse(`cannot be used: ${messageOf(error)}`, error);
     const creationDir = rules.creationDirs.find((directory) => isBelow(given, directory));

@@ -168,6 +168,42 @@ describe('volumes', () => {
       }
     });
 
+    it.each([
+      ['a mount namespace', [...NAMESPACES]],
+      ['a user namespace, too', [...NAMESPACES, 'namespaces/user']],
+    ])('cover an existing absolute path only inside a container without an image, with %s', async (_, isolation) => {
+      await open(isolation);
+      chmodSync(scratch, 0o755);
+      const [host, first, second] = ['host', 'first', 'second'].map((name) => volume(name, name).source);
+      writeFileSync(`${host}/new`, 'of the host\n');
+      const volumes = asking(
+        { host_path: host, container_path: `${first}`, mode: 'RO' },
+        from('SELF', 'own', `${second}`),
+      );
+      const script = `cat ${first}/new; touch ${second}/made; ls own; ls .mesoctl-volumes; touch ${first}/x`;
+      const { stdout, stderr } = await agent.run(script, volumes);
+      expect([stdout, stderr]).toEqual(['of the host\nmade\n', expect.stringContaining('Read-only file system')]);
+      expect([first, second].map((path) => readdirSync(`${path}`))).toEqual([['old'], ['old']]);
+    });
+
+    it('at an absolute path keep a task that is not root from gaining privileges', async () => {
+      await open(NAMESPACES);
+      const script = 'grep NoNewPrivs /proc/self/status';
+      const covering = asking(from('SELF', 'own', volume('point', 'point').source));
+      expect((await agent.run(script, { ...covering, user: 'nobody' })).stdout).toBe('NoNewPrivs:\t1\n');
+      expect((await agent.run(script, covering)).stdout).toBe('NoNewPrivs:\t0\n');
+    });
+
+    it('are refused at a link to /proc, and at an absolute path without a mount namespace', async () => {
+      await open(NAMESPACES);
+      symlinkSync('/proc', join(scratch, 'link'));
+      const linked = asking(from('SELF', 'own', join(scratch, 'link')));
+      await expect(agent.run('true', linked)).rejects.toThrow(/'\/proc' is in \/proc/);
+      await agent.dispose();
+      await open([]);
+      await expect(agent.run('true', linked)).rejects.toThrow(/needs --isolation with namespaces\/mnt/);
+    });
+
     it('can be read-only', async () => {
       await open(NAMESPACES);
       const volumes = asking(from('PARENT', 'x', 'ours', 'RO'), { container_path: 'b', host_path: 'a', mode: 'RO' });
@@ -257,7 +293,9 @@ describe('volumes', () => {
     it.each([
       [from('PARENT', 'x', 'ours'), /sandbox_path\.type PARENT: there is no container around/],
       [from('SELF', '../x', 'ours'), /sandbox_path\.path '\.\.\/x' has '\.\.' in it/],
-      [from('SELF', 'x', '/ours'), /container_path '\/ours' is absolute/],
+      [from('SELF', 'x', '/ours'), /container_path '\/ours' must exist on the host/],
+      [from('SELF', 'x', '/proc/sys'), /container_path '\/proc\/sys' is in \/proc/],
+      [from('SELF', 'x', tmpdir()), /would cover the sandbox/],
       [from('SELF', 'x', '../ours'), /container_path '\.\.\/ours' has '\.\.' in it/],
     ])('are refused by the name of the field: %j', async (asked, message) => {
       await open(NAMESPACES);

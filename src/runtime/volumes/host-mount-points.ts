@@ -1,0 +1,87 @@
+/**
+ * Volumes with an absolute `container_path` in a container without an image. They cover a path of the host, in the container's mount namespace only.
+ *
+ * The task controls what such a volume contains, so nothing privileged may read through it afterwards:
+ * - Every volume is first mounted in a staging directory of the sandbox, and bound to its mount point after all other mounts. No source is resolved
+ *   through a covered path.
+ * - The mount point is resolved here, and the supervisor follows no link to it.
+ * - Paths that the supervisor still uses cannot be covered: the kernel's file systems and the way to the sandbox.
+ * - A task that is not root runs with no_new_privs. Otherwise `su` would read the task's own /etc/passwd.
+ */
+import { realpath } from 'node:fs/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/clone-flags.js';
+import type { MountStep } from '../launcher/launch-plan.js';
+import { isBelow } from '../path-below.js';
+import { checkHostMountPoint, isKernelPath, STAGING_DIR } from './asked-volumes.js';
+import { findOverlap } from './volume.js';
+import type { FoundVolume } from './volume-mounts.js';
+
+export interface StagedVolumes {
+  /** All volumes, with a path in the sandbox in place of each absolute one. */
+  readonly volumes: readonly FoundVolume[];
+  /** The last mounts of the container. */
+  readonly mounts: readonly MountStep[];
+  /** Whether the container sees other files at a path of the host than the host does. */
+  readonly replacesHostFiles: boolean;
+}
+
+interface MountPointRules {
+  readonly sandboxDir: string;
+  readonly hiddenDirs: readonly string[];
+}
+
+/** Throws MesoError LAUNCH_FAILED. */
+export async function stageHostMounts(volumes: readonly FoundVolume[], rules: MountPointRules): Promise<StagedVolumes> {
+  const { sandboxDir } = rules;
+  const staged = volumes.filter(({ containerPath }) => !containerPath.startsWith('/'));
+  const mounts: MountStep[] = [];
+  let replacesHostFiles = false;
+  for (const volume of volumes.filter(({ containerPath }) => containerPath.startsWith('/'))) {
+    const target = await realpath(volume.containerPath).catch((error: unknown) => {
+      throw mountPointError(volume, `must exist on the host if the container has no image: ${messageOf(error)}`);
+    });
+    const isSamePath = volume.ofMachine === true && volume.source === target;
+    // The container sees it already. Mesos mounts nothing then, even for mode RO.
+    if (isSamePath && (!volume.readOnly || isKernelPath(target) || (await leadsTo(target, sandboxDir)))) continue;
+    await checkTarget(volume, target, rules);
+    const inside = `${STAGING_DIR}/${mounts.length}`;
+    staged.push({ ...volume, containerPath: inside });
+    mounts.push({ source: sandboxDir, inside, target, type: '', flags: MS_BIND | MS_REC, data: '' });
+    replacesHostFiles ||= !isSamePath;
+  }
+  const overlap = findOverlap(
+    mounts.map(({ target }) => ({ containerPath: target })),
+    'container.volumes.container_path',
+  );
+  if (overlap !== undefined) throw new MesoError('LAUNCH_FAILED', overlap.message);
+  if (mounts.length > 0) mounts.push(emptyDirectoryAt(`${sandboxDir}/${STAGING_DIR}`));
+  return { volumes: staged, mounts, replacesHostFiles };
+}
+
+async function checkTarget(volume: FoundVolume, target: string, rules: MountPointRules): Promise<void> {
+  const checked = checkHostMountPoint(target);
+  if (isRejection(checked)) throw new MesoError('LAUNCH_FAILED', checked.message);
+  if (rules.hiddenDirs.some((directory) => isBelow(target, directory)))
+    throw mountPointError(volume, 'is hidden from tasks');
+  if (await leadsTo(target, rules.sandboxDir)) throw mountPointError(volume, 'would cover the sandbox');
+}
+
+/** Whether `path` passes through `directory`, by its name or by a symbolic link. */
+async function leadsTo(directory: string, path: string): Promise<boolean> {
+  const parts = path.split('/');
+  const prefixes = parts.map((_, i) => parts.slice(0, i + 1).join('/')).slice(1);
+  const resolved = await Promise.all(prefixes.map((prefix) => realpath(prefix)));
+  return resolved.some((prefix) => isBelow(prefix, directory));
+}
+
+/** Hides the staged volumes, so that a task that cleans its sandbox does not delete their files. */
+function emptyDirectoryAt(target: string): MountStep {
+  const flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
+  return { source: 'staging', target, type: 'tmpfs', flags, data: 'size=4k,mode=755' };
+}
+
+function mountPointError({ containerPath }: FoundVolume, cause: string): MesoError {
+  return new MesoError('LAUNCH_FAILED', `container.volumes.container_path '${containerPath}' ${cause}`);
+}
