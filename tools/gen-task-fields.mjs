@@ -12,6 +12,7 @@ const source = (name) => import(pathToFileURL(join(root, 'src', name)).href);
 const { containerizerFor } = await source('runtime/containerizer-names.ts');
 const { containerSize } = await source('daemon/agent/core/model/container-size.ts');
 const { containerSpec } = await source('daemon/agent/shell/container-spec.ts');
+const { effectiveTask } = await source('runtime/effective-task.ts');
 const { validateExecutorInfo } = await source('wire/validation/task.ts');
 const { findJoiningCheck, findUnsupported, unsupportedByAll, unsupportedByExecutor } =
   await source('runtime/support.ts');
@@ -26,8 +27,10 @@ const INTRODUCTION = `# What a framework may ask of an agent
 Every field of \`TaskInfo\` and \`ExecutorInfo\`, for each of the [three ways to run tasks](../docs/frameworks.md#three-ways-to-run-tasks).
 
 - **yes**: it is done, or there is nothing to do, as with labels. What is named after it the agent must have: an
-  [isolator](../docs/operations.md#isolation), cgroups v2, or \`docker\` in its \`--containerizers\`.
-- **no**: the task fails, and the message of its last status names the field. No task is ever run with a part of its request ignored.
+  [isolator](../docs/operations.md#isolation), cgroups v2, or \`docker\` in its \`--containerizers\`. Without it the task fails, except that an
+  agent without the isolator ignores \`hostname\`, \`rlimit_info\` and \`linux_info\`, as Mesos does.
+- **ignored**: the task runs and the field has no effect. The agent logs a warning, and \`mesoctl task show\` lists the field.
+- **no**: the task fails, and the message of its last status names the field.
 - **passed on**: the program of your executor gets it, and does with it what it likes.
 
 The last column is for a command task whose container is of [type DOCKER](../docs/containers.md#docker).
@@ -68,7 +71,10 @@ const WAYS = [
     title: 'type DOCKER',
     request: { task: { ...TASK, command: COMMAND, container: DOCKER } },
     refuse: ({ task }) => unsupportedByAll(task),
-    adapt: ({ task }) => ({ task: { ...task, container: { ...task.container, ...DOCKER } } }),
+    adapt: ({ task }) => {
+      const docker = { ...DOCKER.docker, network: task.container.network_infos === undefined ? 'HOST' : 'USER' };
+      return { task: { ...task, container: { ...task.container, ...DOCKER, docker } } };
+    },
     has: ['docker'],
     notIts: /^container\.(type|mesos)\b/,
   },
@@ -88,10 +94,13 @@ const SEEDS = {
   Volume: { mode: 'RW', source: SANDBOX_PATH },
   'Volume.Source': SANDBOX_PATH,
   NetworkInfo: { name: 'x' },
+  RLimitInfo: { rlimits: [{ type: 'RLMT_NOFILE' }] },
   Secret: { type: 'VALUE', value: { data: Buffer.from('x') } },
 };
 /** Of these a message has one, whatever its type says. */
 const ALTERNATIVES = { Volume: ['host_path', 'image', 'source'] };
+/** Fields that have an effect only beside these. */
+const COMPANIONS = { 'CommandInfo.arguments': { shell: false }, 'LinuxInfo.shm_size': { ipc_mode: 'PRIVATE' } };
 /** Values that the schema does not tell, and that mean something. */
 const KNOWN_VALUES = {
   'Resource.name': ['cpus', 'mem', 'disk', 'ports', 'gpus'],
@@ -146,7 +155,8 @@ function withField(message, value, field, its) {
   const names = message.byName.get('type')?.enum?.numberOf;
   const [type, member] =
     field.name === 'type' ? [its, String(its).toLowerCase()] : [field.name.toUpperCase(), field.name];
-  if (names?.has(type) !== true) return { ...value, [field.name]: its };
+  if (names?.has(type) !== true)
+    return { ...value, ...COMPANIONS[`${shortName(message)}.${field.name}`], [field.name]: its };
   const others = Object.entries(value).filter(([name]) => !names.has(name.toUpperCase()));
   const own = message.byName.get(member);
   const content = field.name === 'type' && own !== undefined ? valuesOf(message, own)[0] : its;
@@ -159,15 +169,22 @@ function judge(name, change) {
     ({ adapt = (same) => same, has = [], launch = (same) => same, notIts, passedOn, refuse, request }) => {
       const changed = change(request);
       if (changed === undefined || notIts?.test(name) === true) return '';
-      const asked = adapt(changed);
+      const { executor, task } = adapt(changed);
+      const { ignored, ...asked } = effectiveTask(task, executor);
       if (refuse(asked) !== undefined) return 'no';
       if (passedOn?.test(name) === true) return 'passed on';
+      if (ignored.some((field) => isAbout(name, field.split(' ')[0]))) return 'ignored';
       const needs = needsOf(launch(asked));
       return needs === undefined
         ? 'no'
         : ['yes', ...needs.filter((need) => !has.includes(need)).map((need) => `\`${need}\``)].join(', ');
     },
   );
+}
+
+/** Whether the field `name` is ignored together with `ignored`: it lies in it, or is the `type` that selects it. */
+function isAbout(name, ignored) {
+  return `${name}.`.startsWith(`${ignored}.`) || name === ignored.replace(/\.csi_volume$/, '.type');
 }
 
 /** undefined: it cannot be had. */

@@ -1,7 +1,6 @@
 /**
- * What a task can ask for: which fields nobody here does anything about, and which need an isolator. A task that asks for more fails with
- * the field's name in its message; it is never run with a part of its request ignored. What needs no doing (labels, discovery, names,
- * `data` of a command task) is not looked at. Pure.
+ * The fields that make a task fail: those that agents cannot provide, and those that need an isolator. The failure names the field. Fields that
+ * have no effect are removed before these checks (effective-task.ts). Pure.
  */
 import type * as mesos from '../wire/gen/mesos.js';
 import { namedNetworks } from '../wire/named-networks.js';
@@ -19,7 +18,12 @@ const NEEDS: readonly (readonly [field: string, isolator: IsolatorName, isAsked:
   [
     ['container.mesos.image', IMAGE_ISOLATOR, ({ containerInfo }) => containerInfo?.mesos?.image !== undefined],
     ['container.rlimit_info', 'posix/rlimits', ({ containerInfo }) => containerInfo?.rlimit_info !== undefined],
-    ['container.hostname', 'namespaces/uts', (spec) => hostnameOf(spec) !== undefined],
+    ['container.hostname', 'namespaces/uts', (spec) => hostnameOf(spec) !== undefined && !hasNamedNetwork(spec)],
+    [
+      'an absolute container.volumes.container_path',
+      'namespaces/mnt',
+      ({ containerInfo }) => containerInfo?.volumes?.some(({ container_path: path }) => path.startsWith('/')) === true,
+    ],
     [
       'container.volumes.mode RO',
       'namespaces/mnt',
@@ -78,6 +82,10 @@ export function findUnsupported(spec: ContainerSpec, isolation: readonly Isolato
     (isConfined && hasOwnLimits(spec) ? 'container.linux_info.share_cgroups: false' : undefined) ??
     (need === undefined ? undefined : `${need[0]} (needs --isolation with ${need[1]})`)
   );
+}
+
+function hasNamedNetwork({ containerInfo, within }: ContainerSpec): boolean {
+  return namedNetworks(containerInfo).length > 0 || (within?.networkInfos ?? []).length > 0;
 }
 
 function asksOfLinux({ containerInfo }: ContainerSpec, field: keyof mesos.LinuxInfo): boolean {
@@ -139,8 +147,8 @@ export function unsupportedByAll(task: mesos.TaskInfo): string | undefined {
       ['check', isUnknown(task.check, validateCheck) ? task.check : undefined],
     ]) ??
     unsupportedCommand(task.command) ??
-    unsupportedOfCheck(task.check?.command?.command, 'check.command.command.') ??
-    unsupportedOfCheck(task.health_check?.command, 'health_check.command.') ??
+    unsupportedCommand(task.check?.command?.command, 'check.command.command.') ??
+    unsupportedCommand(task.health_check?.command, 'health_check.command.') ??
     unsupportedContainer(task.container) ??
     unsupportedResources(task.resources ?? []) ??
     unsupportedGpus(task) ??
@@ -177,7 +185,7 @@ export function unsupportedByExecutor(
     unsupportedResources(executor.resources ?? []);
   if (field !== undefined) return `executor.${field}`;
   if (isBuiltIn && task.container?.type === 'DOCKER') return 'container.type DOCKER in a task group';
-  if (isBuiltIn) return sharedWithAgent(task.container) ?? unsupportedByAll({ ...task, executor: undefined });
+  if (isBuiltIn) return unsupportedByAll({ ...task, executor: undefined });
   return (
     unsupportedResources(task.resources ?? []) ??
     unsupportedLimits(task.limits ?? {}) ??
@@ -190,13 +198,9 @@ export function unsupportedByExecutor(
 /** No program runs there that could see them: they are for the tasks. */
 function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string | undefined {
   if (hasGpus(resources)) return 'resources.gpus of a group: give them to its tasks';
-  const linux = unsupportedLinux(container?.linux_info);
-  if (linux !== undefined) return linux;
   return first([
     ['container.mesos.image', container?.mesos?.image],
-    ['container.volumes', container?.volumes],
-    // With a network of its own it is for those that share it.
-    ['container.hostname', namedNetworks(container).length > 0 ? undefined : container?.hostname],
+    ['container.volumes that its tasks would see: give them to the tasks', container?.volumes],
   ]);
 }
 
@@ -225,10 +229,10 @@ export function unsupportedBySession(
     unsupportedLinux(container?.linux_info) ??
     first([
       ['command.uris', command.uris],
-      ['container.docker', container?.docker],
+      ['container.docker', container?.type === 'DOCKER' ? container.docker : undefined],
       ['container.mesos.image', container?.mesos?.image],
       ['container.hostname', container?.hostname],
-      ['container.rlimit_info', container?.rlimit_info],
+      ['container.rlimit_info', container?.rlimit_info?.rlimits],
       ['container.volumes', container?.volumes],
       ['container.network_infos', namedNetworks(container)],
     ])
@@ -247,7 +251,7 @@ export function hasProgram(
   container: mesos.ContainerInfo | undefined,
 ): boolean {
   if (command === undefined) return false;
-  const hasValue = command.value !== undefined && command.value !== '';
+  const hasValue = command.value !== undefined && (command.value !== '' || command.shell !== false);
   const hasImage = container?.mesos?.image !== undefined || container?.type === 'DOCKER';
   return hasValue || (command.shell === false && hasImage);
 }
@@ -263,22 +267,13 @@ function unsupportedCommand(command: mesos.CommandInfo | undefined, prefix = 'co
   return `${prefix}environment.variables.${field} (${lacking.name})`;
 }
 
-/** Nothing is fetched for a check. */
-function unsupportedOfCheck(command: mesos.CommandInfo | undefined, prefix: string): string | undefined {
-  return unsupportedCommand(command, prefix) ?? first([['uris', command?.uris]], prefix);
-}
-
 function unsupportedContainer(container: mesos.ContainerInfo | undefined): string | undefined {
   if (container === undefined) return undefined;
   const owner = containerizerFor(container);
   return (
-    container.network_infos?.map(unsupportedNetwork).find((field) => field !== undefined) ??
     unsupportedDocker(container, owner) ??
     unsupportedImage(container.mesos?.image) ??
-    container.volumes
-      ?.map((volume) => unsupportedVolume(volume, owner === 'docker'))
-      .find((field) => field !== undefined) ??
-    unsupportedLinux(container.linux_info, OF_ISOLATORS[owner])
+    container.volumes?.map(unsupportedVolume).find((field) => field !== undefined)
   );
 }
 
@@ -289,68 +284,39 @@ function unsupportedDocker(container: mesos.ContainerInfo, owner: ContainerizerN
     case 'lxc':
       return unsupportedBySystem(container);
     case 'mesos':
-      return first([['container.docker', container.docker]]);
+      return undefined;
   }
 }
 
 /** What only those of type MESOS can have. */
-function unsupportedByEngine({ mesos: own, volumes }: mesos.ContainerInfo): string | undefined {
+function unsupportedByEngine({ volumes }: mesos.ContainerInfo): string | undefined {
   const hasImages = volumes?.some(({ image }) => image !== undefined) === true;
-  return first([
-    ['container.mesos.image in a container of type DOCKER', own?.image],
-    ['container.volumes.image in a container of type DOCKER', hasImages ? volumes : undefined],
-  ]);
+  return hasImages ? 'container.volumes.image in a container of type DOCKER' : undefined;
 }
 
 function unsupportedImage(image: mesos.Image | undefined, field = 'container.mesos.image'): string | undefined {
   if (image === undefined) return undefined;
   if (image.type !== 'DOCKER') return `${field}.type ${image.type}`;
   if (image.docker === undefined) return field;
-  return first(
-    [
-      ['credential (give config)', image.docker.credential],
-      // Nobody here could look it up.
-      ['config.reference', image.docker.config?.reference],
-    ],
-    `${field}.docker.`,
-  );
+  // Agents have no secret resolver.
+  return image.docker.config?.reference === undefined ? undefined : `${field}.docker.config.reference`;
 }
 
-function unsupportedVolume({ host_path, image, source }: mesos.Volume, isOfEngine: boolean): string | undefined {
+function unsupportedVolume({ host_path, image, source }: mesos.Volume): string | undefined {
   if (image !== undefined) return unsupportedImage(image, 'container.volumes.image');
   if (host_path !== undefined || source?.sandbox_path !== undefined) return undefined;
   if (source === undefined) return 'container.volumes';
   if (source.docker_volume !== undefined) return undefined;
   if (source.secret !== undefined)
-    return source.secret.reference === undefined ? undefined : 'container.volumes.source.secret.reference';
-  if (source.host_path === undefined) return `container.volumes.source.type ${source.type ?? 'UNKNOWN'}`;
-  // The other way round is what every volume of the machine has.
-  const isShown = source.host_path.mount_propagation?.mode === 'BIDIRECTIONAL' && !isOfEngine;
-  return isShown ? 'container.volumes.source.host_path.mount_propagation BIDIRECTIONAL' : undefined;
+    return source.secret.value === undefined ? 'container.volumes.source.secret.reference' : undefined;
+  return source.host_path === undefined ? `container.volumes.source.type ${source.type ?? 'UNKNOWN'}` : undefined;
 }
 
-/** Members of `linux_info` that isolators do something about; NEEDS says which. */
-const OF_ISOLATORS: Readonly<Record<ContainerizerName, readonly (keyof mesos.LinuxInfo)[]>> = {
-  docker: [],
-  // To be without one.
-  lxc: ['seccomp'],
-  mesos: [
-    'capability_info',
-    'effective_capabilities',
-    'bounding_capabilities',
-    'seccomp',
-    'share_pid_namespace',
-    'ipc_mode',
-    'shm_size',
-  ],
-};
-
-function unsupportedLinux(linux: mesos.LinuxInfo | undefined, supported: readonly string[] = []): string | undefined {
+function unsupportedLinux(linux: mesos.LinuxInfo | undefined): string | undefined {
   if (linux === undefined) return undefined;
   // False is what every container gets. Of cgroups there is something to share only within another one: see `findUnsupported`.
   const wanted = Object.entries(linux).filter(
-    ([name, value]) =>
-      name !== 'share_cgroups' && !supported.includes(name) && !(name.startsWith('share_') && value === false),
+    ([name, value]) => name !== 'share_cgroups' && !(name.startsWith('share_') && value === false),
   );
   return first(wanted, 'container.linux_info.');
 }
@@ -363,14 +329,7 @@ function unsupportedResources(resources: readonly mesos.Resource[]): string | un
     // A persistent volume is looked at with the others of the task (runtime/volumes).
     if (resource.disk?.persistence !== undefined) continue;
     if (resource.shared !== undefined) return `resources.shared (${resource.name})`;
-    const disk = first(
-      [
-        ['volume', resource.disk?.volume],
-        ['source', resource.disk?.source],
-      ],
-      'resources.disk.',
-    );
-    if (disk !== undefined) return disk;
+    if (resource.disk?.volume !== undefined) return 'resources.disk.volume';
   }
   return undefined;
 }
@@ -378,10 +337,4 @@ function unsupportedResources(resources: readonly mesos.Resource[]): string | un
 function unsupportedLimits(limits: Readonly<Record<string, unknown>>): string | undefined {
   const name = Object.keys(limits).find((key) => key !== 'cpus' && key !== 'mem');
   return name === undefined ? undefined : `limits.${name}`;
-}
-
-/** Without a name it is the machine's, which is as it is. */
-function unsupportedNetwork({ name, ...more }: mesos.NetworkInfo): string | undefined {
-  const field = name === undefined || name === '' ? first(Object.entries(more), 'container.network_infos.') : undefined;
-  return field === undefined ? undefined : `${field} without a name`;
 }

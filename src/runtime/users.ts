@@ -32,11 +32,18 @@ export class Users {
     if (kept !== undefined && kept.untilMs > nowMs) return kept.ids;
     const ids = (await findLocally(user)) ?? (await findByServices(user)) ?? findByNumber(user);
     if (ids === undefined)
-      throw new MesoError('LAUNCH_FAILED', `the user "${user}" does not exist on this machine`, { details: { user } });
+      throw new MesoError('LAUNCH_FAILED', `the user "${user}" does not exist on this machine`, {
+        details: { user, isUnknownUser: true },
+      });
     if (this.#kept.size >= MAX_KEPT) this.#kept.clear();
     this.#kept.set(user, { ids, untilMs: nowMs + KEPT_MS });
     return ids;
   }
+}
+
+/** Whether `Users.resolve` threw the error because the user does not exist. */
+export function isUnknownUserError(error: unknown): boolean {
+  return error instanceof MesoError && error.details.isUnknownUser === true;
 }
 
 /** Empty where there is none; any other failure says nothing about who exists. */

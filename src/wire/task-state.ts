@@ -25,3 +25,8 @@ export function isTerminal(state: mesos.TaskState): boolean {
 export function isOver({ place, state }: Pick<Task, 'place' | 'state'>): boolean {
   return isTerminal(state) || place === 'COMPLETED';
 }
+
+/** Whether the agent received the task and could not set up its executor, as for an unknown user. Launching it again would fail the same way. */
+export function isDroppedAtLaunch({ reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): boolean {
+  return state === 'TASK_DROPPED' && reason === 'REASON_EXECUTOR_TERMINATED';
+}

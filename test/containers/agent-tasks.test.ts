@@ -112,15 +112,11 @@ describe('command tasks', () => {
     expect(environment).not.toHaveProperty('AGENT_SECRET');
   });
 
-  it.each([
-    ['MESOS_ALLOCATION_ROLE=admin', 'a name with an equals sign'],
-    ['', 'an empty name'],
-  ])('refuses an environment variable that would be another one: "%s"', async (name) => {
-    const variables = [{ name, value: 'x' }];
-    const { task, end } = await framework.run({ value: 'touch ran', environment: { variables } });
-    expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
-    expect(end.message).toContain('environment variable');
-    expect(existsSync(join(task.sandbox, 'ran'))).toBe(false);
+  it('cannot override its role by a variable name with an equals sign', async () => {
+    const variables = ['MESOS_ALLOCATION_ROLE=admin', ''].map((name) => ({ name, value: 'x' }));
+    const { task, end } = await framework.run({ value: 'env', environment: { variables } });
+    expect(end.state).toBe('TASK_FINISHED');
+    expect(task.stdout.match(/^MESOS_ALLOCATION_ROLE=.*/gm)).toEqual([expect.not.stringContaining('admin')]);
   });
 
   it('runs as the user asked for, in a sandbox of its own, away from the directories of the agent', async () => {
@@ -149,11 +145,11 @@ describe('command tasks', () => {
     expect(task.stdout).toBe('nobody\n');
   });
 
-  it('fails a task of an unknown user', async () => {
+  it('drops a task of an unknown user', async () => {
     const { task, end } = await framework.run({ user: 'no-such-user', value: 'touch ran' });
-    expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
+    expect(end).toMatchObject({ source: 'SOURCE_AGENT', reason: 'REASON_EXECUTOR_TERMINATED' });
     expect(end.message).toContain('"no-such-user" does not exist');
-    expect(task.states()).not.toContain('TASK_RUNNING');
+    expect(task.states()).toEqual([expect.stringMatching(/^TASK_(LOST|DROPPED)$/)]);
   });
 
   it.each([
@@ -161,8 +157,8 @@ describe('command tasks', () => {
     [{ shell: false, value: '/etc/passwd' }, /EACCES/],
     [{ shell: false, value: 'true', arguments: ['true', 'x'.repeat(200_000)] }, /E2BIG/],
     [{ shell: true }, /command\.value/],
-    [{ value: '' }, /command\.value/],
-    [{ value: 'true', environment: { variables: [{ name: 'N', value: 'a\0b' }] } }, /NUL/],
+    [{ shell: false, value: '' }, /command\.value/],
+    [{ value: 'true a\0b' }, /NUL/],
   ])('fails what cannot be executed, %#', async (command, message) => {
     const { task, end } = await framework.run(command);
     expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
@@ -262,21 +258,29 @@ describe('command tasks', () => {
     expect(task.stdout).toBe(`0 1 2 3 SigBlk:\t${'0'.repeat(16)}\nSigIgn:\t${'0'.repeat(16)}\n`);
   });
 
+  it('runs a task with fields that have no effect, and lists them in its statuses', async () => {
+    const info = mesos({
+      docker: { image: 'alpine' },
+      network_infos: [{ port_mappings: [{ host_port: 31000, container_port: 80 }] }],
+      rlimit_info: { rlimits: [{ type: 'RLMT_NOFILE', soft: 10, hard: 10 }] },
+      linux_info: {
+        effective_capabilities: { capabilities: ['NET_RAW'] },
+        seccomp: { profile_name: 'x' },
+        shm_size: 1,
+      },
+    });
+    const { end } = await framework.run('true', { info });
+    expect(end).toMatchObject({
+      state: 'TASK_FINISHED',
+      labels: { labels: Array(6).fill({ key: 'mesoctl.ignored-field' }) },
+    });
+  });
+
   it.each([
     ['container.docker', { container: { type: 'DOCKER', docker: { image: 'alpine' } } }],
     ['container.mesos.image.type APPC', mesos({ mesos: { image: { type: 'APPC', appc: { name: 'alpine' } } } })],
     ['container.volumes', mesos({ volumes: [{ mode: 'RW', container_path: 'p', source: SECRET }] })],
     ['no network "net"', mesos({ network_infos: [{ name: 'net' }] })],
-    [
-      'container.network_infos',
-      mesos({ network_infos: [{ port_mappings: [{ host_port: 31000, container_port: 80 }] }] }),
-    ],
-    ['container.rlimit_info', mesos({ rlimit_info: { rlimits: [{ type: 'RLMT_NOFILE', soft: 10, hard: 10 }] } })],
-    ['effective_capabilities', mesos({ linux_info: { effective_capabilities: { capabilities: ['NET_RAW'] } } })],
-    ['bounding_capabilities', mesos({ linux_info: { bounding_capabilities: { capabilities: ['NET_RAW'] } } })],
-    ['container.linux_info.seccomp', mesos({ linux_info: { seccomp: { profile_name: 'x' } } })],
-    ['linux_info.shm_size', mesos({ linux_info: { shm_size: 1 } })],
-    ['linux_info.shm_size', mesos({ linux_info: { ipc_mode: 'SHARE_PARENT', shm_size: 1 } })],
     ['limits.cpus', { limits: { cpus: { value: 1 } } }],
     ['limits.mem', { limits: { mem: { value: 64 } } }],
     ['gpus', { resources: scalars({ cpus: 0.1, mem: 32, gpus: 1 }) }],

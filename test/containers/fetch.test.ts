@@ -101,7 +101,7 @@ describe('files of tasks', () => {
     expect(end.message).toMatch(message);
     const left = readdirSync(agentOf(cluster).workDir, { recursive: true }).map(String);
     expect(left.filter((path) => path.includes('escaped'))).toEqual([]);
-    expect(task.states()).toEqual(['TASK_STARTING', 'TASK_FAILED']);
+    expect(task.states()).toEqual(['TASK_FAILED']);
   });
 
   it('are shown while they come, hold nobody up, and are given up with the task', async () => {

@@ -95,9 +95,9 @@ describe('a task with a network of its own', () => {
     const read = (path: string) => JSON.parse(host.run('curl', ['-s', `${cluster.master.url}${path}`]));
     const task = () => read('/tasks').tasks.find((task: { id: string }) => task.id === id);
     const [starting, running] = task().statuses;
-    expect(starting.container_status.network_infos).toEqual([{ name: 'bridge' }]);
     const address = { protocol: 'IPv4', ip_address: ip };
-    expect(running.container_status.network_infos).toEqual([{ name: 'bridge', ip_addresses: [address] }]);
+    for (const { container_status } of [starting, running])
+      expect(container_status.network_infos).toEqual([{ name: 'bridge', ip_addresses: [address] }]);
     await cluster.agents[0]?.kill();
     await cluster.agents[0]?.restart();
     await until('the agent is back', () => cluster.agents[0]?.log().includes('reregistered'));

@@ -9,7 +9,7 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { RoamingAgent } from '../../client/roaming-agent.js';
 import type { Address } from '../../net/address.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isTerminal } from '../../wire/task-state.js';
+import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
 import { askForFetch } from '../show/fetch-progress.js';
 import { LogRelay } from '../task/log-relay.js';
 import type { Output } from '../task/output.js';
@@ -47,7 +47,6 @@ export class LaunchedTask {
   readonly place: TaskPlace;
   readonly label: string;
   readonly #options: LaunchedTaskOptions;
-  readonly #isPrepared: boolean;
   readonly #lines: LabelledLines | undefined;
   #hasBeenSeen = false;
   #secondHandSinceMs: number | undefined;
@@ -62,9 +61,9 @@ export class LaunchedTask {
     const { output, sharing } = options;
     this.place = place;
     this.label = label;
-    this.#isPrepared = isPrepared;
     this.#options = options;
     this.#lines = sharing && new LabelledLines(label, sharing.labelWidth, output.write);
+    if (isPrepared) void this.#tellOfFiles();
   }
 
   /** Some of its output could not be had. */
@@ -80,6 +79,8 @@ export class LaunchedTask {
     if (this.#isSecondHand(status)) return 'hearsay';
     const { message, state } = status;
     this.#options.debug(`${this.place.taskId} ${state}${message === undefined ? '' : `: ${message}`}`);
+    if (state !== 'TASK_STAGING' && state !== 'TASK_STARTING') this.#isTellingOfFiles = false;
+    if (isDroppedAtLaunch(status)) return 'ended';
     if (!this.#hasBeenSeen && (state === 'TASK_DROPPED' || state === 'TASK_UNKNOWN' || state === 'TASK_GONE'))
       return 'never-there';
     if (isTerminal(state) || state === 'TASK_UNKNOWN') return 'ended';
@@ -121,8 +122,6 @@ export class LaunchedTask {
     const { healthy, message, reason, state } = status;
     if (state === 'TASK_UNREACHABLE')
       this.say(`the agent of the task, ${this.place.hostname}, cannot be reached; waiting for it`);
-    if (state === 'TASK_STARTING' && this.#isPrepared) void this.#tellOfFiles();
-    else this.#isTellingOfFiles = false;
     if (reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED')
       this.say(`${this.place.taskId} is ${healthy === true ? 'healthy' : `unhealthy: ${message}`}`);
     if (state === 'TASK_RUNNING') this.#onRunning(status);
@@ -163,7 +162,7 @@ export class LaunchedTask {
   async #tellOfFiles(): Promise<void> {
     const { agent, agentId, frameworkId, taskId } = this.place;
     const { cluster, over } = this.#options;
-    if (agent === undefined || this.#isTellingOfFiles) return;
+    if (agent === undefined) return;
     this.#isTellingOfFiles = true;
     const reached = reachAgent(cluster, { ...agent, agentId });
     await pause(FILES_AFTER_MS, over);

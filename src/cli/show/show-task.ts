@@ -6,6 +6,7 @@ import { amountsInWords } from '../../views/facts/amounts.js';
 import { portsAtAddress, publishedText, taskStateWord } from '../../views/facts/task.js';
 import { checkText, healthText } from '../../views/facts/task-checks.js';
 import {
+  ignoredFieldsOf,
   neverBegan,
   sandboxOf,
   statusesOf,
@@ -81,6 +82,7 @@ function factsOf(match: TaskMatch, now: number): readonly Fact[] {
     ['ADDRESS', addressOf(task)],
     ['PUBLISHED', publishedText(task, agent?.hostname ?? '')],
     ['LABELS', labelsOf(task_detail?.labels)],
+    ['IGNORED', ignoredFieldsOf(match).join('; ') || undefined],
     ['SANDBOX', sandboxOf(match)],
   ];
 }

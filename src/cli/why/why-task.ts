@@ -8,7 +8,7 @@ import { taskStateWord } from '../../views/facts/task.js';
 import { neverBegan, statusesOf, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
-import { isTerminal } from '../../wire/task-state.js';
+import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
 import type { WhyAnswer } from './why-answer.js';
 
 const HEALTH_TOLD = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
@@ -114,7 +114,7 @@ function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onA
     };
   if (state === 'TASK_ERROR')
     return { text: 'Mend what it was launched with.', commands: [sh`mesoctl task show ${task_id.value}`] };
-  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED')
+  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch({ reason, state }))
     return { text: 'Mend what the message says: it never began, so there is no log.', commands: onAgent };
   if (reason === 'REASON_EXECUTOR_TERMINATED')
     return { text: 'Launch it again: it did not end by itself.', commands: logs };

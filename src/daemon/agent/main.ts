@@ -284,6 +284,7 @@ class RunningAgent implements AgentHandle {
       instance: randomUuid(),
       random: createBufferedRandom(),
       approver: this.#access.approver,
+      isolation: containerizer.abilitiesFor(undefined).isolation,
       startedAt: systemClock.now(),
     });
     await this.#recover(core, containerizer, { state, fates });

@@ -20,12 +20,12 @@ export function findNetwork(container: mesos.ContainerInfo): string {
     if (named?.name !== undefined && others.length === 0) return named.name;
     throw new MesoError('LAUNCH_FAILED', 'container.docker.network USER needs one network_infos, with its name');
   }
-  if (named !== undefined)
-    throw new MesoError(
-      'LAUNCH_FAILED',
-      `container.network_infos: '${named.name}' needs container.docker.network USER`,
-    );
   return network.toLowerCase();
+}
+
+/** Whether named `network_infos` count. As in Mesos, the modes HOST, BRIDGE and NONE ignore them. */
+export function usesNetworkInfos({ docker }: mesos.ContainerInfo): boolean {
+  return docker?.network === 'USER' || docker?.parameters?.some(({ key }) => NETWORK_PARAMETERS.has(key)) === true;
 }
 
 /** It is the machine's or that of another container, with the host name there. */

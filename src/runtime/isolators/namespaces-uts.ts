@@ -1,10 +1,9 @@
 /** namespaces/uts: a host name of the task's own; the machine's until it asks for another. */
 import { MesoError } from '../../base/error.js';
+import { MAX_HOSTNAME_BYTES } from '../effective-task.js';
 import { hostnameOf } from '../support.js';
 import { CLONE_NEWUTS } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';
-
-const MAX_HOSTNAME_BYTES = 64;
 
 export function namespacesUts(): Isolator {
   return isolator('namespaces/uts', {

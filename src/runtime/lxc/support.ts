@@ -6,9 +6,8 @@ import type { IsolatorName } from '../isolators/names.js';
 const NEEDED: readonly IsolatorName[] = ['namespaces/pid', 'namespaces/mnt', 'namespaces/cgroup'];
 
 /** The first field of `docker`, as a dotted path into TaskInfo. */
-export function unsupportedBySystem({ docker, mesos: own }: mesos.ContainerInfo): string | undefined {
+export function unsupportedBySystem({ docker }: mesos.ContainerInfo): string | undefined {
   const name = (field: string) => `container.docker.${field} in a container of LXC`;
-  if (own?.image !== undefined) return 'container.mesos.image in a container of LXC';
   if (docker?.network === 'NONE') return name('network NONE');
   if (docker?.privileged === true) return name('privileged');
   if (docker?.volume_driver !== undefined) return name('volume_driver');

@@ -5,6 +5,7 @@
 import { findProcessEnd } from '../../client/task-end.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
 import { meaningOf } from '../core/statuses.js';
@@ -83,7 +84,7 @@ function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
 /** It has, unless the agent never told of it and is there to say so. */
 function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): boolean {
   if (isSeen === true) return false;
-  if (state === 'TASK_DROPPED') return true;
+  if (state === 'TASK_DROPPED') return !isDroppedAtLaunch({ reason, state });
   if (state === 'TASK_LOST') return reason === 'REASON_INVALID_OFFERS';
   return state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION';
 }

@@ -6,6 +6,7 @@ import { formatAgeOf } from '../../base/text/format.js';
 import { findProcessEnd } from '../../client/task-end.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import type { Severity } from './rows.js';
 
 export interface Judgement {
@@ -162,7 +163,7 @@ const CAUSE_OF_STATE: Readonly<Partial<Record<mesos.TaskState, string>>> = {
 export function causeOf(task: api.Task): string {
   const { reason, state } = task;
   if (state === 'TASK_KILLED' && isBadEnd(task)) return 'unhealthy';
-  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED') return launchCause(task.message);
+  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch(task)) return launchCause(task.message);
   const cause = reason === undefined ? undefined : CAUSES[reason];
   return cause ?? processCause(task) ?? executorCause(reason) ?? CAUSE_OF_STATE[task.state] ?? '';
 }

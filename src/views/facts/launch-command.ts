@@ -57,12 +57,13 @@ function resourceFlags({ resources = [] }: mesos.Task): readonly string[] {
 }
 
 function isOfEngine(container: mesos.ContainerInfo | undefined): boolean {
-  return container?.docker !== undefined && !isSystemContainer(container);
+  return container?.type === 'DOCKER' && !isSystemContainer(container);
 }
 
 function containerFlags(container: mesos.ContainerInfo | undefined): readonly string[] {
   if (container === undefined) return [];
-  const { docker, hostname, mesos: own, network_infos = [], tty_info, volumes = [] } = container;
+  const { hostname, mesos: own, network_infos = [], tty_info, volumes = [] } = container;
+  const docker = container.type === 'DOCKER' ? container.docker : undefined;
   const runtime = docker === undefined ? undefined : isSystemContainer(container) ? SYSTEM_RUNTIME : 'docker';
   const isPulled = docker?.force_pull_image === true || own?.image?.cached === false;
   const parameters = (docker?.parameters ?? []).filter(({ key }) => runtime !== SYSTEM_RUNTIME || key !== 'runtime');

@@ -3,6 +3,7 @@
 import { sandboxPath } from '../../client/agent-client.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { ignoredFieldsIn } from '../../wire/ignored-fields.js';
 import { agentAddress } from './agent.js';
 import { LABEL_JSON } from './framework-detail.js';
 import { judgeTask } from './health.js';
@@ -50,6 +51,12 @@ export const TASK_DETAIL_JSON: readonly JsonField<TaskMatch>[] = [
   ),
   json('fetching', 'text?', ({ fetching }) => fetching, 'The file that its agent is just fetching for it.'),
   json('sandbox', 'text?', sandboxOf, "As the agent's file API names it."),
+  json(
+    'ignored_fields',
+    'texts',
+    ignoredFieldsOf,
+    'Fields of the task that have no effect on its agent, with the reason.',
+  ),
   jsonList('statuses', STATUS_JSON, statusesOf, 'Oldest first.'),
 ];
 
@@ -60,6 +67,11 @@ export function taskDetailRecord(match: TaskMatch, now: number): object {
 /** Oldest first. */
 export function statusesOf({ task_detail }: Response_Match): readonly mesos.TaskStatus[] {
   return [...(task_detail?.statuses ?? [])].sort((left, right) => (left.timestamp ?? 0) - (right.timestamp ?? 0));
+}
+
+/** Returns the fields that the task's agent has reported as having no effect. */
+export function ignoredFieldsOf(match: Response_Match): readonly string[] {
+  return [...new Set(statusesOf(match).flatMap(({ labels }) => ignoredFieldsIn(labels)))];
 }
 
 /** The newest status knows best. */

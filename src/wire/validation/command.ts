@@ -48,6 +48,7 @@ export function secretComplaint(secret: mesos.Secret): string | undefined {
       return secret.value === undefined ? "a secret of type VALUE must have 'value'" : undefined;
     case 'UNKNOWN':
     case undefined:
-      return 'a secret must have a type that is known';
+      // Mesos uses the value of a secret without a type.
+      return secret.value === undefined ? "a secret must have a type that is known, or 'value'" : undefined;
   }
 }

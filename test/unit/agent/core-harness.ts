@@ -80,6 +80,7 @@ export interface HarnessOptions {
   /** Configured; default 8 cpus. */
   readonly resources?: readonly mesos.Resource[];
   readonly approver?: AgentCoreOptions['approver'];
+  readonly isolation?: AgentCoreOptions['isolation'];
   /** Registers with the master at once; default true. */
   readonly joined?: boolean;
 }
@@ -110,6 +111,7 @@ export class CoreHarness {
       version: '1.12.0',
       ip: '10.0.0.7',
       approver: options.approver,
+      isolation: options.isolation,
       bootId: options.bootId ?? BOOT_ID,
       random: seededRandom(options.seed ?? 1),
       startedAt: { monotonicMs: this.monotonicMs, unixMs: this.unixMs },

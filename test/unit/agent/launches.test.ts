@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentEvent, LaunchRequest } from '../../../src/daemon/agent/core/protocol.js';
 import { Launches } from '../../../src/daemon/agent/shell/launches.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
@@ -136,4 +136,18 @@ describe('launches', () => {
     expect(kinds()).toEqual(['container-starting']);
     expect(containerizer.running).toEqual([]);
   });
+});
+
+test('a launch that makes no progress is reported once as slow, and a failed one is not', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { events, fetches, launches } = create();
+  for (const id of ['files-1', 'files-2']) launches.begin(request(id));
+  fetches.get('files-2')?.fail('no such file');
+  await turns();
+  vi.advanceTimersByTime(60_000);
+  expect(events).toMatchObject([
+    { kind: 'container-launch-failed', containerId: 'files-2' },
+    { kind: 'download-progress', containerId: 'files-1' },
+  ]);
 });

@@ -34,7 +34,7 @@ function runAs(
 }
 
 it('a task runs as a user that its framework may run as', () => {
-  expect(runAs({ value: 'true', user: 'www' }, 'ci')).toMatchObject({ state: 'TASK_STARTING', launches: 1 });
+  expect(runAs({ value: 'true', user: 'www' }, 'ci')).toMatchObject({ state: undefined, launches: 1 });
 });
 
 it.each<[string, mesos.CommandInfo, string | undefined, string]>([

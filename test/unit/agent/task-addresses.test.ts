@@ -10,6 +10,7 @@ import { FakeContainerizer } from './fake-containerizer.js';
 
 const ASKED: mesos.NetworkInfo = { name: 'web', port_mappings: [{ host_port: 31000, container_port: 80 }] };
 const GIVEN: mesos.NetworkInfo = { ...ASKED, ip_addresses: [{ protocol: 'IPv4', ip_address: '10.9.0.2' }] };
+const OF_AGENT: mesos.NetworkInfo = { ip_addresses: [{ protocol: 'IPv4', ip_address: '10.0.0.7' }] };
 const CONTAINER: mesos.ContainerInfo = { type: 'MESOS', network_infos: [ASKED] };
 
 /** Says of every container that it has that network. */
@@ -35,12 +36,13 @@ describe('a task with a network of its own', () => {
     agent.post({ kind: 'container-starting', checkpoint: containerCheckpoint(containerId), networks: [GIVEN] });
     agent.post({ kind: 'container-launched', containerId, pid: 5 });
     agent.terminate(containerId, { waitStatus: 0 });
-    const [, running, finished] = agent.drain();
+    const [starting, running, finished] = agent.drain();
+    expect(networksOf(starting)).toEqual([GIVEN]);
     expect(networksOf(running)).toEqual([GIVEN]);
     expect(networksOf(finished)).toEqual([GIVEN]);
   });
 
-  test('in a Docker container tells none before it has one', () => {
+  test("in a Docker container has the agent's address in TASK_STARTING, and then its own", () => {
     const docker = { image: 'nginx', network: 'BRIDGE' } as const;
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: { type: 'DOCKER', docker } })]));
@@ -54,9 +56,30 @@ describe('a task with a network of its own', () => {
       description: Buffer.from('[{}]'),
     });
     const [starting, running] = agent.drain();
-    expect(networksOf(starting)).toEqual([{ name: 'bridge' }]);
+    expect(networksOf(starting)).toEqual([OF_AGENT]);
     expect(networksOf(running)).toEqual([GIVEN]);
     expect(String(running?.data)).toBe('[{}]');
+  });
+
+  test("in a Docker container without a network has the agent's address", () => {
+    const agent = new CoreHarness();
+    agent.frame(runTasks([taskInfo('t1', { container: { type: 'DOCKER', docker: { image: 'x', network: 'NONE' } } })]));
+    agent.post({ kind: 'container-launched', containerId: agent.lastLaunch(), pid: 5, networks: [] });
+    expect(agent.drain().map(networksOf)).toEqual([[OF_AGENT], [OF_AGENT]]);
+  });
+
+  test('repeats TASK_STARTING with its address after a slow download', () => {
+    const agent = new CoreHarness();
+    agent.frame(runTasks([taskInfo('t1', { container: { type: 'MESOS', network_infos: [{ name: 'web' }] } })]));
+    const containerId = agent.lastLaunch();
+    agent.advance(5_000);
+    agent.post({ kind: 'download-progress', containerId, message: 'Downloading' });
+    agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [GIVEN] });
+    expect(agent.drain().map((status) => [status.state, networksOf(status)])).toEqual([
+      ['TASK_STARTING', [{ name: 'web' }]],
+      ['TASK_STARTING', [GIVEN]],
+      ['TASK_RUNNING', [GIVEN]],
+    ]);
   });
 
   test('has it also after a restart of the agent', () => {
@@ -152,7 +175,8 @@ describe('an order with networks', () => {
   test('tells no address before there is one', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: CONTAINER, resources: [ports] })]));
-    expect(networksOf(agent.drain().at(-1))).toEqual([ASKED]);
+    agent.post({ kind: 'container-launch-failed', containerId: agent.lastLaunch(), message: 'no address' });
+    expect(agent.drain().map(networksOf)).toEqual([[ASKED]]);
   });
 
   test("is refused where a port of the machine is not the task's", () => {
@@ -169,7 +193,9 @@ describe('an order with networks', () => {
     const order = { executor, launch_executor: true, group: true };
     agent.frame(runTasks([taskInfo('a'), taskInfo('b', { resources: [ports] })], order));
     expect(agent.launches.map(({ within }) => within?.networks)).toEqual([[ASKED], [ASKED]]);
-    expect(agent.drain().map(networksOf)).toEqual([[ASKED], [ASKED]]);
+    for (const { containerId } of agent.launches)
+      agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [GIVEN] });
+    expect(agent.drain().map(networksOf)).toEqual([[GIVEN], [GIVEN], [GIVEN], [GIVEN]]);
     agent.frame(runTasks([taskInfo('c')], { ...order, launch_executor: false }));
     expect(agent.launches).toHaveLength(3);
   });

@@ -132,33 +132,18 @@ describe('a command task', () => {
 
 describe('what is not supported', () => {
   const image = { type: 'APPC' as const, appc: { name: 'debian' } };
-  const ofEngine = { type: 'DOCKER' as const, docker: { image: 'debian' } };
   test.each([
     ['executor', { executor: { executor_id: { value: 'e' } } }],
     ['health_check', { health_check: { type: 'TCP' as const } }],
     ['check', { check: { type: 'COMMAND' as const } }],
     [
-      'health_check.command.uris',
-      { health_check: { type: 'COMMAND' as const, command: { value: 'x', uris: [{ value: 'http://a/b' }] } } },
-    ],
-    [
       'command.environment.variables.secret (KEY)',
       { command: { value: 'x', environment: { variables: [{ name: 'KEY', type: 'SECRET' as const }] } } },
     ],
-    ['container.docker', { container: { type: 'MESOS' as const, docker: { image: 'nginx' } } }],
     ['container.mesos.image.type APPC', { container: { type: 'MESOS' as const, mesos: { image } } }],
     [
       'container.volumes',
       { container: { type: 'MESOS' as const, volumes: [{ container_path: '/x', mode: 'RO' as const }] } },
-    ],
-    [
-      'container.network_infos.groups without a name',
-      { container: { type: 'MESOS' as const, network_infos: [{ groups: ['a'] }] } },
-    ],
-    ['container.linux_info.shm_size', { container: { ...ofEngine, linux_info: { shm_size: 1 } } }],
-    [
-      'container.linux_info.share_pid_namespace',
-      { container: { ...ofEngine, linux_info: { share_pid_namespace: true } } },
     ],
     [
       'resources.gpus in a container of docker',
@@ -334,7 +319,7 @@ describe('a kill', () => {
     expect(agent.take('abort-launch')).toHaveLength(1);
     agent.post({ kind: 'container-launch-failed', containerId, message: 'given up' });
     const statuses = agent.drain();
-    expect(statesOf(statuses)).toEqual(['TASK_STARTING', 'TASK_KILLED']);
+    expect(statesOf(statuses)).toEqual(['TASK_KILLED']);
     expect(statuses.at(-1)).toMatchObject({
       source: 'SOURCE_AGENT',
       reason: 'REASON_TASK_KILLED_DURING_LAUNCH',

@@ -33,7 +33,7 @@ describe('status updates', () => {
 
   test('are sent again after 10 s, then twice that, at most 10 min', () => {
     const agent = new CoreHarness();
-    agent.frame(runTasks([taskInfo('t1')]));
+    agent.start('t1');
     agent.takeUpdates();
     const sentAfter = (ms: number) => {
       agent.advance(ms - 1);
@@ -63,7 +63,8 @@ describe('status updates', () => {
 
   test('are durable before they are sent', () => {
     const agent = new CoreHarness();
-    const effects = agent.frame(runTasks([taskInfo('t1')]));
+    agent.frame(runTasks([taskInfo('t1')]));
+    const effects = agent.post({ kind: 'container-launched', containerId: agent.lastLaunch(), pid: 5 });
     const persisted = effects.filter((effect) => effect.type === 'persist');
     expect(persisted.some(({ change, durability }) => change.kind === 'put-update' && durability === 'machine')).toBe(
       true,

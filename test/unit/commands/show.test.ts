@@ -15,6 +15,7 @@ import { createClusterModel } from '../../../src/views/model/cluster-model.js';
 import { fetchText } from '../../../src/wire/download-progress.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { withIgnoredFields } from '../../../src/wire/ignored-fields.js';
 import { projectRoot } from '../../harness/process.mjs';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
@@ -69,6 +70,14 @@ describe('task show', () => {
     );
     expect(fetchText({ ...fetch, files_done: 0, files: 1, bytes: 10 })).toBe('http://h/x, 10B');
     expect(describeTask({ ...match, fetching }, NOW).record()).toMatchObject({ fetching });
+  });
+
+  it('lists the fields that have no effect on the agent, each once', () => {
+    const labels = withIgnoredFields(undefined, ['container.docker (unused)']);
+    const statuses = match.task_detail.statuses.map((one) => ({ ...one, labels }));
+    const shown = describeTask({ ...match, task_detail: { ...match.task_detail, statuses } }, NOW);
+    expect(shown.text()).toContain('IGNORED    container.docker (unused)\n');
+    expect(shown.record()).toMatchObject({ ignored_fields: ['container.docker (unused)'] });
   });
 
   it('answers first, then tells the facts and how it came there', () => {

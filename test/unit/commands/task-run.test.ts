@@ -129,6 +129,17 @@ describe('TaskRun', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
+  it('does not launch again what its agent dropped because it could not set it up', async () => {
+    const { master } = await scripted((call, send) => {
+      const task = launchedTask(call);
+      if (task === undefined) return;
+      const status = { task_id: task.task_id, state: 'TASK_DROPPED', reason: 'REASON_EXECUTOR_TERMINATED' } as const;
+      send({ type: 'UPDATE', update: { status } });
+    });
+    expect(await runOn(master).run).toMatchObject({ kind: 'ended', outcome: { exitStatus: 125 } });
+    expect(master.types.filter((type) => type === 'ACCEPT')).toHaveLength(1);
+  });
+
   it('tears down without launching when it is interrupted in time', async () => {
     const { master } = await scripted(() => undefined);
     const abort = new AbortController();

@@ -133,7 +133,6 @@ describe('its network', () => {
     ['port_mappings', { network: 'NONE', port_mappings: [mapping] }, {}],
     ['network_infos', { network: 'USER' }, {}],
     ['network_infos', { network: 'USER' }, { network_infos: [{ name: 'a' }, { name: 'b' }] }],
-    ['network_infos', { network: 'BRIDGE' }, { network_infos: [{ name: 'a' }] }],
     ['one network', { parameters: parametersOf(['net=a', 'network=b']) }, {}],
     ['PORT_OF_MACHINE', { network: 'BRIDGE', parameters: parametersOf(['publish=80']) }, {}],
     ['as many', { network: 'BRIDGE', parameters: parametersOf(['publish=31000-31002:80-81']) }, {}],

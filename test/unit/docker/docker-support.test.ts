@@ -35,9 +35,7 @@ describe('a task in a container of an engine', () => {
     const image: mesos.Image = { type: 'DOCKER', docker: { name: 'x' } };
     const fieldOf = (more: Partial<mesos.ContainerInfo>) =>
       unsupportedByAll(taskInfo('t', { container: container({}, more) }));
-    expect(fieldOf({ mesos: { image } })).toContain('container.mesos.image');
     expect(fieldOf({ volumes: [{ container_path: 'x', mode: 'RO', image }] })).toContain('container.volumes.image');
-    expect(fieldOf({ linux_info: { shm_size: 1 } })).toBe('container.linux_info.shm_size');
   });
 
   test('is in no group, and nobody brings one for a shell', () => {

@@ -482,7 +482,7 @@ describe('a launch plan', () => {
     [{ type: 'DOCKER' as const }, 'container.docker'],
     [{ type: 'MESOS' as const, volumes: [{ mode: 'RO' as const, container_path: 'x' }] }, 'container.volumes'],
     [{ type: 'MESOS' as const, network_infos: [{ name: 'net' }] }, undefined],
-    [{ type: 'MESOS' as const, network_infos: [{ groups: ['a'] }] }, 'container.network_infos.groups without a name'],
+    [{ type: 'MESOS' as const, network_infos: [{ groups: ['a'] }] }, undefined],
     [
       { type: 'MESOS' as const, linux_info: { shm_size: 1 } },
       'container.linux_info.shm_size (needs --isolation with namespaces/ipc)',

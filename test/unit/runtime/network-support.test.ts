@@ -17,11 +17,7 @@ describe('a container', () => {
     expect(unsupportedBySession({ value: 'true' }, container({}))).toBeUndefined();
   });
 
-  test('can change nothing about the network of its machine, or of the container that it joins', () => {
-    const unnamed = container({ name: '', port_mappings: [{ host_port: 1, container_port: 1 }] });
-    expect(unsupportedByAll(taskInfo('t', { container: unnamed }))).toBe(
-      'container.network_infos.port_mappings without a name',
-    );
+  test('cannot have a network of its own if it joins another container', () => {
     expect(unsupportedBySession({ value: 'true' }, container({ name: 'web' }))).toBe('container.network_infos');
   });
 

@@ -12,7 +12,7 @@ import type { ContainerImages } from '../images/container-images.js';
 import type { ClientRun } from './client-container.js';
 import { ClientContainers, type ClientContainersOptions } from './client-containers.js';
 import { ClientSandboxes } from './client-sandboxes.js';
-import { type LaunchCall, launchSpec, sizeOfLaunch } from './launch-spec.js';
+import { effectiveCall, type LaunchCall, launchSpec, sizeOfLaunch } from './launch-spec.js';
 
 export interface ClientContainersParts extends Pick<ClientContainersOptions, 'findTaskContainer'> {
   readonly config: Pick<AgentConfig, 'switchUser' | 'workDir'>;
@@ -26,12 +26,18 @@ export interface ClientContainersParts extends Pick<ClientContainersOptions, 'fi
 }
 
 export function createClientContainers(parts: ClientContainersParts): ClientContainers {
-  const { collector, config, containerizer, fetcher, files, images } = parts;
+  const { collector, config, containerizer, fetcher, files, images, logger } = parts;
   const sandboxes = new ClientSandboxes({ workDir: config.workDir, collector, files });
   const users = new Users(systemClock);
 
-  async function prepare(call: LaunchCall, run: ClientRun): Promise<ContainerSpec> {
+  async function prepare(requested: LaunchCall, run: ClientRun): Promise<ContainerSpec> {
     const { containerId, launching, sandbox, user } = run;
+    const { call, ignored } = effectiveCall(requested, containerizer.abilitiesFor(undefined).isolation);
+    if (ignored.length > 0)
+      logger.warn(
+        { containerId, fields: ignored.join('; ') },
+        'container has fields that have no effect on this agent',
+      );
     // Only root can give a directory away.
     const ids = user === undefined || process.getuid?.() !== 0 ? undefined : await users.resolve(user);
     const { userOutside } = containerizer.abilitiesFor(call.container);

@@ -5,6 +5,8 @@ import { validateResources } from '../../../offers/resources/validation.js';
 import { findContainerFault } from '../../../runtime/container-fault.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
+import { effectiveClientContainer } from '../../../runtime/effective-task.js';
+import { ISOLATORS } from '../../../runtime/isolators/names.js';
 import type { ProvidedImage } from '../../../runtime/provision/images.js';
 import { hasGpus, hasProgram, unsupportedByAll } from '../../../runtime/support.js';
 import type * as agent from '../../../wire/gen/agent.js';
@@ -16,8 +18,20 @@ import type { NewClientRun } from './client-container.js';
 
 export type LaunchCall = agent.Call_LaunchContainer;
 
+/** Returns the call without the fields that have no effect on an agent with these isolators, and their names. */
+export function effectiveCall(
+  call: LaunchCall,
+  isolation: readonly string[],
+): { readonly call: LaunchCall; readonly ignored: readonly string[] } {
+  if (call.container === undefined) return { call, ignored: [] };
+  const isNested = call.container_id.parent !== undefined;
+  const { container, ignored } = effectiveClientContainer(call.container, { isolation, isNested });
+  return { call: { ...call, container }, ignored };
+}
+
 /** What no agent can do with it. */
-export function findLaunchFault({ command, container, limits, resources }: LaunchCall): Rejection | undefined {
+export function findLaunchFault(requested: LaunchCall): Rejection | undefined {
+  const { command, container, limits, resources } = effectiveCall(requested, ISOLATORS).call;
   if (!hasProgram(command, container)) return reject('invalid', "Expecting 'command.value'");
   const invalid = validateResources(resources ?? []);
   if (invalid !== undefined) return invalid;

@@ -123,7 +123,7 @@ class AgentSteps implements AgentCore {
         onLaunched(context, event.containerId, event);
         break;
       case 'container-launch-failed':
-        onLaunchFailed(context, event.containerId, event.message);
+        onLaunchFailed(context, event.containerId, event.message, event.isUserUnknown);
         break;
       case 'container-terminated':
         onTerminated(context, event.termination);

@@ -23,6 +23,8 @@ export interface AgentCoreOptions {
   readonly ip: string;
   /** What frameworks may run here; undefined: everything. */
   readonly approver?: Approver | undefined;
+  /** The isolators of the Mesos containerizer. Undefined stands for all of them. */
+  readonly isolation?: readonly string[] | undefined;
   /** Differs after every boot of the machine. */
   readonly bootId: string;
   /** Differs with every process: by it a master knows who asks again. */

@@ -134,7 +134,12 @@ export type AgentEvent =
   /** The image or the files that a launch waits for have advanced. `message` describes how far they are. */
   | { readonly kind: 'download-progress'; readonly containerId: string; readonly message: string }
   /** Nothing is left of it. */
-  | { readonly kind: 'container-launch-failed'; readonly containerId: string; readonly message: string }
+  | {
+      readonly kind: 'container-launch-failed';
+      readonly containerId: string;
+      readonly message: string;
+      readonly isUserUnknown?: boolean;
+    }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }
   /** Answers `terminate-container`, also where it failed. */
   | { readonly kind: 'container-signalled'; readonly containerId: string }

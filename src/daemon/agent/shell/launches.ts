@@ -7,10 +7,15 @@
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
+import { isUnknownUserError } from '../../../runtime/users.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
+import { DOWNLOAD_UPDATE_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
 import { type DownloadSources, DownloadWatch } from './downloads.js';
 import { findNetworks } from './found-networks.js';
+
+/** A launch that takes this long is reported even if no download advances, so that its scheduler knows that the task has arrived. */
+const SLOW_LAUNCH_MS = DOWNLOAD_UPDATE_INTERVAL_MS + 1_000;
 
 export interface LaunchesOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'status'>;
@@ -27,6 +32,7 @@ export interface LaunchesOptions {
 interface Launch {
   readonly request: LaunchRequest;
   readonly fetching: AbortController;
+  readonly slowTimer: NodeJS.Timeout | undefined;
   /** Waits for `release` or `abort`. */
   gate: { readonly open: () => void; readonly shut: (error: Error) => void } | undefined;
   aborted: boolean;
@@ -53,7 +59,10 @@ export class Launches {
 
   begin(request: LaunchRequest): void {
     const fetching = new AbortController();
-    const launch: Launch = { request, fetching, gate: undefined, aborted: false, released: false };
+    const slow = { kind: 'download-progress', containerId: request.containerId, message: 'Still launching' } as const;
+    // A custom executor has its registration timeout instead.
+    const slowTimer = request.executor ? undefined : setTimeout(() => this.#post(slow), SLOW_LAUNCH_MS).unref();
+    const launch: Launch = { request, fetching, slowTimer, gate: undefined, aborted: false, released: false };
     this.#byContainer.set(request.containerId, launch);
     const fetched = this.#options.fetch?.(request, fetching.signal);
     if (fetched === undefined) {
@@ -122,6 +131,7 @@ export class Launches {
       const { description, networks, pid } = await containerizer.launch(spec, (checkpoint) =>
         this.#hold(launch, spec, checkpoint),
       );
+      clearTimeout(launch.slowTimer);
       this.#byContainer.delete(containerId);
       this.#post({ kind: 'container-launched', containerId, pid, networks, description });
     } catch (error) {
@@ -142,9 +152,11 @@ export class Launches {
     });
   }
 
-  #fail({ request }: Launch, error: unknown): void {
+  #fail({ request, slowTimer }: Launch, error: unknown): void {
+    clearTimeout(slowTimer);
     this.#byContainer.delete(request.containerId);
-    this.#post({ kind: 'container-launch-failed', containerId: request.containerId, message: messageOf(error) });
+    const failure = { message: messageOf(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
+    this.#post({ kind: 'container-launch-failed', containerId: request.containerId, ...failure });
   }
 
   #post(event: AgentEvent): void {

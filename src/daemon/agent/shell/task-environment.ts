@@ -7,6 +7,7 @@ import { formatDuration } from '../../../base/text/duration.js';
 import { splitAddress } from '../../../net/address.js';
 import { SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
+import { isVariableName } from '../../../runtime/effective-task.js';
 import { hasMachineNetwork } from '../../../runtime/own-networks.js';
 import type { ImageRuntime } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -132,9 +133,17 @@ function promisedToCheckpointed(config: TaskEnvironmentOptions['config']): Recor
   };
 }
 
+/** As in Mesos, each variable is the C string `NAME=VALUE`: the name ends at the first "=", and the value at the first NUL. */
 export function ownVariables(command: mesos.CommandInfo | undefined): Record<string, string> {
   const variables = command?.environment?.variables ?? [];
-  return Object.fromEntries(variables.map(({ name, secret, value }) => [name, value ?? textOf(secret)]));
+  const entries = variables
+    .filter(({ name }) => isVariableName(name))
+    .map(({ name, secret, value }) => {
+      const [text = ''] = `${name}=${value ?? textOf(secret)}`.split('\0', 1);
+      const equals = text.indexOf('=');
+      return [text.slice(0, equals), text.slice(equals + 1)];
+    });
+  return Object.fromEntries(entries);
 }
 
 function textOf(secret: mesos.Secret | undefined): string {

@@ -12,6 +12,7 @@ const status = (state: mesos.TaskState, reason?: mesos.TaskStatus_Reason): mesos
 describe('the end of a task, with no retries', () => {
   it.each<[mesos.TaskState, mesos.TaskStatus_Reason | undefined, string, string]>([
     ['TASK_DROPPED', undefined, 'waiting', 'failed'],
+    ['TASK_DROPPED', 'REASON_EXECUTOR_TERMINATED', 'failed', 'failed'],
     ['TASK_LOST', 'REASON_INVALID_OFFERS', 'waiting', 'failed'],
     ['TASK_GONE', 'REASON_RECONCILIATION', 'waiting', 'failed'],
     ['TASK_GONE', 'REASON_AGENT_REREGISTERED', 'failed', 'failed'],

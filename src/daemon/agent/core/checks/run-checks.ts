@@ -39,7 +39,8 @@ export function endChecks({ timers }: TaskContext, task: TaskRun): void {
   for (const kind of KINDS) timers.cancel(task.checkTimers[kind]);
 }
 
-export function onCheckDue({ out, state }: TaskContext, task: TaskRun, kind: CheckKind): void {
+export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind): void {
+  const { out, state } = context;
   const timing = timingOf(task.info, kind);
   const framework = state.frameworks.get(task.frameworkId);
   if (timing === undefined || framework === undefined || !isChecked(task)) return;
@@ -47,7 +48,7 @@ export function onCheckDue({ out, state }: TaskContext, task: TaskRun, kind: Che
     type: 'now',
     kind: 'check',
     check: {
-      ...placeOf(state, framework, task),
+      ...placeOf(context, framework, task),
       kind,
       timeoutMs: timing.timeoutMs,
     },

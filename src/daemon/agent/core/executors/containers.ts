@@ -16,8 +16,9 @@ import {
   outcomeOfMember,
   outcomeOfPreemption,
   outcomeOfTermination,
+  outcomeOfUnknownUser,
 } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import { report, reportStarting } from '../tasks/report.js';
 import { settleTasks } from './deliver.js';
 import { endContainer } from './end.js';
 import { launchMembersAgain } from './groups.js';
@@ -54,6 +55,7 @@ export function becomeRunning(context: TaskContext, container: ContainerRun, fou
   container.phase = 'running';
   container.pid = found.pid;
   container.networks = found.networks ?? container.networks;
+  reportStartingIn(context, container);
   if (container.kill !== undefined) beginKill(context, container);
   else if (container.parentId !== undefined) memberRuns(context, tasksIn(context.state, container));
   else if (programIn(context.state, container) === undefined) {
@@ -68,11 +70,21 @@ function memberRuns(context: TaskContext, tasks: readonly TaskRun[]): void {
   context.state.changedMembers.push(...tasks);
 }
 
-export function onLaunchFailed(context: TaskContext, containerId: string, message: string): void {
+export function onLaunchFailed(
+  context: TaskContext,
+  containerId: string,
+  message: string,
+  isUserUnknown = false,
+): void {
   const container = context.state.liveContainers.get(containerId);
   if (container?.phase !== 'launching') return;
   if (container.kill === undefined) context.state.launchErrors += 1;
-  endContainer(context, container, failedLaunch(context, container, message));
+  // In a group, Mesos has a sandbox for the executor already and fails only the nested container.
+  const isDropped = isUserUnknown && container.kill === undefined && container.parentId === undefined;
+  const outcome = isDropped
+    ? outcomeOfUnknownUser(message, isPartitionAware(context, container))
+    : failedLaunch(context, container, message);
+  endContainer(context, container, outcome);
 }
 
 export function onTerminated(context: TaskContext, termination: ContainerTermination): void {
@@ -96,8 +108,8 @@ export function endTerminated(
   termination: Omit<ContainerTermination, 'containerId'>,
 ): void {
   const { kill } = container;
-  const framework = context.state.frameworks.get(container.frameworkId);
-  const isAware = framework !== undefined && hasCapability(framework.info, 'PARTITION_AWARE');
+  const isAware = isPartitionAware(context, container);
+  reportStartingIn(context, container);
   const [task] = tasksIn(context.state, container);
   // Docker tasks have an executor of their own in Mesos, which says so.
   const what = bringsOwnImage(task?.info.container) ? 'Container' : 'Command';
@@ -118,6 +130,18 @@ export function endLost(context: TaskContext, container: ContainerRun, rebooted:
 }
 
 function reportRunning(context: TaskContext, container: ContainerRun, description?: Uint8Array): void {
+  reportStartingIn(context, container);
   for (const task of tasksIn(context.state, container))
     if (task.state !== 'TASK_RUNNING') report(context, task, { ...RUNNING, data: description });
+}
+
+/** A custom executor reports the states of its tasks itself. */
+function reportStartingIn(context: TaskContext, container: ContainerRun): void {
+  if (programIn(context.state, container) !== undefined) return;
+  for (const task of tasksIn(context.state, container)) reportStarting(context, task);
+}
+
+function isPartitionAware({ state }: TaskContext, { frameworkId }: ContainerRun): boolean {
+  const framework = state.frameworks.get(frameworkId);
+  return framework !== undefined && hasCapability(framework.info, 'PARTITION_AWARE');
 }

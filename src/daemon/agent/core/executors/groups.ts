@@ -66,9 +66,8 @@ function startMembers(
   }
   const outerSize = sizeOf(context, executor);
   for (const task of tasks) {
-    if (task.state === 'TASK_STAGING') report(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR' });
     armCompletion(context, task);
-    const launch = { ...placeOf(context.state, framework, task), outerSize };
+    const launch = { ...placeOf(context, framework, task), outerSize };
     context.out.emit({ type: 'now', kind: 'launch', launch });
   }
 }

@@ -14,11 +14,11 @@ import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import { freshContainerId } from '../step/context.js';
 import { executorOf, liveTasksOf, programIn, tasksIn } from '../step/live.js';
-import { placeOf } from '../step/place.js';
+import { effectiveOf, placeOf } from '../step/place.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
 import { droppedState, type Outcome } from '../tasks/ending.js';
-import { report, reportAgain } from '../tasks/report.js';
+import { report } from '../tasks/report.js';
 import { endContainer } from './end.js';
 import { failedLaunch } from './kill.js';
 
@@ -59,17 +59,14 @@ function startLaunch(
     return;
   }
   if (executor.program !== undefined) awaitProgram(context, executor, executor.program);
-  else {
-    if (task.state === 'TASK_STAGING') report(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR' });
-    armCompletion(context, task);
-  }
+  else armCompletion(context, task);
   task.delivery = 'fits';
   context.out.emit({
     type: 'now',
     kind: 'launch',
     launch: {
-      ...placeOf(context.state, framework, task),
-      ...(executor.info === undefined ? {} : { executor: executor.info }),
+      ...placeOf(context, framework, task),
+      ...(executor.info === undefined ? {} : { executor: effectiveOf(context, task).executor }),
     },
   });
 }
@@ -90,8 +87,8 @@ export function missingResources(
 }
 
 /**
- * Keeps a launch from timing out while its downloads advance. A custom executor's registration timeout restarts. Other tasks repeat TASK_STARTING
- * with the progress, so that their scheduler can restart its own timeout.
+ * Keeps a launch from timing out while its downloads advance. A custom executor's registration timeout restarts. Other tasks report TASK_STARTING
+ * with the progress once they have waited for an interval, so that their scheduler can restart its own timeout.
  */
 export function onDownloadProgress(context: TaskContext, containerId: string, message: string): void {
   const { now, state, streams } = context;
@@ -104,9 +101,11 @@ export function onDownloadProgress(context: TaskContext, containerId: string, me
   }
   for (const task of tasksIn(state, container)) {
     // The clock may have been set back since the last update.
-    const ageMs = Math.abs(now.unixMs - (task.statuses.at(-1)?.timestamp ?? 0) * 1000);
-    const isDue = task.state === 'TASK_STARTING' && ageMs >= DOWNLOAD_UPDATE_INTERVAL_MS;
-    if (isDue && streams.countOf(task.frameworkId, task.taskId) === 0) reportAgain(context, task, { message });
+    const last = task.statuses.at(-1)?.timestamp;
+    const ageMs = Math.abs(now.unixMs - (last === undefined ? task.launchedAtMs : last * 1000));
+    const isWaiting = task.state === 'TASK_STAGING' || task.state === 'TASK_STARTING';
+    if (isWaiting && ageMs >= DOWNLOAD_UPDATE_INTERVAL_MS && streams.countOf(task.frameworkId, task.taskId) === 0)
+      report(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
   }
 }
 
@@ -149,10 +148,10 @@ export function renewContainer(context: TaskContext, container: ContainerRun): v
   container.networks = undefined;
 }
 
-/** The task's time to complete counts from its launch, also across a restart of the agent. */
+/** The task's time to complete counts from its launch, also across a restart of the agent. As in Mesos, 0 means no limit. */
 export function armCompletion({ now, timers }: TaskContext, task: TaskRun): void {
   const limitMs = durationMs(task.info.max_completion_time);
-  if (limitMs === undefined || task.container.kill !== undefined) return;
+  if (limitMs === undefined || limitMs === 0 || task.container.kill !== undefined) return;
   timers.cancel(task.completionTimer);
   const elapsedMs = Math.max(0, now.unixMs - task.launchedAtMs);
   const waitMs = Math.max(0, limitMs - elapsedMs);

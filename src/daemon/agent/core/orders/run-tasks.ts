@@ -1,9 +1,6 @@
 /** RunTasks: takes each task, or answers at once why not. */
-import { isRejection, type Rejection } from '../../../../base/rejection.js';
-import { upgradeResource } from '../../../../offers/resources/validation.js';
-import { findContainerFault } from '../../../../runtime/container-fault.js';
-import { hasProgram, unsupportedByAll, unsupportedByExecutor } from '../../../../runtime/support.js';
-import { volumeUsesOf } from '../../../../runtime/volumes/volume.js';
+import { effectiveTask } from '../../../../runtime/effective-task.js';
+import { findAgentRefusal } from '../../../../runtime/task-refusal.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { launchMembers } from '../executors/groups.js';
@@ -113,6 +110,13 @@ function takeTask(context: TaskContext, message: link.RunTasks, offered: Offered
     answerUnknownTask(context, { frameworkId, taskId, partitionAware, ...obstacle });
     return false;
   }
+  const { ignored } = effectiveTask(info, executor, context.options.isolation);
+  if (refusal === undefined && ignored.length > 0)
+    out.log('warn', 'task has fields that have no effect on this agent', {
+      frameworkId,
+      taskId,
+      fields: ignored.join('; '),
+    });
   // An answer about this id from before it was a task here: the master knows better by now.
   streams.close(frameworkId, taskId);
   enterTask(context, admitFramework(context, frameworkId, framework), {
@@ -153,32 +157,8 @@ function admitFramework({ out, state }: TaskContext, id: string, info: mesos.Fra
 }
 
 function refusalOf(message: link.RunTasks, info: mesos.TaskInfo): Outcome | undefined {
-  const { executor, group } = message;
-  if (group && executor === undefined) return failed('a task group needs an executor');
-  const field = executor === undefined ? unsupportedByAll(info) : unsupportedByExecutor(executor, info, group);
-  if (field !== undefined) return unsupported(field);
-  // The built-in executor has no command.
-  const { command, container, resources = [] } = executor?.command === undefined ? info : executor;
-  const volumes = volumeUsesOf(resources.map(upgradeResource));
-  if (isRejection(volumes)) return failed(volumes.message);
-  const ofTask = executor?.command === undefined ? findContainerFault(info.container, info.resources ?? []) : undefined;
-  const fault = ofTask ?? executorFault(message);
-  if (fault !== undefined) return failed(fault.message);
-  if (command === undefined) return failed('the task has no command');
-  return hasProgram(command, container) ? undefined : failed('command.value is missing');
-}
-
-/** A network that its tasks share is made with the first of them, which may bring the ports. */
-function executorFault({ executor, launch_executor, tasks = [] }: link.RunTasks): Rejection | undefined {
-  if (executor === undefined || !launch_executor) return undefined;
-  return findContainerFault(
-    executor.container,
-    [executor, ...tasks].flatMap(({ resources }) => resources ?? []),
-  );
-}
-
-function unsupported(field: string): Outcome {
-  return failed(`this agent does not support ${field}`);
+  const why = findAgentRefusal(message, info);
+  return why === undefined ? undefined : failed(why);
 }
 
 function failed(why: string): Outcome {

@@ -1,22 +1,27 @@
 /** Where a task is, as the shell has to know it to run something for it. */
+import { type EffectiveTask, effectiveTask } from '../../../../runtime/effective-task.js';
 import { namedNetworks } from '../../../../wire/named-networks.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { TaskPlace } from '../protocol.js';
-import type { AgentState } from './context.js';
+import type { Context } from './context.js';
 
-export function placeOf(
-  { agentInfo }: AgentState,
-  framework: Pick<FrameworkRecord, 'info' | 'executors'>,
-  { container: { id, parentId }, executorId, info }: TaskRun,
-): TaskPlace {
-  const { container, resources = [] } = framework.executors.get(executorId)?.info ?? {};
+/** Returns the task and its executor without the fields that have no effect on this agent. */
+export function effectiveOf({ options, state }: Context, { executorId, frameworkId, info }: TaskRun): EffectiveTask {
+  return effectiveTask(info, state.frameworks.get(frameworkId)?.executors.get(executorId)?.info, options.isolation);
+}
+
+export function placeOf(context: Context, framework: Pick<FrameworkRecord, 'info'>, run: TaskRun): TaskPlace {
+  const { executorId } = run;
+  const { id, parentId } = run.container;
+  const { executor, task } = effectiveOf(context, run);
+  const { container, resources = [] } = executor ?? {};
   const outer = { executorId, networks: namedNetworks(container), hostname: container?.hostname, resources };
   return {
     containerId: id,
-    agentId: agentInfo.id?.value ?? '',
+    agentId: context.state.agentInfo.id?.value ?? '',
     framework: framework.info,
-    task: info,
+    task,
     ...(parentId === undefined ? {} : { within: { ...outer, containerId: parentId } }),
   };
 }

@@ -158,6 +158,16 @@ export function outcomeOfFailedLaunch(message: string, kill: KillIntent | undefi
   };
 }
 
+/** Mesos drops the task when it cannot give the sandbox to the task's user. */
+export function outcomeOfUnknownUser(message: string, partitionAware: boolean): Outcome {
+  return {
+    state: droppedState(partitionAware),
+    source: 'SOURCE_AGENT',
+    reason: 'REASON_EXECUTOR_TERMINATED',
+    message: `Failed to create executor directory: ${message}`,
+  };
+}
+
 /**
  * A container that may have run and left no trace: the machine was booted since, or its record is gone. Of a task that
  * was being killed the end is known all the same: however its process ended, it counts as killed.

@@ -4,13 +4,16 @@
  */
 import { present } from '../../../../base/assert.js';
 import { merged } from '../../../../base/merged.js';
+import { bringsOwnImage } from '../../../../runtime/containerizer-names.js';
 import { ownNetworks } from '../../../../runtime/own-networks.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { withIgnoredFields } from '../../../../wire/ignored-fields.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { type ContainerRun, containerIdOf } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { TaskRun } from '../model/task-run.js';
 import { type Context, freshUuid } from '../step/context.js';
+import { effectiveOf } from '../step/place.js';
 import { checkStatusOf } from './check-status.js';
 import type { TaskContext } from './context.js';
 import { outcomeWhileDraining } from './drain-outcome.js';
@@ -19,6 +22,17 @@ import type { Outcome } from './ending.js';
 /** Records and sends. The status is durable before it leaves. */
 export function report(context: TaskContext, task: TaskRun, happened: Outcome): void {
   record(context, task, statusOf(context, task, asDrained(context, task, happened)));
+}
+
+/**
+ * Reports TASK_STARTING once the task's container exists, as the executors of Mesos do. If download progress was reported before that, the status
+ * is repeated to add the container's addresses: some clients read only this one.
+ */
+export function reportStarting(context: TaskContext, task: TaskRun): void {
+  const hasAddress = task.statuses.at(-1)?.container_status?.network_infos?.[0]?.ip_addresses !== undefined;
+  const gainsAddress = !hasAddress && task.container.networks?.[0]?.ip_addresses !== undefined;
+  if (task.state === 'TASK_STAGING' || (task.state === 'TASK_STARTING' && gainsAddress))
+    report(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR' });
 }
 
 /** As `report`, of what the program of its executor says. The status has a uuid. */
@@ -49,9 +63,9 @@ function completed(
     agent_id: context.state.agentInfo.id ?? said.agent_id,
     executor_id: { value: executorId },
     timestamp: said.timestamp ?? context.now.unixMs / 1000,
-    // Clients read the address of the first network.
+    // As in Mesos, the container's networks follow those of the executor, and the agent's address stands in if there are none.
     container_status: merged(merged(own, said.container_status ?? {}), {
-      network_infos: networks.length > 0 ? networks : own.network_infos,
+      network_infos: networks.length > 0 ? [...networks, ...(container.networks ?? [])] : own.network_infos,
     }),
   });
 }
@@ -68,12 +82,17 @@ export function reportAgain(context: TaskContext, task: TaskRun, news: Partial<m
 }
 
 function record(context: TaskContext, task: TaskRun, status: mesos.TaskStatus): void {
+  const { ignored } = effectiveOf(context, task);
+  if (ignored.length > 0) status.labels = withIgnoredFields(status.labels, ignored);
   task.state = status.state;
-  context.state.reportedUpdates += 1;
   remember(task, status);
   context.out.saveTask(task, 'machine');
   if (isTerminal(status.state)) countEnded(context, status.state);
-  if (context.state.frameworks.get(task.frameworkId)?.terminating === true) return;
+  if (context.state.frameworks.get(task.frameworkId)?.terminating === true) {
+    context.state.droppedUpdates += 1;
+    return;
+  }
+  context.state.reportedUpdates += 1;
   context.streams.add({ frameworkId: task.frameworkId, status, durable: true });
 }
 
@@ -99,8 +118,11 @@ function statusOf(context: TaskContext, task: TaskRun, outcome: Outcome): mesos.
   status.executor_id = { value: task.executorId };
   if (outcome.source === 'SOURCE_EXECUTOR') Object.assign(status, checkedStatus(task, status.state));
   const { container } = task;
-  if (container.phase !== 'over')
-    status.container_status = containerStatus(context, container, container.networks ?? askedNetworks(context, task));
+  if (container.phase === 'over') return status;
+  // The Docker executor of Mesos sends TASK_STARTING before the container exists, so the agent adds its own address.
+  const hasAgentAddress = status.state === 'TASK_STARTING' && bringsOwnImage(task.info.container);
+  const networks = hasAgentAddress ? undefined : (container.networks ?? askedNetworks(context, task));
+  status.container_status = containerStatus(context, container, networks);
   return status;
 }
 
@@ -120,7 +142,7 @@ function askedNetworks({ state }: TaskContext, { executorId, frameworkId, info }
   return asked.length > 0 ? asked.map((network) => ({ ...network, ip_addresses: undefined })) : undefined;
 }
 
-/** `networks`: undefined if it has that of the machine. */
+/** Without `networks` the status has the agent's address. */
 function containerStatus(
   { state: { ip } }: TaskContext,
   container: ContainerRun,
@@ -129,9 +151,10 @@ function containerStatus(
   const { pid } = container;
   const status: mesos.ContainerStatus = {
     container_id: containerIdOf(container),
-    network_infos: [
-      ...(networks ?? [{ ip_addresses: [{ protocol: ip.includes(':') ? 'IPv6' : 'IPv4', ip_address: ip }] }]),
-    ],
+    network_infos:
+      networks !== undefined && networks.length > 0
+        ? [...networks]
+        : [{ ip_addresses: [{ protocol: ip.includes(':') ? 'IPv6' : 'IPv4', ip_address: ip }] }],
   };
   if (pid !== undefined) status.executor_pid = pid;
   return status;

@@ -78,13 +78,15 @@ function mixComplaint(resources: readonly mesos.Resource[]): string | undefined 
   return mixed === undefined ? undefined : `revocable and non-revocable '${mixed.name}' are mixed`;
 }
 
-/** Ports or set items that several of `lists` claim, or one claims twice. */
+/** Ports or set items that several of `lists` claim. As in Mesos, what one list names twice counts once. */
 export function overlapComplaint(lists: readonly (readonly mesos.Resource[])[]): string | undefined {
   // Loops: this is asked for every task, and `flatMap` is slow.
-  const claims: mesos.Resource[] = [];
-  for (const list of lists) for (const resource of list) if (resource.type !== 'SCALAR') claims.push(resource);
-  if (claims.length < 2) return undefined;
-  const parts = claims.map((resource) => Resources.of([resource]));
+  const parts: Resources[] = [];
+  for (const list of lists) {
+    const claims = list.filter(({ type }) => type !== 'SCALAR');
+    if (claims.length > 0) parts.push(Resources.of(claims));
+  }
+  if (parts.length < 2) return undefined;
   const merged = Resources.sum(parts);
   for (const name of merged.names()) {
     const asked = parts.reduce((sum, part) => sum + part.quantityMilli(name), 0);

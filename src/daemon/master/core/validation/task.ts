@@ -6,15 +6,16 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateTaskInfo } from '../../../../wire/validation/task.js';
 import type { AgentRecord } from '../model/agent.js';
-import type { FrameworkRecord } from '../model/framework.js';
 import { executorComplaint, isRunning } from './executor.js';
 import type { PreparedTask } from './preparation.js';
 import { overlapComplaint } from './resources.js';
 
+type TaskIds = Pick<ReadonlySet<string>, 'has'>;
+
 /** Where a launch is to happen and what is left to pay for it. */
 export interface LaunchSite {
-  readonly framework: FrameworkRecord;
-  readonly agent: AgentRecord;
+  readonly framework: { readonly id: string; readonly tasks: TaskIds; readonly unreachableTasks: TaskIds };
+  readonly agent: Pick<AgentRecord, 'id' | 'capabilitySet' | 'holdings'>;
   readonly offered: Resources;
   readonly remaining: Resources;
 }
@@ -39,7 +40,7 @@ export function taskComplaint(site: LaunchSite, prepared: PreparedTask): string 
     return `task id '${task.task_id.value}' is in use by another task`;
   if (task.agent_id.value !== agent.id)
     return `the task is for agent '${task.agent_id.value}', the offers are of agent '${agent.id}'`;
-  if (resources.isEmpty) return 'the task uses no resources';
+  if ((task.resources ?? []).length === 0) return 'the task uses no resources';
   return (
     validateTaskInfo(task)?.message ??
     prepared.resourcesComplaint ??
@@ -49,7 +50,7 @@ export function taskComplaint(site: LaunchSite, prepared: PreparedTask): string 
 
 /** Limits are compared in thousandths, as all amounts are. */
 function limitsComplaint(
-  agent: AgentRecord,
+  agent: LaunchSite['agent'],
   given: NonNullable<mesos.TaskInfo['limits']>,
   requests: Resources,
 ): string | undefined {

@@ -1,0 +1,42 @@
+/** All checks of a task that need neither the machine nor its isolators. The agent and `migrate check` both call them. Pure. */
+import { isRejection, type Rejection } from '../base/rejection.js';
+import { upgradeResource } from '../offers/resources/validation.js';
+import type * as mesos from '../wire/gen/mesos.js';
+import { findContainerFault } from './container-fault.js';
+import { effectiveTask } from './effective-task.js';
+import { hasProgram, unsupportedByAll, unsupportedByExecutor } from './support.js';
+import { volumeUsesOf } from './volumes/volume.js';
+
+/** The tasks that a master orders together, and their executor. */
+export interface TaskOrder {
+  readonly executor?: mesos.ExecutorInfo | undefined;
+  readonly tasks?: readonly mesos.TaskInfo[] | undefined;
+  readonly group: boolean;
+  readonly launch_executor: boolean;
+}
+
+/** Returns why no agent can launch `requested`, which is one of the order's tasks, or undefined. */
+export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): string | undefined {
+  const { executor, task } = effectiveTask(requested, order.executor);
+  if (order.group && executor === undefined) return 'a task group needs an executor';
+  const field = executor === undefined ? unsupportedByAll(task) : unsupportedByExecutor(executor, task, order.group);
+  if (field !== undefined) return `this agent does not support ${field}`;
+  // The built-in executor has no command.
+  const { command, container, resources = [] } = executor?.command === undefined ? task : executor;
+  const volumes = volumeUsesOf(resources.map(upgradeResource));
+  if (isRejection(volumes)) return volumes.message;
+  const ofTask = executor?.command === undefined ? findContainerFault(task.container, task.resources ?? []) : undefined;
+  const fault = ofTask ?? executorFault({ ...order, executor });
+  if (fault !== undefined) return fault.message;
+  if (command === undefined) return 'the task has no command';
+  return hasProgram(command, container) ? undefined : 'command.value is missing';
+}
+
+/** A network that its tasks share is made with the first of them, which may bring the ports. */
+function executorFault({ executor, launch_executor, tasks = [] }: TaskOrder): Rejection | undefined {
+  if (executor === undefined || !launch_executor) return undefined;
+  return findContainerFault(
+    executor.container,
+    [executor, ...tasks].flatMap(({ resources }) => resources ?? []),
+  );
+}
