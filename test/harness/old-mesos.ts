@@ -348,7 +348,7 @@ export function clusterOf14(): OldCluster {
 export function clusterOf19(): OldCluster {
   const containers: readonly Json[] = [
     { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'python:3.12-slim' }, cached: true } } },
-    { type: 'MESOS', network_infos: [{ name: 'overlay', port_mappings: [{ host_port: 31_002, container_port: 80 }] }] },
+    { type: 'MESOS', network_infos: [{ name: 'overlay', port_mappings: [{ host_port: 31_001, container_port: 80 }] }] },
     {
       type: 'MESOS',
       volumes: [

@@ -1,7 +1,7 @@
 /** What each framework of another cluster uses, counted while its tasks come by, and what of it works here. Pure. */
 import * as mesos from '../../wire/gen/mesos.js';
-import { refusedOfExecutor } from './judge-task.js';
-import { type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
+import { findTaskRefusal } from './judge-task.js';
+import { findRefusedUse, type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -45,12 +45,16 @@ interface Tally {
   readonly uses: Counts;
   /** Of tasks that an executor runs. One that a framework brings does with them what it likes. */
   readonly usesWithin: Counts;
+  /** Refusals of tasks that a custom executor or a group runs, by executor. Which of the two counts is known only after the executors are read. */
+  readonly refusals: Map<string, { readonly custom: Counts; readonly group: Counts }>;
 }
 
 export class FrameworkUses {
   readonly #ofTasks = new TaskUses();
   readonly #tallies = new Map<string, Tally>();
   readonly #executors = new Map<string, Set<string>>();
+  /** `FRAMEWORK_ID EXECUTOR_ID` of each executor of type DEFAULT. */
+  readonly #defaultExecutors = new Set<string>();
   readonly needs = { isolators: new Set<string>(), withEngine: new Set<string>() } satisfies AgentNeeds;
 
   /** An item of `frameworks.tasks`. */
@@ -61,7 +65,9 @@ export class FrameworkUses {
     tally.tasks += 1;
     tally.agents.add(agentId);
     if (isCommand) count(tally.uses, COMMAND_TASK);
-    for (const use of this.#ofTasks.of(task)) {
+    const uses = this.#ofTasks.of(task);
+    countRefusals(tally, task, uses);
+    for (const use of uses) {
       count(isCommand ? tally.uses : tally.usesWithin, use);
       for (const need of use.needs) if (need !== 'docker') this.needs.isolators.add(need);
       if (use.needs.includes('docker')) this.needs.withEngine.add(agentId);
@@ -71,6 +77,7 @@ export class FrameworkUses {
   /** An item of `frameworks.executors`. */
   addExecutor(executor: Json): void {
     const id = text(executor.framework_id);
+    if (executor.type === 'DEFAULT') this.#defaultExecutors.add(`${id} ${text(executor.executor_id)}`);
     const known = this.#executors.get(id) ?? new Set();
     this.#executors.set(
       id,
@@ -81,10 +88,14 @@ export class FrameworkUses {
   /** `framework`: an item of `frameworks`, without its tasks; `more`: what its roles have. */
   reportOf(framework: Json, more: (role: string) => readonly Use[]): FrameworkReport {
     const id = text(framework.id);
-    const { agents, tasks, uses, usesWithin } = this.#tallyOf(id);
+    const { agents, refusals, tasks, uses, usesWithin } = this.#tallyOf(id);
     const executors = [...(this.#executors.get(id) ?? [])];
     const isAllItsOwn = executors.length > 0 && !executors.includes(DEFAULT_EXECUTOR);
-    const counted = [...uses.values(), ...(isAllItsOwn ? [] : usesWithin.values())];
+    const refused: Counts = new Map();
+    for (const [executorId, { custom, group }] of refusals)
+      for (const one of (this.#defaultExecutors.has(`${id} ${executorId}`) ? group : custom).values())
+        count(refused, one.use, one.tasks);
+    const counted = [...uses.values(), ...(isAllItsOwn ? [] : usesWithin.values()), ...refused.values()];
     const roles = Array.isArray(framework.roles) ? framework.roles.map(text) : [text(framework.role ?? '*')];
     const driver = text(framework.pid) === '' ? 'http' : 'libmesos';
     const uncounted = [
@@ -119,6 +130,7 @@ export class FrameworkUses {
       agents: new Set(),
       uses: new Map(),
       usesWithin: new Map(),
+      refusals: new Map(),
     };
     this.#tallies.set(frameworkId, tally);
     return tally;
@@ -126,6 +138,25 @@ export class FrameworkUses {
 }
 
 const DEFAULT_EXECUTOR = '';
+const EXECUTOR_ID = { value: 'e' };
+
+/** Checks the task as a whole. A refusal that one of its `uses` shows already is not counted again. */
+function countRefusals(tally: Tally, task: OldTask, uses: readonly Use[]): void {
+  const executorId = text(task.executor_id);
+  const isShown = uses.some(({ verdict }) => verdict === 'no');
+  if (executorId === '') {
+    const refusal = isShown ? undefined : findRefusedUse(task, undefined);
+    if (refusal !== undefined) count(tally.uses, refusal);
+    return;
+  }
+  const inGroup = isShown ? undefined : findRefusedUse(task, { executor_id: EXECUTOR_ID, type: 'DEFAULT' });
+  const inCustom = findRefusedUse(task, { executor_id: EXECUTOR_ID, command: { value: 'true' } });
+  if (inGroup === undefined && inCustom === undefined) return;
+  const counts = tally.refusals.get(executorId) ?? { custom: new Map(), group: new Map() };
+  tally.refusals.set(executorId, counts);
+  if (inGroup !== undefined) count(counts.group, inGroup);
+  if (inCustom !== undefined) count(counts.custom, inCustom);
+}
 
 /** Of their commands. */
 function usesOfExecutors(commands: readonly string[]): readonly Use[] {
@@ -161,7 +192,14 @@ const MARATHON: Use = {
 function refusedCommand(written: string): string | undefined {
   const { argv, ...command } = JSON.parse(written) as Json;
   const info = read(mesos.CommandInfo, { ...command, arguments: argv });
-  return refusedOfExecutor({ executor_id: { value: 'e' }, command: info ?? { value: 'true' } });
+  return findTaskRefusal({
+    name: 't',
+    task_id: { value: 't' },
+    agent_id: { value: 'A' },
+    resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value: 1 } }],
+    // `/state` omits the executor's container, whose image may supply the program.
+    executor: { executor_id: EXECUTOR_ID, command: { ...info, value: info?.value || 'true' } },
+  });
 }
 
 /** Of what others do not use. */
@@ -171,11 +209,11 @@ function usesOfLent({ used_resources: used }: Json): readonly Use[] {
   return lent ? [{ what: 'revocable resources', verdict: 'otherwise', hint, needs: [] }] : [];
 }
 
-function count(uses: Counts, use: Use): void {
+function count(uses: Counts, use: Use, tasks = 1): void {
   const key = `${use.what} ${use.verdict} ${use.hint}`;
   const known = uses.get(key);
-  if (known === undefined) uses.set(key, { use, tasks: 1 });
-  else known.tasks += 1;
+  if (known === undefined) uses.set(key, { use, tasks });
+  else known.tasks += tasks;
 }
 
 export function text(value: unknown): string {

@@ -1,13 +1,26 @@
 /**
- * Whether agents here can do what a task of Mesos asks for, and what they need for it. Nothing is written down here about any field: the
- * code that refuses tasks is asked. Pure.
+ * Whether masters and agents here can run a task of Mesos, and what they need for it. No field is listed here: the checks of the master and the agent
+ * are called. Pure.
  */
+import { MesoError } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import { containerSize } from '../../daemon/agent/core/model/container-size.js';
 import { containerSpec } from '../../daemon/agent/shell/container-spec.js';
+import { refuseCoveredFiles, volumesIn } from '../../daemon/agent/shell/task-volumes.js';
+import { TaskPreparation } from '../../daemon/master/core/validation/preparation.js';
+import { launchComplaint, taskComplaint } from '../../daemon/master/core/validation/task.js';
+import { Resources } from '../../offers/resources/resources.js';
+import type { ContainerSpec } from '../../runtime/containerizer.js';
 import { containerizerFor } from '../../runtime/containerizer-names.js';
 import { findConfigFault } from '../../runtime/docker/container-config.js';
+import { type EffectiveTask, effectiveTask } from '../../runtime/effective-task.js';
+import { type FetchRules, planFetch } from '../../runtime/fetcher/fetch-plan.js';
 import { DEFAULT_ISOLATION, ISOLATORS, type IsolatorName } from '../../runtime/isolators/names.js';
-import { findUnsupported, unsupportedByAll, unsupportedByExecutor } from '../../runtime/support.js';
+import { findUnsupported, unsupportedByAll } from '../../runtime/support.js';
+import { findAgentRefusal } from '../../runtime/task-refusal.js';
+import { checkVolumes } from '../../runtime/volumes/asked-volumes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { imageOfContainer } from '../../wire/system-container.js';
 
 export interface Judgement {
   /** What no agent has, as the status of such a task would name it. */
@@ -15,23 +28,24 @@ export interface Judgement {
   /** Isolators that agents do not have by themselves. */
   readonly isolators: readonly IsolatorName[];
   readonly needsEngine: boolean;
+  /** Fields that have no effect on any agent. */
+  readonly ignored: readonly string[];
 }
 
 const FRAMEWORK = { user: 'root', name: 'f', id: { value: 'F' } };
 const TASK = { name: 't', task_id: { value: 't' }, agent_id: { value: 'A' } };
 const COMMAND = { value: 'true' };
 
+/** Judges one part of a task. Only `findTaskRefusal` sees how the parts fit together. */
 export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
-  const task: mesos.TaskInfo = { ...TASK, command: COMMAND, ...asked };
+  const requested: mesos.TaskInfo = { ...TASK, command: COMMAND, ...asked };
+  const { ignored, task } = effectiveTask(requested, undefined);
   const needsEngine = containerizerFor(task.container) === 'docker';
   const refused =
     unsupportedByAll(task) ??
     (needsEngine && task.container !== undefined ? findConfigFault(task.container)?.message : undefined);
-  if (refused !== undefined || needsEngine) return { refused, isolators: [], needsEngine };
-  const spec = containerSpec(
-    { task, agentId: 'A', containerId: 'c', framework: FRAMEWORK },
-    { environment: {}, sandboxDir: '/s', volumes: [], switchUser: true },
-  );
+  if (refused !== undefined || needsEngine) return { refused, isolators: [], needsEngine, ignored };
+  const spec = specOf({ ...task, command: COMMAND }, undefined);
   const isolators = ISOLATORS.filter(
     (name) =>
       !DEFAULT_ISOLATION.includes(name) &&
@@ -40,10 +54,78 @@ export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
         ISOLATORS.filter((other) => other !== name),
       ) !== undefined,
   );
-  return { refused: findUnsupported(spec, ISOLATORS), isolators, needsEngine };
+  return { refused: findUnsupported(spec, ISOLATORS), isolators, needsEngine, ignored };
 }
 
-/** Of an executor that a framework brings; undefined: agents can run it. */
-export function refusedOfExecutor(executor: mesos.ExecutorInfo): string | undefined {
-  return unsupportedByExecutor(executor, TASK, false);
+/**
+ * Returns why the master or an agent would refuse the task, or undefined. It assumes a sufficient offer, and an agent that has every isolator and
+ * the files, users and networks that the task names. A task whose executor is of type DEFAULT counts as a member of a group.
+ */
+export function findTaskRefusal(requested: mesos.TaskInfo): string | undefined {
+  const prepared = new TaskPreparation(FRAMEWORK.id.value, roleOf(requested)).prepare(requested);
+  if (isRejection(prepared)) return prepared.message;
+  const { info } = prepared;
+  const { executor } = info;
+  const group = executor?.type === 'DEFAULT' && info.command !== undefined;
+  const offered = Resources.sum([prepared.resources, Resources.of(executor?.resources ?? [])]);
+  const site = {
+    framework: { id: FRAMEWORK.id.value, tasks: new Set<string>(), unreachableTasks: new Set<string>() },
+    agent: { id: info.agent_id.value, capabilitySet: new Set(['TASK_RESOURCE_LIMITS'] as const), holdings: new Map() },
+    offered,
+    remaining: offered,
+  };
+  return (
+    (group ? taskComplaint(site, prepared) : launchComplaint(site, prepared)) ??
+    findAgentRefusal({ executor, tasks: [info], group, launch_executor: true }, info) ??
+    findLaunchRefusal(effectiveTask(info, executor))
+  );
+}
+
+function roleOf({ resources = [] }: mesos.TaskInfo): string {
+  return resources[0]?.allocation_info?.role ?? '*';
+}
+
+/** The checks that an agent makes once the launch has begun. */
+function findLaunchRefusal({ executor, task }: Pick<EffectiveTask, 'executor' | 'task'>): string | undefined {
+  const custom = executor?.command === undefined ? undefined : executor;
+  const { command, container } = custom ?? task;
+  const plan = planFetch(command?.uris ?? [], fetchRulesFor(command));
+  if (isRejection(plan)) return plan.message;
+  try {
+    refuseCoveredFiles({ executor: custom, task });
+    if (containerizerFor(container) === 'docker') return undefined;
+    // The image decides what a command without a value runs.
+    const withProgram = { command: { ...command, ...COMMAND } };
+    const spec = custom ? specOf(task, { ...custom, ...withProgram }) : specOf({ ...task, ...withProgram }, executor);
+    checkVolumes(spec);
+    return findUnsupported(spec, ISOLATORS.filter(isUsual));
+  } catch (error) {
+    if (error instanceof MesoError) return error.message;
+    throw error;
+  }
+}
+
+/** The rules of an agent that has a `--frameworks-home`, and a fetcher command for each scheme that needs one. */
+function fetchRulesFor(command: mesos.CommandInfo | undefined): FetchRules {
+  const schemes = (command?.uris ?? []).flatMap(
+    ({ value }) => /^\s*(?!https?:|file:)([^:/]+):\/\//i.exec(value)?.[1] ?? [],
+  );
+  return { frameworksHome: '/', commands: Object.fromEntries(schemes.map((scheme) => [scheme.toLowerCase(), 'true'])) };
+}
+
+/** With a user namespace an agent cannot run LXC containers. */
+function isUsual(name: IsolatorName): boolean {
+  return name !== 'namespaces/user';
+}
+
+function specOf(task: mesos.TaskInfo, executor: mesos.ExecutorInfo | undefined): ContainerSpec {
+  const isMember = executor !== undefined && executor.command === undefined;
+  const owner = isMember ? task : (executor ?? task);
+  const within = { executorId: 'e', containerId: 'o', networks: [], resources: executor?.resources ?? [] };
+  const launch = isMember ? { within, outerSize: containerSize(executor, [task]) } : { executor };
+  const spec = containerSpec(
+    { ...launch, task, agentId: 'A', containerId: 'c', framework: FRAMEWORK },
+    { environment: {}, sandboxDir: '/o/containers/c', volumes: volumesIn('/', owner), switchUser: true },
+  );
+  return imageOfContainer(owner.container) === undefined ? spec : { ...spec, root: { layers: [] } };
 }

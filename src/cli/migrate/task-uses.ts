@@ -1,9 +1,10 @@
 /** What a task in a master's `/state` asks for, piece by piece: what people call it, and whether it can be had here. Pure. */
 import { isRejection } from '../../base/rejection.js';
+import { hasGpus } from '../../runtime/support.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { MessageType } from '../../wire/schema.js';
-import { type Judgement, judgeTask } from './judge-task.js';
+import { findTaskRefusal, type Judgement, judgeTask } from './judge-task.js';
 import { isolationWords } from './match-flags.js';
 
 export type Verdict = 'works' | 'otherwise' | 'no';
@@ -23,25 +24,62 @@ export type OldTask = Readonly<Record<string, unknown>>;
 
 /** Tasks of one application ask for the same: they are looked at once. */
 const MAX_KNOWN = 10_000;
+const ENGINE = 'agents with a Docker engine and --containerizers mesos,docker';
 const OF_CAPABILITIES = /capabilit/;
 
 export class TaskUses {
   readonly #known = new Map<string, readonly Use[]>();
 
   of({ container, health_check: healthCheck, limits, resources }: OldTask): readonly Use[] {
-    const hasGpus = Number((resources as { gpus?: unknown } | undefined)?.gpus ?? 0) > 0;
-    const key = JSON.stringify([likenessOf(container), healthCheck, Object.keys(limits ?? {}), hasGpus]);
+    const usesGpus = Number((resources as { gpus?: unknown } | undefined)?.gpus ?? 0) > 0;
+    const key = JSON.stringify([likenessOf(container), healthCheck, Object.keys(limits ?? {}), usesGpus]);
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const uses = [
       ...usesOfContainer(container),
       ...usesOfHealthCheck(healthCheck),
-      ...(hasGpus ? [use('GPUs', judgeTask({ resources: [scalar('gpus')] }))] : []),
+      ...(usesGpus ? [use('GPUs', judgeTask({ resources: [scalar('gpus')] }))] : []),
       ...usesOfLimits(limits),
     ];
     if (this.#known.size < MAX_KNOWN) this.#known.set(key, uses);
     return uses;
   }
+}
+
+/**
+ * Returns why the task as a whole would be refused, or undefined. `/state` has no commands and no persistent volumes of tasks, so those are not
+ * checked. `executor` is undefined for a command task.
+ */
+export function findRefusedUse(task: OldTask, executor: mesos.ExecutorInfo | undefined): Use | undefined {
+  const { container, health_check: healthCheck, limits, resources } = task;
+  const amounts = resourcesOf(resources);
+  // Most tasks have nothing that could be refused.
+  if ([container, healthCheck, limits].every((part) => part === undefined) && !hasGpus(amounts)) return undefined;
+  const hint = findTaskRefusal({
+    name: 't',
+    task_id: { value: 't' },
+    agent_id: { value: 'A' },
+    command: executor?.command === undefined ? { value: 'true' } : undefined,
+    executor,
+    container: read(mesos.ContainerInfo, container),
+    health_check: read(mesos.HealthCheck, healthCheck),
+    limits: Object.fromEntries(Object.entries(limits ?? {}).map(([name, limit]) => [name, { value: Number(limit) }])),
+    resources: amounts,
+  });
+  return hint === undefined ? undefined : { what: 'task definitions', verdict: 'no', hint, needs: [] };
+}
+
+/** `/state` writes scalars as numbers, and ports as `[31000-31001, 31005-31005]`. */
+function resourcesOf(written: unknown): mesos.Resource[] {
+  const { cpus, gpus, mem, ports, ...others } = (written ?? {}) as Readonly<Record<string, unknown>>;
+  const amounts = Object.entries({ cpus, gpus, mem }).map(([name, amount]) =>
+    scalar(name, Number(amount ?? 0) + Number(others[`${name}_revocable`] ?? 0)),
+  );
+  const range = Array.from(String(ports ?? '').matchAll(/(\d+)-(\d+)/g), ([, begin, end]) => ({
+    begin: Number(begin),
+    end: Number(end),
+  }));
+  return [...amounts, { name: 'ports', type: 'RANGES', ranges: { range } }];
 }
 
 /** Without what differs from task to task and makes no difference here: paths, ports, labels. */
@@ -54,7 +92,7 @@ function likenessOf(container: unknown): unknown {
     engine,
     Array.isArray(ports),
     objectsIn(parameters).filter(({ key }) => key !== 'label'),
-    objectsIn(networks).map(({ name }) => name),
+    objectsIn(networks).map((network) => [network.name, Object.keys(network)]),
     objectsIn(volumes).map(({ container_path: inside, host_path: path, ...volume }) => [
       ...[inside, path].map((one) => (typeof one === 'string' ? one.startsWith('/') : undefined)),
       volume,
@@ -66,20 +104,22 @@ function objectsIn(list: unknown): readonly Readonly<Record<string, unknown>>[] 
   return Array.isArray(list) ? list : [];
 }
 
-export function use(what: string, { isolators, needsEngine, refused }: Judgement, hint?: string): Use {
+export function use(what: string, { ignored, isolators, needsEngine, refused }: Judgement, advice?: string): Use {
   if (refused !== undefined) return { what, verdict: 'no', hint: refused, needs: [] };
+  const hint = advice ?? (ignored.length === 0 ? undefined : `no effect: ${ignored.join('; ')}`);
   if (needsEngine) {
-    const engine = 'agents with a Docker engine and --containerizers mesos,docker';
-    return { what, verdict: 'otherwise', hint: hint === undefined ? engine : `${engine}; ${hint}`, needs: ['docker'] };
+    return { what, verdict: 'otherwise', hint: hint === undefined ? ENGINE : `${ENGINE}; ${hint}`, needs: ['docker'] };
   }
   const isolation = isolators.length === 0 ? undefined : `agents with ${isolationWords(isolators).join(' ')}`;
   const all = [isolation, hint].filter((one) => one !== undefined).join('; ');
-  return all === ''
-    ? { what, verdict: 'works', hint: undefined, needs: [] }
+  return isolation === undefined && advice === undefined
+    ? { what, verdict: 'works', hint, needs: [] }
     : { what, verdict: 'otherwise', hint: all, needs: isolators };
 }
 
 const UNKNOWN_CONTAINER: Use = { what: 'containers', verdict: 'no', hint: 'of a kind that is not known', needs: [] };
+
+const NAMES_OF_DOCKER = { DOCKER: 'containers of a Docker engine', MESOS: 'Docker settings in Mesos containers' };
 
 function usesOfContainer(written: unknown): readonly Use[] {
   const container = read(mesos.ContainerInfo, written);
@@ -99,7 +139,7 @@ function usesOfContainer(written: unknown): readonly Use[] {
   const judge = (part: Partial<mesos.ContainerInfo>) => judgeTask({ container: { ...base, ...part } });
   const named = networks.filter(({ name }) => name !== undefined && name !== '');
   return [
-    ...(docker === undefined && type !== 'DOCKER' ? [] : [use('containers of a Docker engine', judge({ docker }))]),
+    ...(docker === undefined && type !== 'DOCKER' ? [] : [use(NAMES_OF_DOCKER[type], judge({ docker }))]),
     ...(own?.image === undefined ? [] : [use(nameOfImage(own.image), judge({ mesos: own }))]),
     ...volumes.map((volume) => withoutEngine(use(nameOfVolume(volume), judge({ volumes: [volume] })))),
     ...named.map((network) => useOfNetwork(network, judge({ network_infos: [network] }))),
@@ -107,7 +147,7 @@ function usesOfContainer(written: unknown): readonly Use[] {
       ? [use('the network of the machine', judge({ network_infos: networks.filter((one) => !named.includes(one)) }))]
       : []),
     ...Object.entries(linux).map(([field, value]) =>
-      use(nameOfField(field), judge({ linux_info: { [field]: value } })),
+      withoutEngine(use(nameOfField(field), judge({ linux_info: { ipc_mode: linux.ipc_mode, [field]: value } }))),
     ),
     ...Object.entries(more).map(([field, value]) => withoutEngine(use(nameOfField(field), judge({ [field]: value })))),
   ];
@@ -115,7 +155,7 @@ function usesOfContainer(written: unknown): readonly Use[] {
 
 /** That it takes an engine is said once, of the container. */
 function withoutEngine(one: Use): Use {
-  return one.needs.includes('docker') ? { ...one, verdict: 'works', hint: undefined } : one;
+  return one.needs.includes('docker') ? { ...one, verdict: 'works', hint: one.hint?.split(`${ENGINE}; `)[1] } : one;
 }
 
 function useOfNetwork({ name }: mesos.NetworkInfo, judgement: Judgement): Use {
@@ -168,8 +208,8 @@ function usesOfLimits(limits: unknown): readonly Use[] {
   );
 }
 
-function scalar(name: string): mesos.Resource {
-  return { name, type: 'SCALAR', scalar: { value: 1 } };
+function scalar(name: string, value = 1): mesos.Resource {
+  return { name, type: 'SCALAR', scalar: { value } };
 }
 
 /** undefined: it is not there, or nothing that any version of Mesos writes. */

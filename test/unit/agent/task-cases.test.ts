@@ -1,0 +1,261 @@
+/** Unusual tasks on their way through a master core and an agent core, with the outcomes of Mesos 1.11. `migrate check` must predict each one. */
+import { describe, expect, test } from 'vitest';
+import { FrameworkUses } from '../../../src/cli/migrate/framework-uses.js';
+import { findTaskRefusal } from '../../../src/cli/migrate/judge-task.js';
+import { ownVariables } from '../../../src/daemon/agent/shell/task-environment.js';
+import { effectiveTask } from '../../../src/runtime/effective-task.js';
+import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ignoredFieldsIn } from '../../../src/wire/ignored-fields.js';
+import { taskInfo as offeredTask } from '../master/support/fake-scheduler.js';
+import { cpusMem, resource } from '../master/support/harness.js';
+import { offeredPair } from '../master/support/scenarios.js';
+import { CoreHarness, frameworkInfo, runTasks, statesOf, taskInfo } from './core-harness.js';
+
+type Fields = Partial<mesos.TaskInfo>;
+
+const ports = (...pairs: [number, number][]): mesos.Resource => ({
+  name: 'ports',
+  type: 'RANGES',
+  ranges: { range: pairs.map(([begin, end]) => ({ begin, end })) },
+});
+const using = (...more: mesos.Resource[]): Fields => ({ resources: [...cpusMem(0.1, 32), ...more] });
+const inMesos = (more: Partial<mesos.ContainerInfo>): Fields => ({ container: { type: 'MESOS', ...more } });
+const inDocker = (more: Partial<mesos.ContainerInfo>): Fields => ({
+  container: { type: 'DOCKER', docker: { image: 'x' }, ...more },
+});
+const withVariable = (variable: mesos.Environment_Variable): Fields => ({
+  command: { value: 'true', environment: { variables: [variable] } },
+});
+const withExecutor = (more: Partial<mesos.ExecutorInfo>): Fields => ({
+  command: undefined,
+  executor: { executor_id: { value: 'e' }, command: { value: 'run' }, ...more },
+});
+const MAPPING = [{ host_port: 8080, container_port: 80 }];
+const NOFILE: mesos.RLimitInfo = { rlimits: [{ type: 'RLMT_NOFILE', soft: 100, hard: 100 }] };
+const SHARED_MOUNT = { path: '/mnt', mount_propagation: { mode: 'BIDIRECTIONAL' } } as const;
+const LOGIN = { name: 'x', credential: { principal: 'p' } };
+
+/** Sends the task through both cores. Its container, if it gets one, starts and exits with status 0. */
+function launch(fields: Fields) {
+  const resources = [...cpusMem(4, 1024), ports([31000, 31100])];
+  const master = offeredPair({}, {}, { resources });
+  const offer = master.scheduler.takeOffer();
+  const task = offeredTask(offer, 't', fields);
+  master.scheduler.launch(offer, task);
+  const agent = new CoreHarness({ isolation: DEFAULT_ISOLATION });
+  for (const run_tasks of master.agent.received('run_tasks')) agent.frame({ run_tasks });
+  for (const { containerId } of agent.launches) {
+    agent.post({ kind: 'container-launched', containerId, pid: 5 });
+    agent.advance(10);
+    agent.terminate(containerId, { waitStatus: 0 });
+  }
+  const statuses = [...master.scheduler.updates];
+  for (let sent = agent.takeUpdates(); sent.length > 0; sent = agent.takeUpdates())
+    for (const status of sent) {
+      statuses.push(status);
+      agent.acknowledge(status, master.scheduler.id);
+    }
+  return { agent, statuses, refusal: findTaskRefusal(task) };
+}
+
+describe('a task that Mesos runs', () => {
+  test.each<[string, Fields, string?]>([
+    ['only zero resources', { resources: cpusMem(0, 0) }],
+    ['only a port', { resources: [ports([31000, 31000])] }],
+    ['zero disk and gpus', using(resource('disk', 0), resource('gpus', 0))],
+    ['a port listed twice', using(ports([31003, 31003]), ports([31003, 31003]))],
+    ['an empty list of ports', using(ports())],
+    ['an empty name', { name: '' }],
+    ['an id with a blank and a colon', { task_id: { value: 'a b:c' } }],
+    ['an empty shell command', { command: { value: '' } }],
+    ['arguments for a shell command', { command: { value: 'true', arguments: ['a'] } }, 'command.arguments'],
+    ['a variable without a name', withVariable({ name: '', value: '1' }), 'command.environment.variables'],
+    [
+      'a secret without a type',
+      withVariable({ name: 'A', type: 'SECRET', secret: { value: { data: Buffer.from('s') } } }),
+    ],
+    ['max_completion_time 0', { max_completion_time: { nanoseconds: 0 } }],
+    ['a health check without a type', { health_check: { http: { port: 80 } } }],
+    ['expected statuses', { health_check: { http: { port: 80, statuses: [404] } } }, 'health_check.http.statuses'],
+    [
+      'URIs in a health check',
+      { health_check: { command: { value: 'true', uris: [{ value: '/x' }] } } },
+      'health_check.command.uris',
+    ],
+    ['type MESOS with a docker member', inMesos({ docker: { image: 'x' } }), 'container.docker'],
+    ['an unnamed network with empty members', inMesos({ network_infos: [{ ip_addresses: [{}], labels: {} }] })],
+    [
+      'port mappings on an unnamed network',
+      inMesos({ network_infos: [{ port_mappings: MAPPING }] }),
+      'container.network_infos.port_mappings',
+    ],
+    ['a host name of 65 bytes', inMesos({ hostname: 'h'.repeat(65) }), 'container.hostname'],
+    ['an empty rlimit_info', inMesos({ rlimit_info: {} })],
+    ['rlimits without the isolator', inMesos({ rlimit_info: NOFILE }), 'container.rlimit_info'],
+    [
+      'capabilities without the isolator',
+      inMesos({ linux_info: { effective_capabilities: { capabilities: ['NET_RAW'] } } }),
+      'container.linux_info.effective_capabilities',
+    ],
+    ['shm_size without ipc_mode', inMesos({ linux_info: { shm_size: 64 } }), 'container.linux_info.shm_size'],
+    [
+      'an image with a credential',
+      inMesos({ mesos: { image: { type: 'DOCKER', docker: LOGIN } } }),
+      'container.mesos.image.docker.credential',
+    ],
+    ['an absolute mount point', inMesos({ volumes: [{ mode: 'RO', host_path: '/srv', container_path: '/mnt' }] })],
+    [
+      'bidirectional mount propagation',
+      inMesos({
+        volumes: [{ mode: 'RW', container_path: 'm', source: { type: 'HOST_PATH', host_path: SHARED_MOUNT } }],
+      }),
+      'container.volumes.source.host_path.mount_propagation',
+    ],
+    ['type DOCKER with linux_info', inDocker({ linux_info: { ipc_mode: 'PRIVATE' } }), 'container.linux_info.ipc_mode'],
+    [
+      'type DOCKER with a mesos image',
+      inDocker({ mesos: { image: { type: 'DOCKER', docker: LOGIN } } }),
+      'container.mesos',
+    ],
+    [
+      'type DOCKER with a named network in mode HOST',
+      inDocker({ network_infos: [{ name: 'web', port_mappings: MAPPING }] }),
+      'container.network_infos',
+    ],
+  ])('finishes with %s', (_name, fields, ignored) => {
+    const { agent, refusal, statuses } = launch(fields);
+    expect(statesOf(statuses)).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FINISHED']);
+    expect(refusal).toBeUndefined();
+    const expected = ignored === undefined ? [] : [expect.stringContaining(`${ignored} (`)];
+    for (const { labels } of statuses) expect(ignoredFieldsIn(labels)).toEqual(expected);
+    const warnings = agent.take('log').filter(({ level }) => level === 'warn');
+    expect(warnings.map(({ fields: logged }) => logged.fields)).toEqual(expected);
+    // The containerizer never sees an ignored field of the container.
+    const launched = effectiveTask(agent.launches[0]?.task ?? taskInfo('none'), undefined, DEFAULT_ISOLATION);
+    expect(launched.ignored.filter((field) => /^container\.(?!network_infos\.)/.test(field))).toEqual([]);
+  });
+
+  test('gets its variables as C strings', () => {
+    const variables = [
+      { name: '', value: '1' },
+      { name: 'A=B', value: '1' },
+      { name: 'C', value: 'a\0b' },
+    ];
+    expect(ownVariables({ environment: { variables } })).toEqual({ A: 'B=1', C: 'a' });
+  });
+
+  test("in a group gets its own namespaces, never the agent's, when it asks for its executor's", () => {
+    const executor = { executor_id: { value: 'e' }, type: 'DEFAULT', ...inMesos({ hostname: 'pod' }) } as const;
+    const member = taskInfo('t', inMesos({ linux_info: { share_pid_namespace: true, ipc_mode: 'SHARE_PARENT' } }));
+    const agent = new CoreHarness();
+    agent.frame(runTasks([member], { executor, group: true, launch_executor: true }));
+    expect(agent.launches.map(({ task }) => task.container?.linux_info)).toEqual([{}]);
+  });
+});
+
+describe('a task that Mesos does not run', () => {
+  test.each<[string, Fields]>([
+    ['no resources', { resources: [] }],
+    ['negative cpus', { resources: cpusMem(-1, 32) }],
+    ['half a GPU', using(resource('gpus', 0.5))],
+    ['overlapping ranges', using(ports([31001, 31003], [31002, 31004]))],
+    ['an empty DiskInfo', using({ ...resource('disk', 1), disk: {} })],
+    ['an id with a slash', { task_id: { value: 'a/b' } }],
+    ['no command', { command: undefined }],
+    ['a variable without a value', withVariable({ name: 'A' })],
+    ['an empty health check', { health_check: {} }],
+    ['a check without a type', { check: { command: { command: { value: 'true' } } } }],
+    ['a negative max_completion_time', { max_completion_time: { nanoseconds: -1 } }],
+    ['a limit below the request', { limits: { mem: { value: 1 } } }],
+    ['a limit of disk', { limits: { disk: { value: 1 } } }],
+    ['type DOCKER without a docker member', inDocker({ docker: undefined })],
+    ['a volume without a source', inMesos({ volumes: [{ mode: 'RW', container_path: 'd' }] })],
+    ['an executor without a command', withExecutor({ command: undefined })],
+    ['an executor of type UNKNOWN', withExecutor({ type: 'UNKNOWN' })],
+    [
+      'a port that its executor has too',
+      { ...using(ports([31003, 31003])), ...withExecutor(using(ports([31003, 31003]))) },
+    ],
+  ])('is invalid with %s', (_name, fields) => {
+    const { refusal, statuses } = launch(fields);
+    expect(statuses).toMatchObject([{ state: 'TASK_ERROR', source: 'SOURCE_MASTER', reason: 'REASON_TASK_INVALID' }]);
+    expect(refusal).toBe(statuses[0]?.message);
+  });
+
+  test.each<[string, Fields]>([
+    ['a command without a value', { command: {} }],
+    [
+      'a reference to a secret',
+      withVariable({ name: 'A', type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: 'x' } } }),
+    ],
+    [
+      'a published port that it was not offered',
+      inDocker({ docker: { image: 'x', network: 'BRIDGE', port_mappings: MAPPING } }),
+    ],
+  ])('fails on the agent with %s', (_name, fields) => {
+    const { refusal, statuses } = launch(fields);
+    const message = `Failed to launch container: ${refusal}`;
+    expect(statuses).toMatchObject([{ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }]);
+  });
+});
+
+describe('a failed launch', () => {
+  const LAUNCH_FAILED = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' };
+  const reason = 'REASON_EXECUTOR_TERMINATED';
+
+  test.each<[string, boolean, mesos.FrameworkInfo_Capability_Type[], object]>([
+    ['a missing file or network', false, [], LAUNCH_FAILED],
+    ['an unknown user', true, [], { state: 'TASK_LOST', reason }],
+    ['an unknown user of a partition-aware framework', true, ['PARTITION_AWARE'], { state: 'TASK_DROPPED', reason }],
+  ])('has a single status for %s', (_name, isUserUnknown, capabilities, expected) => {
+    const agent = new CoreHarness();
+    agent.frame(runTasks([taskInfo('t')], { framework_info: frameworkInfo(capabilities) }));
+    agent.post({ kind: 'container-launch-failed', containerId: agent.lastLaunch(), message: 'x', isUserUnknown });
+    expect(agent.drain()).toMatchObject([{ source: 'SOURCE_AGENT', ...expected }]);
+  });
+});
+
+describe('migrate check of a task in /state', () => {
+  const volumes = (...paths: string[]) =>
+    paths.map((container_path) => ({ mode: 'RW', host_path: '/srv', container_path }));
+  const published = { type: 'MESOS', network_infos: [{ name: 'bridge', port_mappings: MAPPING }] };
+  const parent = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: 'x' } };
+  const shared = { type: 'MESOS', volumes: [{ mode: 'RW', container_path: 'x', source: parent }] };
+
+  function refusalsOf(...tasks: object[]): readonly (string | undefined)[] {
+    const uses = new FrameworkUses();
+    for (const task of tasks)
+      uses.addTask({ framework_id: 'f', executor_id: '', resources: { cpus: 1, mem: 32 }, ...task });
+    uses.addExecutor({ framework_id: 'f', executor_id: 'pod', type: 'DEFAULT' });
+    uses.addExecutor({ framework_id: 'f', executor_id: 'own', command: { value: 'run' } });
+    return uses.reportOf({ id: 'f' }, () => []).uses.flatMap(({ hint, verdict }) => (verdict === 'no' ? [hint] : []));
+  }
+
+  test('refuses nothing that agents run', () => {
+    expect(
+      refusalsOf(
+        { container: { type: 'MESOS', volumes: volumes('/mnt'), docker: { image: 'x' } } },
+        { container: published, resources: { cpus: 1, ports: '[80-80, 8080-8081]' } },
+        { container: shared, executor_id: 'pod' },
+        { container: { type: 'DOCKER', docker: { image: 'x' } }, executor_id: 'own' },
+        { limits: { cpus: 'Infinity', mem: 64 } },
+      ),
+    ).toEqual([]);
+  });
+
+  test.each<[string, object]>([
+    ['is in /proc', { container: { type: 'MESOS', volumes: volumes('/proc/sys') } }],
+    ['lie in one another', { container: { type: 'MESOS', volumes: volumes('a', 'a/b') } }],
+    ['is not among the ports', { container: published }],
+    ['no container around', { container: shared }],
+    ['gpus in a task of an executor', { executor_id: 'own', resources: { gpus: 1 } }],
+    [
+      'gpus in a container of docker',
+      { container: { type: 'DOCKER', docker: { image: 'x' } }, resources: { gpus: 1 } },
+    ],
+  ])('reports the refusal "%s", also after a similar task that runs', (message, task) => {
+    const similar = { container: { type: 'MESOS', volumes: volumes('/mnt') } };
+    expect(refusalsOf(similar, task)).toEqual([expect.stringContaining(message)]);
+  });
+});
