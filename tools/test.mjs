@@ -104,6 +104,8 @@ const startedMs = performance.now();
 // Node would parse these certificates at each of some thousand process starts, which takes longer than most commands.
 delete process.env.NODE_EXTRA_CA_CERTS;
 process.env.MESOCTL_TEST_RUNNER = '1';
+// The files of `npm test` run few processes each, so it needs more workers than vitest.config.ts sets to keep the cores busy.
+if (available === DEFAULT_TIERS) process.env.VITEST_MAX_WORKERS ??= String(Math.min(3 * availableParallelism(), 16));
 if (values.long) process.env.MESOCTL_TEST_LONG = '1';
 if (values.duration !== undefined) process.env.MESOCTL_TEST_DURATION = values.duration;
 if (!values['no-build']) {
@@ -118,8 +120,6 @@ const options = {
   filters,
   pattern: values.pattern,
   isVerbose: values.verbose,
-  // The files of `npm test` run few processes each, so more of them are needed to keep the cores busy.
-  maxWorkers: tiers === DEFAULT_TIERS ? Math.min(3 * availableParallelism(), 16) : undefined,
   showsNotes: available !== DEFAULT_TIERS,
 };
 let interruption;

@@ -27,14 +27,9 @@ function cancelOnSignal(vitest, onSignal) {
 
 /**
  * `filters`: parts of file paths; empty selects all files. `pattern`: selects tests by name.
- * `maxWorkers` overrides the number in vitest.config.ts.
  * Resolves with the results of all files, and with the signal that interrupted the run, if any.
  */
-export async function runTiers(
-  root,
-  tiers,
-  { filters = [], pattern, maxWorkers, isVerbose = false, showsNotes = false },
-) {
+export async function runTiers(root, tiers, { filters = [], pattern, isVerbose = false, showsNotes = false }) {
   const startedMs = performance.now();
   const collector = new Collector(root, {
     onTest(path, { name, state, detail }, seconds) {
@@ -45,14 +40,7 @@ export async function runTiers(
     },
   });
   const project = tiers.map(({ name }) => name);
-  const options = {
-    root,
-    project,
-    watch: false,
-    testNamePattern: pattern,
-    reporters: [collector],
-    ...(maxWorkers && { maxWorkers }),
-  };
+  const options = { root, project, watch: false, testNamePattern: pattern, reporters: [collector] };
   const vitest = await createVitest('test', options);
   let interruption;
   cancelOnSignal(vitest, (signal) => {
