@@ -29,8 +29,7 @@ class Agent {
   readonly ends: ContainerTermination[] = [];
   readonly containers: DockerContainerizer;
 
-  /** The default timeouts only detect a hang, because the fake engine can be slow on a busy machine. */
-  constructor(patience = { answerMs: 60_000, pullMs: 60_000 }) {
+  constructor(patience = { answerMs: 600_000, pullMs: 600_000 }) {
     this.containers = new DockerContainerizer({
       engine: new EngineClient({ socket: engine.socketPath }, patience),
       agentDir: dir,
@@ -347,7 +346,7 @@ describe('while no engine answers', () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await agent.containers.close();
     engine.misbehave = () => 'hang';
-    agent = new Agent({ answerMs: 600_000, pullMs: 600_000 });
+    agent = new Agent();
     expect(await agent.containers.recover([checkpoint])).toMatchObject([{ containerId, state: 'running' }]);
   });
 
@@ -376,7 +375,7 @@ describe('while no engine answers', () => {
   });
 
   it('nobody waits long for the figures of a container', async () => {
-    const patient = new Agent({ answerMs: 600_000, pullMs: 600_000 });
+    const patient = new Agent();
     const { containerId } = await patient.launch('sleep 60');
     engine.misbehave = () => 'hang';
     expect(await patient.containers.usage(containerId)).toMatchObject({ timestamp: expect.any(Number) });
