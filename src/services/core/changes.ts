@@ -15,6 +15,7 @@ import { findIdClash } from './id-clashes.js';
 import type { App, ChangeNote, Deployment, Group, OriginalGroup, Rollout } from './model.js';
 import type { Answer, AppChange, Change } from './protocol.js';
 import { reservationClash } from './residents.js';
+import { ServicePorts } from './service-ports.js';
 import { tell } from './tell.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
@@ -199,9 +200,16 @@ function giveServicePorts(
   // Those of an app that is being deleted are free already.
   const owned = apps.flatMap(({ id }) => books.apps.get(id) ?? []).filter(({ isDeleting }) => !isDeleting);
   for (const { spec } of owned) servicePorts.remove(spec);
+  // An app must not draw a port that a later app of the request has or names.
+  const claimsOf = ({ id, spec }: AppChange) => (spec === null ? [] : [spec, books.apps.get(id)?.spec ?? []].flat());
+  const claimed = new ServicePorts();
+  for (const claim of apps.flatMap(claimsOf)) claimed.add(claim);
+  const taken = { has: (port: number) => servicePorts.taken.has(port) || claimed.taken.has(port) };
   let problem: string | undefined;
-  for (const { id, spec } of apps) {
-    const given = spec && options.giveServicePorts(spec, books.apps.get(id)?.spec, servicePorts.taken, options.random);
+  for (const app of apps) {
+    const { id, spec } = app;
+    for (const claim of claimsOf(app)) claimed.remove(claim);
+    const given = spec && options.giveServicePorts(spec, books.apps.get(id)?.spec, taken, options.random);
     if (isRejection(given)) {
       problem = given.message;
       break;
