@@ -45,12 +45,13 @@ export async function showLog(
 
 /**
  * Whether a v1 call asks for the physical view of files. mesoctl's clients say so with a header. Those of earlier releases need
- * the same view and send no such header; they are recognized as protobuf requests without a User-Agent.
+ * the same view and send no such header; they are recognized by the few headers that they do send.
  */
 export function wantsPhysicalFiles(exchange: Pick<Exchange, 'header'>): boolean {
   const view = exchange.header('mesoctl-file-view');
   if (view !== undefined) return view === 'physical';
-  return exchange.header('user-agent') === undefined && exchange.header('content-type') === 'application/x-protobuf';
+  const isBare = exchange.header('user-agent') === undefined && exchange.header('accept-encoding') === undefined;
+  return isBare && exchange.header('accept') === exchange.header('content-type');
 }
 
 /** undefined: the call is about something else. */

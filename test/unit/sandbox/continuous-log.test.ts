@@ -118,10 +118,17 @@ describe('a rotated log', () => {
   });
 });
 
+function mediaHeaders(format: 'json' | 'protobuf'): Record<string, string> {
+  const type = format === 'json' ? 'application/json' : 'application/x-protobuf';
+  return { 'content-type': type, accept: type };
+}
+
 it.each<[string, Record<string, string>, boolean]>([
   ['a current mesoctl', { 'content-type': 'application/json', 'mesoctl-file-view': 'physical' }, true],
-  ['an earlier mesoctl', { 'content-type': 'application/x-protobuf' }, true],
-  ['another protobuf client', { 'content-type': 'application/x-protobuf', 'user-agent': 'Go-http-client/1.1' }, false],
+  ['an earlier mesoctl', mediaHeaders('protobuf'), true],
+  ['an earlier SDK with JSON', mediaHeaders('json'), true],
+  ['a Go client', { ...mediaHeaders('protobuf'), 'user-agent': 'Go-http-client/1.1' }, false],
+  ["Python's http.client", { ...mediaHeaders('json'), 'accept-encoding': 'identity' }, false],
   ['a JSON client', { 'content-type': 'application/json' }, false],
 ])('selects the view of files for %s', (_client, headers, isPhysical) => {
   expect(wantsPhysicalFiles({ header: (name) => headers[name] })).toBe(isPhysical);
