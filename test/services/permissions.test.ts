@@ -30,7 +30,8 @@ const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
   /(App|Pod|Group|Job) '.*' does not exist|Job not found|not known in version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
-const BROKEN_PROBE = /Failed to (validate|parse)|Invalid JSON|Object is not valid|There is nothing at|The stream ended/;
+const BROKEN_PROBE =
+  /Failed to (validate|parse|convert)|Invalid JSON|Object is not valid|There is nothing at|The stream ended/;
 
 const commands = new CommandHost();
 const connections = new Map<'master' | 'agent', Agent>();
