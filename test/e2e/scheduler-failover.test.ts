@@ -99,7 +99,7 @@ describe('subscriptions that are refused', () => {
   test.each<[string, Json, Json, RegExp]>([
     ['role beside MULTI_ROLE', { role: 'a', ...multiRole }, {}, /MULTI_ROLE.*'roles'/],
     ['roles without MULTI_ROLE', { roles: ['a'] }, {}, /MULTI_ROLE.*'role'/],
-    ['a role twice', { roles: ['a', 'b', 'a'], ...multiRole }, {}, /twice/],
+    ['a role twice', { roles: ['a', 'b', 'a'], ...multiRole }, {}, /contains duplicate items: "a"/],
     ['a role with a space', { role: 'a b' }, {}, /role/i],
     ['a role that begins with a slash', { roles: ['a', '/b'], ...multiRole }, {}, /role/i],
     ['a role that is a dot', { role: '.' }, {}, /role/i],
