@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { agentOf, Framework, findMarked, startAgentCluster } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { get, scalars } from '../harness/api.mjs';
+import { get, type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
@@ -101,7 +101,9 @@ describe('files of tasks', () => {
     expect(end.message).toMatch(message);
     const left = readdirSync(agentOf(cluster).workDir, { recursive: true }).map(String);
     expect(left.filter((path) => path.includes('escaped'))).toEqual([]);
-    expect(task.states()).toEqual(['TASK_FAILED']);
+    // A slow launch reports its progress in a TASK_STARTING that has a message.
+    const isProgress = (status: Json) => status.state === 'TASK_STARTING' && status.message !== undefined;
+    expect(task.statuses().filter((status) => !isProgress(status))).toMatchObject([{ state: 'TASK_FAILED' }]);
   });
 
   it('are shown while they come, hold nobody up, and are given up with the task', async () => {
