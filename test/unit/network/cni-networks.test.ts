@@ -146,10 +146,13 @@ describe('networks of plugins', () => {
     });
   });
 
-  it('asks a plugin again that says "later", after it undid what there was', async () => {
+  it.each([
+    { code: 11, msg: 'no lease yet' },
+    { code: 999, msg: 'iptables v1.8.9 (nf_tables): CHAIN_USER_ADD failed (File exists): chain CNI-HOSTPORT-MASQ' },
+  ])('detaches and retries after the temporary error $msg', async (error) => {
     const count = join(written.pluginDir, 'count');
     const passing = `[ $CNI_COMMAND = DEL ] || { echo >> ${count}; [ $(wc -l < ${count}) -gt 2 ]; }`;
-    written.write('plugin', `${passing} || { ${say({ code: 11, msg: 'no lease yet' })}; exit 1; }; ${say(ADDRESS)}`);
+    written.write('plugin', `${passing} || { ${say(error)}; exit 1; }; ${say(ADDRESS)}`);
     written.configure('web.conf', { name: 'web', type: 'plugin' });
     expect((await attach()).attached.addresses).toHaveLength(1);
     const commands = written.calls().map(({ environment }) => environment.CNI_COMMAND);

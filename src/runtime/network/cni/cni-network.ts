@@ -26,6 +26,8 @@ interface CniPlan {
 const FIRST_WITH_CHECK = '0.4.0';
 /** Before plugins that said "later" are asked again. */
 const PAUSES_MS = [250, 1000, 3000];
+/** The first containers of a machine race to create the iptables chains that they share. portmap reports that with no error code of its own. */
+const LOST_RACE_FOR_CHAIN = /CHAIN_USER_ADD failed \(File exists\)/;
 
 export class CniNetwork implements Network {
   /** One at a time: nobody waits for them, and an agent that starts has many. */
@@ -157,7 +159,7 @@ function isMistaken(error: unknown, result: unknown): boolean {
 }
 
 function isPassing(error: unknown): boolean {
-  return error instanceof MesoError && error.details.isPassing === true;
+  return error instanceof MesoError && (error.details.isPassing === true || LOST_RACE_FOR_CHAIN.test(error.message));
 }
 
 /** Of one that was lost nothing can be undone. */
