@@ -58,7 +58,6 @@ describe('tasks', () => {
       taskInfo('greedy', 'true', cpus(3.95)),
       taskInfo('elsewhere', 'true', { agent_id: { value: 'elsewhere' } }),
       taskInfo('nothing', 'true', { resources: [] }),
-      taskInfo('zero', 'true', { resources: scalars({ cpus: 0, mem: 0 }) }),
       { ...taskInfo('neither'), command: undefined },
       taskInfo('executor', 'true', { executor: { executor_id: { value: 'e' }, command: { value: 'true' } } }),
       taskInfo('policy', 'true', { kill_policy: { grace_period: { nanoseconds: -1 } } }),
@@ -72,7 +71,10 @@ describe('tasks', () => {
         command: { value: 'true', environment: { variables: [{ name: 'A', type: 'SECRET' }] } },
       },
     ];
-    const good = [taskInfo('zero-gpus', 'sleep 100', { resources: [...SMALL, ...scalars({ gpus: 0 })] })];
+    const good = [
+      taskInfo('zero', 'true', { resources: scalars({ cpus: 0, mem: 0 }) }),
+      taskInfo('zero-gpus', 'sleep 100', { resources: [...SMALL, ...scalars({ gpus: 0 })] }),
+    ];
     const twins = [taskInfo('twin', 'sleep 100', cpus(2)), taskInfo('twin2', 'sleep 100', cpus(2))];
     await framework.launch(offer, [...bad, ...good, ...twins], NOW);
     for (const { task_id } of [...bad, taskInfo('twin2')]) {
@@ -83,7 +85,7 @@ describe('tasks', () => {
       ]);
       expect(status).not.toHaveProperty('uuid');
     }
-    for (const id of ['twin', 'zero-gpus']) await updateOf(framework, id, 'TASK_STARTING');
+    for (const id of ['twin', 'zero', 'zero-gpus']) await updateOf(framework, id, 'TASK_STARTING');
     // A malformed resource anywhere spoils the LAUNCH that it is in, and no other.
     const malformed = taskInfo('malformed', 'true', { resources: scalars({ cpus: -1 }) });
     const launch = (...task_infos: Json[]) => ({
