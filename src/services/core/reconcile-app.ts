@@ -42,7 +42,7 @@ export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.P
 function decide(app: App, rollout: Rollout | undefined, census: Census, most: number): Decision {
   const abandoned = abandonedVersions(app, rollout, census);
   const tally = tallyOf(app, census, abandoned);
-  const withdrawn = abandoned.flatMap((version) => [...census.of(version).waiting.values()]);
+  const withdrawn = abandoned.flatMap((version) => unreadyOf(census.of(version)));
   const ended = [...withdrawn.map((it) => ({ instance: it, why: 'rollout' as const })), ...endLeaving(app.spec, tally)];
   if (rollout !== undefined && isHeld(rollout)) {
     const surplus = endSurplus(app.spec, rollout, tally, most);
@@ -89,7 +89,7 @@ interface Tally {
 }
 
 /**
- * Returns the configurations that interrupted updates left behind. Their instances do not start again, because they may never become ready and
+ * Returns the configurations that interrupted updates left behind. Their unready instances are ended, because they may never become ready and
  * would count towards the minimum in place of the healthy ones that `restoreOld` launches.
  */
 function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: Census): readonly string[] {
@@ -97,14 +97,23 @@ function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: 
   return [...census.versions()].filter((version) => version !== rollout.from && version !== rollout.to);
 }
 
-/** The waiting instances of `abandoned` configurations are not counted. */
+function unreadyOf({ waiting, coming, up }: Standings): readonly Instance[] {
+  return [...waiting.values(), ...coming.values(), ...up.values()];
+}
+
+/** Returns the standings as they will be when the unready instances have been ended. */
+function withoutUnready(standings: Standings): Standings {
+  const stopping = new Map(standings.stopping);
+  for (const instance of unreadyOf(standings))
+    if (instance.phase !== 'waiting') stopping.set(instance.id, { ...instance, isRetired: true });
+  return { ...standings, waiting: new Map(), coming: new Map(), up: new Map(), stopping };
+}
+
 function tallyOf({ lastConfigChangeAt }: App, census: Census, abandoned: readonly string[]): Tally {
   const young = census.of(lastConfigChangeAt);
   const old = [...census.versions()]
     .filter((version) => version !== lastConfigChangeAt)
-    .map((version) =>
-      abandoned.includes(version) ? { ...census.of(version), waiting: new Map() } : census.of(version),
-    );
+    .map((version) => (abandoned.includes(version) ? withoutUnready(census.of(version)) : census.of(version)));
   const all = [young, ...old];
   return {
     young,
@@ -240,11 +249,7 @@ function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tal
   if (!isCanaryPhase(rollout) && rollout.state !== 'paused') return [];
   const { from = rollout.to, to, instancesBefore } = rollout;
   const abandoned = [...census.versions()].filter((it) => it !== from && it !== to).map((it) => census.of(it));
-  const idle = abandoned.flatMap(({ waiting, coming, up }) => [
-    ...waiting.values(),
-    ...coming.values(),
-    ...up.values(),
-  ]);
+  const idle = abandoned.flatMap(unreadyOf);
   // A canary that returns from an unreachable agent may have been replaced. Only one of the two may start again.
   const extraCanaries = tally.youngLive - tally.young.unheard.size - countCanaries(spec);
   if (from !== to) idle.push(...firstOf([tally.young.waiting], extraCanaries, byAge('OLDEST_FIRST')));

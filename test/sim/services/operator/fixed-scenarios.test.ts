@@ -89,6 +89,24 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'set-checks', app: 'a', checks: 'none', force: true, thenSeconds: 3 },
     ],
   },
+  'stops an unready instance of an interrupted update to make room for the healthy version': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      maximumOverCapacity: 0,
+      onFailure: 'pause',
+      waitsForUnreachable: false,
+    },
+    instances: 1,
+    checks: 'readiness',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'deploy', app: 'a', program: 'sick', force: false, thenSeconds: 20 },
+      { do: 'crash-task', app: 'a', thenSeconds: 0 },
+      { do: 'set-checks', app: 'a', checks: 'http+command', force: true, thenSeconds: 20 },
+      { do: 'repeat-put', app: 'a', force: true, thenSeconds: 60 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
