@@ -343,7 +343,6 @@ describe('validation of launches', () => {
     ['an id with a slash', () => ({ task_id: { value: 'a/b' } }), 'task_id'],
     ['another agent', () => ({ agent_id: { value: 'elsewhere' } }), 'elsewhere'],
     ['no resources', () => ({ resources: [] }), 'no resources'],
-    ['only zero resources', () => ({ resources: [resource('gpus', 0)] }), 'no resources'],
     ['negative resources', () => ({ resources: cpusMem(-1, 10) }), 'negative'],
     ['fractional gpus', () => ({ resources: [...cpusMem(1, 10), resource('gpus', 0.5)] }), 'gpus'],
     [
@@ -397,6 +396,13 @@ describe('validation of launches', () => {
       "'x'",
     ],
   ];
+  it('launches a task whose amounts are all zero, as Mesos does', () => {
+    const { scheduler, agent } = offeredPair();
+    const offer = scheduler.takeOffer();
+    scheduler.launch(offer, taskInfo(offer, 't', { resources: cpusMem(0, 0) }));
+    expect(agent.received('run_tasks')).toHaveLength(1);
+  });
+
   it.each(cases)('refuses %s', (_what, change, text) => {
     const { scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();

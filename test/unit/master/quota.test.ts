@@ -270,6 +270,9 @@ describe('metrics of the allocator', () => {
       'quota/roles/eng/resources/mem/consumed': 64,
       'offer_filters/roles/eng/active': 0,
       'offer_filters/roles/eng/web/active': 1,
+      // As in Mesos, the root of the role tree has the empty name.
+      'quota/roles//resources/cpus/consumed': 1,
+      'quota/roles//resources/mem/consumed': 64,
     };
     const named = (of: object) =>
       Object.fromEntries(Object.entries(of).map(([key, n]) => [`allocator/mesos/${key}`, n]));
