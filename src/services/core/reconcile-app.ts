@@ -42,7 +42,7 @@ export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.P
 function decide(app: App, rollout: Rollout | undefined, census: Census, most: number): Decision {
   const abandoned = abandonedVersions(app, rollout, census);
   const tally = tallyOf(app, census, abandoned);
-  const withdrawn = abandoned.flatMap((version) => unreadyOf(census.of(version)));
+  const withdrawn = abandoned.flatMap((version) => unprovenOf(census.of(version)));
   const ended = [...withdrawn.map((it) => ({ instance: it, why: 'rollout' as const })), ...endLeaving(app.spec, tally)];
   if (rollout !== undefined && isHeld(rollout)) {
     const surplus = endSurplus(app.spec, rollout, tally, most);
@@ -89,7 +89,7 @@ interface Tally {
 }
 
 /**
- * Returns the configurations that interrupted updates left behind. Their unready instances are ended, because they may never become ready and
+ * Returns the configurations that interrupted updates left behind. Their unproven instances are ended, because they may never become ready and
  * would count towards the minimum in place of the healthy ones that `restoreOld` launches.
  */
 function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: Census): readonly string[] {
@@ -101,19 +101,25 @@ function unreadyOf({ waiting, coming, up }: Standings): readonly Instance[] {
   return [...waiting.values(), ...coming.values(), ...up.values()];
 }
 
-/** Returns the standings as they will be when the unready instances have been ended. */
-function withoutUnready(standings: Standings): Standings {
-  const stopping = new Map(standings.stopping);
-  for (const instance of unreadyOf(standings))
-    if (instance.phase !== 'waiting') stopping.set(instance.id, { ...instance, isRetired: true });
-  return { ...standings, waiting: new Map(), coming: new Map(), up: new Map(), stopping };
+/** An instance that has been ready may only be waiting for its next check, so it stays. */
+function unprovenOf(standings: Standings): readonly Instance[] {
+  return unreadyOf(standings).filter(({ hasBeenReady, phase }) => phase === 'waiting' || hasBeenReady !== true);
+}
+
+/** Returns the standings as they will be when the unproven instances have been ended. */
+function withoutUnproven(standings: Standings): Standings {
+  const [coming, up, stopping] = [new Map(standings.coming), new Map(standings.up), new Map(standings.stopping)];
+  for (const instance of unprovenOf(standings))
+    if (coming.delete(instance.id) || up.delete(instance.id))
+      stopping.set(instance.id, { ...instance, isRetired: true });
+  return { ...standings, waiting: new Map(), coming, up, stopping };
 }
 
 function tallyOf({ lastConfigChangeAt }: App, census: Census, abandoned: readonly string[]): Tally {
   const young = census.of(lastConfigChangeAt);
   const old = [...census.versions()]
     .filter((version) => version !== lastConfigChangeAt)
-    .map((version) => (abandoned.includes(version) ? withoutUnready(census.of(version)) : census.of(version)));
+    .map((version) => (abandoned.includes(version) ? withoutUnproven(census.of(version)) : census.of(version)));
   const all = [young, ...old];
   return {
     young,

@@ -173,7 +173,11 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     scenario: after({ placement: 'spread-racks' }, scale(6)),
   },
   {
-    ...bug('a replacement starts next to the killed task', 'stop-before-start.ts', 'count - restarting', 'count'),
+    name: 'a replacement starts next to the killed task',
+    changes: [
+      { file: 'stop-before-start.ts', from: 'count - restarting', to: 'count' },
+      { file: 'stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
+    ],
     invariant: 'stop before start',
     scenario: after({ stopSeconds: 8 }, { do: 'kill-task', app: 'a' }),
   },
