@@ -67,7 +67,12 @@ func (o *operator) readLog(mesos.AgentInfo) error {
 	}); err != nil {
 		return err
 	}
-	if _, err := o.ask(calls.ListFiles(logPath)); err == nil {
+	// As in Mesos, a file has no entries.
+	listing, err := o.ask(calls.ListFiles(logPath))
+	if err != nil {
+		return err
+	}
+	if len(listing.GetListFiles().GetFileInfos()) > 0 {
 		return errors.New("the log was listed like a directory")
 	}
 	return o.tell(calls.SetLoggingLevel(0, time.Second))
