@@ -69,9 +69,10 @@ let records: MemoryRecordBook;
 let tokens: FakeTokens;
 let expected: string[];
 let resolve: (host: string) => Promise<readonly string[]>;
-const ends = new AbortController();
+let ends: AbortController;
 
 beforeEach(async () => {
+  ends = new AbortController();
   folder = mkdtempSync(join(tmpdir(), 'mesoctl-joining-'));
   const config = { workDir: join(folder, 'master'), ip: '127.0.0.1' };
   keys = await MasterKeys.open({ config, clock: systemClock });
@@ -102,6 +103,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
+  ends.abort();
   await server.close(0);
   rmSync(folder, { recursive: true, force: true });
 });
