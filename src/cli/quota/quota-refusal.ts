@@ -39,7 +39,8 @@ const NONE: Quota = { guarantees: {}, limits: {} };
 export async function explainRefusal(error: MesoError, change: RefusedChange, session: Session): Promise<MesoError> {
   const { reason, message, suggestions } =
     limitContradiction(change) ?? guaranteeContradiction(change) ?? (await askedReason(change, session));
-  const words = message ?? String(error.details.reason ?? error.message);
+  // The master begins its text as Mesos does, with the name of a protobuf message that users of this command never see.
+  const words = message ?? String(error.details.reason ?? error.message).replace(/^Invalid QuotaConfig: /, '');
   return new MesoError('REFUSED', words, { cause: error, details: { ...error.details, why: reason }, suggestions });
 }
 
