@@ -3,7 +3,7 @@ import { formatCount, formatCounted } from '../../base/text/format.js';
 import { sanitize, widthOf } from '../../views/text/width.js';
 import type { CountedUse, FrameworkReport } from './framework-uses.js';
 import { canRun } from './migration-record.js';
-import type { Use, Verdict } from './task-uses.js';
+import { keyOf, type Use, type Verdict } from './task-uses.js';
 
 /** Of what it is printed on. */
 export interface Look {
@@ -12,7 +12,12 @@ export interface Look {
 }
 
 const MAX_NAMES = 5;
-const WORD_OF: Readonly<Record<Verdict, string>> = { no: 'not yet', otherwise: 'to do', works: 'works' };
+const WORD_OF: Readonly<Record<Verdict, string>> = {
+  no: 'not yet',
+  otherwise: 'to do',
+  ignored: 'ignored',
+  works: 'works',
+};
 
 /** Those that cannot run first, then those of most tasks. */
 export function frameworkBlocks(frameworks: readonly FrameworkReport[], look: Look): readonly string[] {
@@ -53,10 +58,6 @@ function summed(group: readonly FrameworkReport[]): readonly CountedUse[] {
     sums.set(keyOf(use), { ...use, tasks: use.tasks === undefined ? undefined : use.tasks + (before ?? 0) });
   }
   return [...sums.values()];
-}
-
-function keyOf({ hint, verdict, what }: Use): string {
-  return JSON.stringify([what, verdict, hint]);
 }
 
 /** What works is one list, the rest a line each. Why something does not is said where the answer begins. */

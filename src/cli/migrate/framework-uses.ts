@@ -1,7 +1,7 @@
 /** What each framework of another cluster uses, counted while its tasks come by, and what of it works here. Pure. */
 import * as mesos from '../../wire/gen/mesos.js';
 import { findTaskRefusal } from './judge-task.js';
-import { findRefusedUse, type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
+import { findRefusedUse, keyOf, type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -91,11 +91,12 @@ export class FrameworkUses {
     const { agents, refusals, tasks, uses, usesWithin } = this.#tallyOf(id);
     const executors = [...(this.#executors.get(id) ?? [])];
     const isAllItsOwn = executors.length > 0 && !executors.includes(DEFAULT_EXECUTOR);
-    const refused: Counts = new Map();
+    const counted: Counts = new Map();
+    for (const one of [...uses.values(), ...(isAllItsOwn ? [] : usesWithin.values())])
+      count(counted, one.use, one.tasks);
     for (const [executorId, { custom, group }] of refusals)
       for (const one of (this.#defaultExecutors.has(`${id} ${executorId}`) ? group : custom).values())
-        count(refused, one.use, one.tasks);
-    const counted = [...uses.values(), ...(isAllItsOwn ? [] : usesWithin.values()), ...refused.values()];
+        count(counted, one.use, one.tasks);
     const roles = Array.isArray(framework.roles) ? framework.roles.map(text) : [text(framework.role ?? '*')];
     const driver = text(framework.pid) === '' ? 'http' : 'libmesos';
     const uncounted = [
@@ -108,7 +109,7 @@ export class FrameworkUses {
     ];
     const all = [
       ...uncounted.map((use) => ({ ...use, tasks: undefined })),
-      ...counted.sort((a, b) => b.tasks - a.tasks).map((one) => ({ ...one.use, tasks: one.tasks })),
+      ...[...counted.values()].sort((a, b) => b.tasks - a.tasks).map((one) => ({ ...one.use, tasks: one.tasks })),
     ];
     return {
       id,
@@ -171,7 +172,7 @@ function usesOfExecutors(commands: readonly string[]): readonly Use[] {
 }
 
 /** Worst first. */
-export const VERDICTS: readonly Verdict[] = ['no', 'otherwise', 'works'];
+export const VERDICTS: readonly Verdict[] = ['no', 'otherwise', 'ignored', 'works'];
 
 const works = (what: string): Use => ({ what, verdict: 'works', hint: undefined, needs: [] });
 const COMMAND_TASK = works('command tasks');
@@ -210,7 +211,7 @@ function usesOfLent({ used_resources: used }: Json): readonly Use[] {
 }
 
 function count(uses: Counts, use: Use, tasks = 1): void {
-  const key = `${use.what} ${use.verdict} ${use.hint}`;
+  const key = keyOf(use);
   const known = uses.get(key);
   if (known === undefined) uses.set(key, { use, tasks });
   else known.tasks += tasks;

@@ -28,8 +28,6 @@ export interface Judgement {
   /** Isolators that agents do not have by themselves. */
   readonly isolators: readonly IsolatorName[];
   readonly needsEngine: boolean;
-  /** Fields that have no effect on any agent. */
-  readonly ignored: readonly string[];
 }
 
 const FRAMEWORK = { user: 'root', name: 'f', id: { value: 'F' } };
@@ -39,12 +37,12 @@ const COMMAND = { value: 'true' };
 /** Judges one part of a task. Only `findTaskRefusal` sees how the parts fit together. */
 export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
   const requested: mesos.TaskInfo = { ...TASK, command: COMMAND, ...asked };
-  const { ignored, task } = effectiveTask(requested, undefined);
+  const { task } = effectiveTask(requested, undefined);
   const needsEngine = containerizerFor(task.container) === 'docker';
   const refused =
     unsupportedByAll(task) ??
     (needsEngine && task.container !== undefined ? findConfigFault(task.container)?.message : undefined);
-  if (refused !== undefined || needsEngine) return { refused, isolators: [], needsEngine, ignored };
+  if (refused !== undefined || needsEngine) return { refused, isolators: [], needsEngine };
   const spec = specOf({ ...task, command: COMMAND }, undefined);
   const isolators = ISOLATORS.filter(
     (name) =>
@@ -54,7 +52,13 @@ export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
         ISOLATORS.filter((other) => other !== name),
       ) !== undefined,
   );
-  return { refused: findUnsupported(spec, ISOLATORS), isolators, needsEngine, ignored };
+  return { refused: findUnsupported(spec, ISOLATORS), isolators, needsEngine };
+}
+
+/** Returns the task without the fields that no agent applies, and names those fields as `task show` does. */
+export function effectivePart(asked: Partial<mesos.TaskInfo>, isInGroup: boolean): EffectiveTask {
+  const executor = isInGroup ? ({ executor_id: { value: 'e' }, type: 'DEFAULT' } as const) : undefined;
+  return effectiveTask({ ...TASK, ...asked }, executor);
 }
 
 /**

@@ -55,7 +55,13 @@ export function migrationRecord(report: MigrationReport): object {
 }
 
 function useRecord({ hint, tasks, verdict, what }: CountedUse): object {
-  return { what, works: verdict !== 'no', hint: hint ?? null, tasks: tasks ?? null };
+  return {
+    what,
+    works: verdict !== 'no',
+    ...(verdict === 'ignored' ? { ignored: true } : {}),
+    hint: hint ?? null,
+    tasks: tasks ?? null,
+  };
 }
 
 function flagRecord(daemon: 'master' | 'agent', { isLost, name, remark, value, words }: MatchedFlag): object {

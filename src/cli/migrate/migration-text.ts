@@ -19,7 +19,12 @@ const MAX_FLAG_WIDTH = 38;
 const MAX_GROUPS = 12;
 const UNSEEN =
   'Mesos does not show which files tasks fetch, their variables and secrets, and their checks. What is not here fails a task, and its status names the field (docs/task-fields.md).';
-const COLOR_OF: Readonly<Record<Verdict, Severity>> = { no: 'bad', otherwise: 'waiting', works: 'normal' };
+const COLOR_OF: Readonly<Record<Verdict, Severity>> = {
+  no: 'bad',
+  otherwise: 'waiting',
+  ignored: 'waiting',
+  works: 'normal',
+};
 
 /** `columns`: of a terminal. */
 export function migrationText(

@@ -4,10 +4,10 @@ import { hasGpus } from '../../runtime/support.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { MessageType } from '../../wire/schema.js';
-import { findTaskRefusal, type Judgement, judgeTask } from './judge-task.js';
+import { effectivePart, findTaskRefusal, type Judgement, judgeTask } from './judge-task.js';
 import { isolationWords } from './match-flags.js';
 
-export type Verdict = 'works' | 'otherwise' | 'no';
+export type Verdict = 'works' | 'ignored' | 'otherwise' | 'no';
 
 export interface Use {
   /** For people: "volumes of the machine". */
@@ -30,20 +30,53 @@ const OF_CAPABILITIES = /capabilit/;
 export class TaskUses {
   readonly #known = new Map<string, readonly Use[]>();
 
-  of({ container, health_check: healthCheck, limits, resources }: OldTask): readonly Use[] {
+  /** Lists each use once. */
+  of(task: OldTask): readonly Use[] {
+    return [...this.#applied(task), ...ignoredUses(task)];
+  }
+
+  #applied(task: OldTask): readonly Use[] {
+    const { container, health_check: healthCheck, limits, resources } = task;
     const usesGpus = Number((resources as { gpus?: unknown } | undefined)?.gpus ?? 0) > 0;
-    const key = JSON.stringify([likenessOf(container), healthCheck, Object.keys(limits ?? {}), usesGpus]);
+    const key = JSON.stringify([
+      likenessOf(container),
+      healthCheck,
+      Object.keys(limits ?? {}),
+      usesGpus,
+      hasExecutor(task),
+    ]);
     const known = this.#known.get(key);
     if (known !== undefined) return known;
-    const uses = [
-      ...usesOfContainer(container),
+    const all = [
+      ...usesOfContainer(container, hasExecutor(task)),
       ...usesOfHealthCheck(healthCheck),
       ...(usesGpus ? [use('GPUs', judgeTask({ resources: [scalar('gpus')] }))] : []),
       ...usesOfLimits(limits),
     ];
+    const uses = [...new Map(all.map((one) => [keyOf(one), one])).values()];
     if (this.#known.size < MAX_KNOWN) this.#known.set(key, uses);
     return uses;
   }
+}
+
+export function keyOf({ hint, verdict, what }: Use): string {
+  return JSON.stringify([what, verdict, hint]);
+}
+
+/** Such a task is judged as a member of a group. The report omits the uses of a framework that has only custom executors. */
+function hasExecutor({ executor_id: id }: OldTask): boolean {
+  return id !== undefined && id !== '';
+}
+
+/** These are not cached, because they depend on values that `likenessOf` omits. */
+function ignoredUses(task: OldTask): readonly Use[] {
+  const container = read(mesos.ContainerInfo, task.container);
+  const check = read(mesos.HealthCheck, task.health_check);
+  if (container === undefined && check === undefined) return [];
+  return effectivePart({ container, health_check: check }, hasExecutor(task)).ignored.map((entry) => {
+    const [, what = entry, hint] = /^(\S+) \((.*)\)$/.exec(entry) ?? [];
+    return { what, verdict: 'ignored', hint, needs: [] };
+  });
 }
 
 /**
@@ -104,25 +137,22 @@ function objectsIn(list: unknown): readonly Readonly<Record<string, unknown>>[] 
   return Array.isArray(list) ? list : [];
 }
 
-export function use(what: string, { ignored, isolators, needsEngine, refused }: Judgement, advice?: string): Use {
+export function use(what: string, { isolators, needsEngine, refused }: Judgement, hint?: string): Use {
   if (refused !== undefined) return { what, verdict: 'no', hint: refused, needs: [] };
-  const hint = advice ?? (ignored.length === 0 ? undefined : `no effect: ${ignored.join('; ')}`);
   if (needsEngine) {
     return { what, verdict: 'otherwise', hint: hint === undefined ? ENGINE : `${ENGINE}; ${hint}`, needs: ['docker'] };
   }
   const isolation = isolators.length === 0 ? undefined : `agents with ${isolationWords(isolators).join(' ')}`;
   const all = [isolation, hint].filter((one) => one !== undefined).join('; ');
-  return isolation === undefined && advice === undefined
+  return isolation === undefined && hint === undefined
     ? { what, verdict: 'works', hint, needs: [] }
     : { what, verdict: 'otherwise', hint: all, needs: isolators };
 }
 
 const UNKNOWN_CONTAINER: Use = { what: 'containers', verdict: 'no', hint: 'of a kind that is not known', needs: [] };
 
-const NAMES_OF_DOCKER = { DOCKER: 'containers of a Docker engine', MESOS: 'Docker settings in Mesos containers' };
-
-function usesOfContainer(written: unknown): readonly Use[] {
-  const container = read(mesos.ContainerInfo, written);
+function usesOfContainer(written: unknown, isInGroup: boolean): readonly Use[] {
+  const { container } = effectivePart({ container: read(mesos.ContainerInfo, written) }, isInGroup).task;
   if (written === undefined || written === null) return [];
   if (container === undefined) return [UNKNOWN_CONTAINER];
   const {
@@ -139,7 +169,7 @@ function usesOfContainer(written: unknown): readonly Use[] {
   const judge = (part: Partial<mesos.ContainerInfo>) => judgeTask({ container: { ...base, ...part } });
   const named = networks.filter(({ name }) => name !== undefined && name !== '');
   return [
-    ...(docker === undefined && type !== 'DOCKER' ? [] : [use(NAMES_OF_DOCKER[type], judge({ docker }))]),
+    ...(type === 'DOCKER' ? [use('containers of a Docker engine', judge({ docker }))] : []),
     ...(own?.image === undefined ? [] : [use(nameOfImage(own.image), judge({ mesos: own }))]),
     ...volumes.map((volume) => withoutEngine(use(nameOfVolume(volume), judge({ volumes: [volume] })))),
     ...named.map((network) => useOfNetwork(network, judge({ network_infos: [network] }))),
@@ -149,7 +179,9 @@ function usesOfContainer(written: unknown): readonly Use[] {
     ...Object.entries(linux).map(([field, value]) =>
       withoutEngine(use(nameOfField(field), judge({ linux_info: { ipc_mode: linux.ipc_mode, [field]: value } }))),
     ),
-    ...Object.entries(more).map(([field, value]) => withoutEngine(use(nameOfField(field), judge({ [field]: value })))),
+    ...Object.entries(more)
+      .filter(([, value]) => value !== undefined)
+      .map(([field, value]) => withoutEngine(use(nameOfField(field), judge({ [field]: value })))),
   ];
 }
 
