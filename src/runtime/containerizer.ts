@@ -22,6 +22,8 @@ export interface ContainerVolume {
   /** In the sandbox, or with a slash in front in a root file system of the container's own; components without `.` and `..`. */
   readonly containerPath: string;
   readonly readOnly: boolean;
+  /** Whether `updateVolumes` manages it after the launch, as if it had attached it. */
+  readonly isDetachable?: boolean | undefined;
 }
 
 /** The file system that a container sees in place of the machine's. */
@@ -217,6 +219,16 @@ export interface ContainerResize {
   readonly isTrial?: boolean | undefined;
 }
 
+/** See `Containerizer.updateVolumes`. */
+export interface VolumeUpdate {
+  /** Their paths are relative to the sandbox, and overlap no volume that stays for the life of the container. */
+  readonly volumes: readonly ContainerVolume[];
+  readonly hasImage: boolean;
+}
+
+/** The volumes that could not be attached, each with the cause. */
+export type VolumeFailures = ReadonlyMap<ContainerVolume, string>;
+
 export interface Containerizer {
   /** Each container with a quota of the kernel takes one; undefined: none has any. */
   readonly projects?: ProjectCounts | undefined;
@@ -253,6 +265,11 @@ export interface Containerizer {
    * Unknown containers are ignored.
    */
   update(containerId: string, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<void>;
+  /**
+   * Attaches the listed persistent volumes to a running top-level container, and detaches those of earlier calls that are no longer listed, also
+   * after a restart of the agent. Throws if one cannot be detached.
+   */
+  updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures>;
   /**
    * As `update`, of a program's container and by somebody's wish: memory is taken away as well, and one within another changes, too. Throws REFUSED,
    * with the numbers, where more memory is in use than it would have, and NOT_FOUND; nothing has changed then.

@@ -14,6 +14,8 @@ import type {
   ContainerSpec,
   KnownContainer,
   RecoveredContainer,
+  VolumeFailures,
+  VolumeUpdate,
 } from './containerizer.js';
 import {
   CONTAINERIZERS,
@@ -91,6 +93,10 @@ export class Containerizers implements Containerizer {
 
   update(containerId: string, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<void> {
     return this.#of(containerId).update(containerId, resources);
+  }
+
+  updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures> {
+    return this.#of(containerId).updateVolumes(containerId, update);
   }
 
   resize(...change: Parameters<Containerizer['resize']>): Promise<void> {

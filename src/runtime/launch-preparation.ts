@@ -24,6 +24,7 @@ import { type UserIds, Users } from './users.js';
 import { askedVolumes } from './volumes/asked-volumes.js';
 import { bringVolumes } from './volumes/container-volumes.js';
 import { closeVolumes, findIdsLack, openVolumes } from './volumes/ids-in-volumes.js';
+import { LiveVolumes } from './volumes/live-volumes.js';
 
 const SANDBOX_MODE = 0o750;
 
@@ -42,6 +43,7 @@ export class LaunchPreparation {
   readonly #running: ReadonlyMap<string, Container>;
   readonly #users: Users;
   readonly #environments: MemoryPart<Readonly<Record<string, string>>>;
+  readonly liveVolumes: LiveVolumes;
 
   constructor(options: LinuxContainerizerOptions, machine: Machine, running: ReadonlyMap<string, Container>) {
     this.#options = options;
@@ -49,6 +51,13 @@ export class LaunchPreparation {
     this.#running = running;
     this.#users = new Users(options.clock);
     this.#environments = machine.memory.part('environment', parseVariables);
+    this.liveVolumes = new LiveVolumes({
+      memory: machine.memory,
+      logger: options.logger,
+      isAgentRoot: machine.agent.uid === 0,
+      supervisorPath: options.supervisorPath,
+      hasLinks: () => this.#hasLinks(),
+    });
   }
 
   /** `signal`: the container is not wanted any more. Throws LAUNCH_FAILED. */
@@ -98,6 +107,7 @@ export class LaunchPreparation {
         creationDirs: this.#options.volumeCreationDirs ?? [],
       }),
     );
+    await this.liveVolumes.adopt(spec, !this.#machine.isolation.includes('namespaces/mnt'));
     await this.#keepEnvironment(spec.containerId, contributions);
     const { controllers } = this.#machine;
     const plan = buildPlan(spec, contributions, {
@@ -164,9 +174,9 @@ export class LaunchPreparation {
     if (parts.length > 0) await this.#environments.keep(containerId, variablesOf(parts));
   }
 
-  /** Nobody can join it any more. */
-  forget(containerId: string): Promise<void> {
-    return this.#environments.drop(containerId);
+  /** Deletes the records of a container that has terminated. */
+  async forget(containerId: string): Promise<void> {
+    await Promise.all([this.#environments.drop(containerId), this.liveVolumes.forget(containerId)]);
   }
 
   /**

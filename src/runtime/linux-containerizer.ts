@@ -26,6 +26,8 @@ import type {
   ContainerTermination,
   KnownContainer,
   RecoveredContainer,
+  VolumeFailures,
+  VolumeUpdate,
 } from './containerizer.js';
 import { deferred } from './deferred.js';
 import type { ProjectCounts } from './disk/projects.js';
@@ -234,6 +236,10 @@ class RunningContainerizer implements LinuxContainerizer {
       for (const isolator of this.#isolators) await isolator.update(container, resources);
       container.resources = resources;
     });
+  }
+
+  updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures> {
+    return this.#track(this.#preparation.liveVolumes.update(this.#running.get(containerId), update));
   }
 
   async resize(containerId: string, { isTrial = false, outerSize, size }: ContainerResize): Promise<void> {
@@ -523,7 +529,7 @@ class RunningContainerizer implements LinuxContainerizer {
         this.options.logger.warn({ containerId, isolator: isolator.name, reason: messageOf(error) }, 'cleanup failed');
       });
     await this.#preparation.forget(containerId).catch((error) => {
-      this.options.logger.warn({ containerId, reason: messageOf(error) }, 'cannot forget the variables of a container');
+      this.options.logger.warn({ containerId, reason: messageOf(error) }, 'cannot delete the records of a container');
     });
   }
 

@@ -189,8 +189,6 @@ export function unsupportedByExecutor(
   return (
     unsupportedResources(task.resources ?? []) ??
     unsupportedLimits(task.limits ?? {}) ??
-    // It would have to be mounted while the program runs.
-    (task.resources?.some(({ disk }) => disk?.persistence !== undefined) === true ? VOLUME_OF_TASK : undefined) ??
     (hasGpus(task.resources) ? GPU_OF_TASK : undefined)
   );
 }
@@ -205,7 +203,6 @@ function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string 
 }
 
 const GPU_OF_TASK = 'resources.gpus in a task of an executor: give them to the executor';
-const VOLUME_OF_TASK = 'resources.disk.persistence in a task of an executor: give the volume to the executor';
 
 /** The check of a task that an agent cannot run whose containers cannot join others. */
 export function findJoiningCheck({ check, health_check: health }: mesos.TaskInfo): string | undefined {

@@ -5,6 +5,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 import { findContainerFault } from './container-fault.js';
 import { effectiveTask } from './effective-task.js';
 import { hasProgram, unsupportedByAll, unsupportedByExecutor } from './support.js';
+import { taskVolumeUses } from './volumes/task-volume-uses.js';
 import { volumeUsesOf } from './volumes/volume.js';
 
 /** The tasks that a master orders together, and their executor. */
@@ -25,6 +26,8 @@ export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): s
   const { command, container, resources = [] } = executor?.command === undefined ? task : executor;
   const volumes = volumeUsesOf(resources.map(upgradeResource));
   if (isRejection(volumes)) return volumes.message;
+  const added = executor?.command === undefined ? [] : taskVolumeUses(executor, task);
+  if (isRejection(added)) return added.message;
   const ofTask = executor?.command === undefined ? findContainerFault(task.container, task.resources ?? []) : undefined;
   const fault = ofTask ?? executorFault({ ...order, executor });
   if (fault !== undefined) return fault.message;

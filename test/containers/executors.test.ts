@@ -2,13 +2,13 @@
  * An executor of its own (many-tasks-executor.mjs) and a scheduler on the SDK: one program runs many tasks in one container, outlives its
  * agent, and gives everything back when it ends. See docs/protocol.md#executor-calls.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Access, type mesos, type SchedulerEvent, takeScalars } from '../../src/client/index.js';
-import { AGENT_RESOURCES, agentOf, callAgent, present, startAgentCluster } from '../e2e/agent-fixture.js';
+import { AGENT_RESOURCES, agentOf, callAgent, present, startAgentCluster, Task } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
-import { create, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
+import { create, destroy, disk, reserve, VolumeFramework, volume } from '../e2e/volume-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -222,6 +222,54 @@ describe('the program of an executor', () => {
     await user.framework.scheduler.waitFor('FAILURE', ({ failure }: Json) => failure.executor_id?.value === 'keeper');
     const directory = join(agentOf(cluster).workDir, 'volumes/roles/eng db/of-executor');
     expect(readFileSync(join(directory, 'file'), 'utf8')).toBe('kept\n');
+    await user.framework.tearDown();
+  });
+
+  it('has the persistent volumes of its tasks while they run, also across a restart of the agent', async () => {
+    const agent = agentOf(cluster);
+    const [first, second] = [volume('first', 8), volume('second', 8, { containerPath: 'more' })];
+    const fileOf = (path: string) => join(agent.workDir, 'volumes/roles/eng db', path);
+    const user = await VolumeFramework.subscribe(cluster);
+    const executor = {
+      executor_id: { value: 'database' },
+      command: {
+        value: `touch data/early && exec ${process.execPath} ${basename(PROGRAM)}`,
+        uris: [{ value: PROGRAM }],
+      },
+      resources: scalars(OWN),
+    };
+    async function launch(id: string, command: string, own: Json[], ...before: Json[]): Promise<Task> {
+      const offer = await user.takeOffer(before.length === 0 ? own : [], { cpus: 0.5, mem: 128 });
+      const data = Buffer.from(command).toString('base64');
+      const resources = [...scalars(ASKED), ...own];
+      const info = { name: id, task_id: { value: id }, agent_id: offer.agent_id, executor, data, resources };
+      await user.accept(offer, ...before, { type: 'LAUNCH', launch: { task_infos: [info] } });
+      return new Task(user.framework, id);
+    }
+    const waiting = (path: string) => `echo begun > ${path}/log; until [ -e ${path}/stop ]; do sleep 0.05; done`;
+    const creation = [reserve('r', disk(16)), create('c', first, second)];
+    const starter = await launch('starter', `${waiting('data')}; echo ended >> data/log`, [first], ...creation);
+    await starter.reaches('TASK_RUNNING');
+    const joiner = await launch('joiner', waiting('more'), [second]);
+    await joiner.reaches('TASK_RUNNING');
+    await until('both have written', () => ['first/early', 'first/log', 'second/log'].map(fileOf).every(existsSync));
+
+    await agent.kill();
+    await agent.restart();
+    writeFileSync(fileOf('second/stop'), '');
+    expect((await joiner.ended()).state).toBe('TASK_FINISHED');
+    const checker = await launch('checker', '[ ! -e more ] && [ -e data/log ]', []);
+    expect((await checker.ended()).state).toBe('TASK_FINISHED');
+
+    const rival = await launch('rival', 'true', [volume('second', 8, { containerPath: 'data' })]);
+    expect(await rival.ended()).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_UPDATE_FAILED' });
+    await user.accept(await user.takeOffer([second]), destroy('d', second));
+    await user.finished('d');
+    writeFileSync(fileOf('first/stop'), '');
+    expect((await starter.ended()).state).toBe('TASK_FINISHED');
+    expect(readFileSync(fileOf('first/log'), 'utf8')).toBe('begun\nended\n');
+    const last = await launch('last', '[ ! -e data ]', []);
+    expect((await last.ended()).state).toBe('TASK_FINISHED');
     await user.framework.tearDown();
   });
 });

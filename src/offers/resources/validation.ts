@@ -1,7 +1,7 @@
 /**
  * Which wire resources are well formed, and the three formats they travel in (docs/protocol.md#reservations):
  * PRE-refinement (`role` + `reservation`), POST-refinement (`reservations` stack only) and ENDPOINT (both, for readers
- * of either). Deviation, on purpose: a zero scalar is accepted (clients send `gpus: 0`) and vanishes in arithmetic.
+ * of either). As in Mesos, a zero scalar is accepted (clients send `gpus: 0`) and vanishes in arithmetic.
  */
 import { merged } from '../../base/merged.js';
 import { type Rejection, reject } from '../../base/rejection.js';

@@ -23,6 +23,8 @@ import type {
   ContainerSpec,
   KnownContainer,
   RecoveredContainer,
+  VolumeFailures,
+  VolumeUpdate,
 } from '../containerizer.js';
 import type { OtherContainerizer } from '../containerizers.js';
 import { limitStatistics } from '../limit-statistics.js';
@@ -148,6 +150,10 @@ export class DockerContainerizer implements OtherContainerizer {
     await engine.update(name, changedResources(resources, enableCfs, found.HostConfig.Memory));
     container.resources = resources;
     container.found = (await engine.findContainer(name)) ?? found;
+  }
+
+  async updateVolumes(_containerId: string, { volumes }: VolumeUpdate): Promise<VolumeFailures> {
+    return new Map(volumes.map((volume) => [volume, 'Docker cannot add a mount to a running container']));
   }
 
   async resize(containerId: string, { isTrial = false, size }: ContainerResize): Promise<void> {

@@ -9,6 +9,7 @@
  *   mesoctl-supervisor --disk                                    what tasks take of the disk (disk.c)
  *   mesoctl-supervisor --listeners                               who waits for TCP connections (listeners.c)
  *   mesoctl-supervisor --reach PID CONTAINER DIR                 ports of a container of somebody else's (reach.c)
+ *   mesoctl-supervisor --mount PID TICKS SOURCE ...              mounts a volume in a running container (live-mount.c)
  *   mesoctl-supervisor --tied PID NICE PROGRAM ARG...            becomes a program that ends with its parent (tied.c)
  */
 #include <stdio.h>
@@ -16,6 +17,7 @@
 
 #include "disk.h"
 #include "listeners.h"
+#include "live-mount.h"
 #include "networks.h"
 #include "nodes.h"
 #include "probe.h"
@@ -38,6 +40,7 @@ int main(int argc, char *argv[]) {
   if (argc >= 2 && strcmp(argv[1], "--listeners") == 0) return serve_listeners();
   if (argc == 3 && strcmp(argv[1], "--networks") == 0) return serve_networks(argv[2]);
   if (argc == 5 && strcmp(argv[1], "--reach") == 0) return serve_reach(argv[2], argv[3], argv[4]);
+  if (argc == 2 + LIVE_MOUNT_ARGS && strcmp(argv[1], "--mount") == 0) return live_mount(argv + 2);
   fprintf(stderr, "mesoctl-supervisor, protocol %d: started by mesoctl, not by hand\n", PROTOCOL_VERSION);
   return 2;
 }

@@ -9,7 +9,9 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -19,8 +21,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
 import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
+import { removeTree } from '../../../src/runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
+import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
+import { makeLayers, rootOf } from './image-layers.js';
 
 describe('volumes', () => {
   let agent: Agent;
@@ -115,6 +119,79 @@ describe('volumes', () => {
       message: expect.stringContaining("disk.volume.container_path 'a/b'"),
     });
     expect(readdirSync(outside)).toEqual([]);
+  });
+
+  describe('that are attached to a running container', () => {
+    const USER_NAMESPACE = [...NAMESPACES, 'namespaces/user'];
+    /** Runs each script that appears in the sandbox as `in`, and writes its output to `out`. */
+    const SHELL = 'while :; do if [ -e in ]; then sh in > new 2>&1; rm in; busybox mv new out; fi; sleep 0.02; done';
+
+    async function start(isolation: readonly string[], hasImage = false, ...initial: ContainerVolume[]) {
+      await open(isolation);
+      const image = hasImage ? { root: rootOf(agent.dir, makeLayers(agent.dir)) } : {};
+      const { checkpoint, containerId } = await agent.shell(SHELL, {
+        ...image,
+        volumes: initial.map((one) => ({ ...one, isDetachable: true })),
+      });
+      const { sandboxDir } = checkpoint;
+      return {
+        sandboxDir,
+        async update(...volumes: ContainerVolume[]): Promise<readonly string[]> {
+          return [...(await agent.containerizer.updateVolumes(containerId, { volumes, hasImage })).values()];
+        },
+        async run(script: string): Promise<string> {
+          rmSync(join(sandboxDir, 'out'), { force: true });
+          writeFileSync(join(sandboxDir, 'next'), script);
+          renameSync(join(sandboxDir, 'next'), join(sandboxDir, 'in'));
+          await until('the script has run', () => existsSync(join(sandboxDir, 'out')));
+          return readFileSync(join(sandboxDir, 'out'), 'utf8');
+        },
+      };
+    }
+
+    it.each([
+      ['a mount namespace', [...NAMESPACES], false],
+      ['an image and a user namespace', USER_NAMESPACE, true],
+      ['no namespaces', [], false],
+    ])('come and go one by one and keep their data, with %s', async (_, isolation, hasImage) => {
+      const [first, one, two] = [volume('first', 'first'), volume('one', 'data'), volume('two', 'a/b')];
+      const { run, sandboxDir, update } = await start(isolation, hasImage, first);
+      expect(await update(first, one, two)).toEqual([]);
+      expect(await run('cat first/old data/old a/b/old; echo new > data/new')).toBe('kept\nkept\nkept\n');
+      expect(await update(two)).toEqual([]);
+      expect(await run('[ -e data ] || [ -e first ] || echo gone; cat a/b/old')).toBe('gone\nkept\n');
+      expect(await removeTree(sandboxDir)).toEqual({ state: 'removed' });
+      expect([first, one, two].map(({ source }) => readdirSync(source).sort())).toEqual([
+        ['old'],
+        ['new', 'old'],
+        ['old'],
+      ]);
+      expect(statSync(join(one.source, 'new')).uid).toBe(0);
+    });
+
+    it('can be read-only, and never cover files or another volume', async () => {
+      const { run, update } = await start(NAMESPACES);
+      await run('mkdir full; echo own > full/file');
+      const volumes = [volume('one', 'data', true), volume('two', 'data/in'), volume('three', 'full')];
+      expect(await update(...volumes)).toEqual([
+        expect.stringContaining('overlaps the volume of another task'),
+        expect.stringContaining('not an empty directory'),
+      ]);
+      expect(await run('cat data/old full/file; touch data/new')).toMatch(/^kept\nown\n.*Read-only file system/);
+    });
+
+    it('are attached again if they were destroyed and created between two updates', async () => {
+      const { run, update } = await start(NAMESPACES);
+      await update(volume('one', 'data'));
+      rmSync(join(scratch, 'one'), { recursive: true });
+      await update(volume('one', 'data'));
+      expect(await run('cat data/old')).toBe('kept\n');
+    });
+
+    it('are refused if they are read-only and would have to be links', async () => {
+      const { update } = await start([]);
+      expect(await update(volume('one', 'data', true))).toEqual([expect.stringContaining('namespaces/mnt')]);
+    });
   });
 
   describe('of sandboxes', () => {

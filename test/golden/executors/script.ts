@@ -14,6 +14,8 @@
  *   from EXECUTOR PROCESS|v1              who says the next things for it
  *   break                                 the link to the driver may have lost something
  *   resized [FAILURE]                     the container has its new size, or not
+ *   unattached TASK                       the container has its new size, but the task's volume could not be attached
+ *   apply OPERATION                       an operation on resources; its directories are changed at once
  *   kill TASK [SECONDS]   shutdown EXECUTOR   tell EXECUTOR TEXT   end-framework   drain SECONDS   full [TEXT]   of the master and the machine
  *   wait SECONDS   acknowledge            every update, until none comes
  *   unlink   join                         the master is away, and back
@@ -38,12 +40,14 @@ import {
   taskInfo,
 } from '../../unit/agent/core-harness.js';
 import { LIMITATION, performOnAgent } from '../agent-words.js';
+import { conversionOf } from '../master/operator-words.js';
 import { splitLine, wireOf } from '../resource-words.js';
 
 const framework_id = { value: FRAMEWORK_ID };
+const RESOURCES = wireOf('cpus:8;disk:1000');
 
 export class Script {
-  #agent = new CoreHarness();
+  #agent = new CoreHarness({ resources: RESOURCES });
   #framework = frameworkInfo();
   #boots = 1;
   #calls = 0;
@@ -115,6 +119,14 @@ export class Script {
           failure: first === '' ? undefined : first,
         });
         break;
+      case 'unattached': {
+        const volumeFailures = new Map([[first, 'the path is taken']]);
+        agent.post({ kind: 'container-resized', containerId: agent.lastLaunch(), failure: undefined, volumeFailures });
+        break;
+      }
+      case 'apply':
+        this.#apply(conversionOf(first));
+        break;
       case 'tell':
         agent.frame({ framework_message: { framework_id, executor_id: { value: first }, data: Buffer.from(second) } });
         break;
@@ -142,6 +154,13 @@ export class Script {
     this.#agent.frame(runTasks(tasks, { framework_info: this.#framework, executor: info, group, launch_executor }));
   }
 
+  #apply(info: mesos.Offer_Operation): void {
+    const uuid = new Uint8Array(16).fill(++this.#uuids);
+    const effects = this.#agent.frame({ apply_operation: { framework_id, uuid, info } });
+    if (effects.some(({ kind }) => kind === 'change-volumes'))
+      this.#agent.post({ kind: 'volumes-changed', uuid, failure: undefined });
+  }
+
   #happen(what: string, status: number): void {
     const agent = this.#agent;
     const containerId = agent.lastLaunch();
@@ -161,7 +180,7 @@ export class Script {
     const launches = this.#agent.launches;
     const fates = what === 'gone' ? {} : { fates: new Map([[containerId, fate]]) };
     if (booted) this.#boots += 1;
-    this.#agent = this.#agent.restart({ ...fates, bootId: `boot-${this.#boots}` });
+    this.#agent = this.#agent.restart({ ...fates, resources: RESOURCES, bootId: `boot-${this.#boots}` });
     if (this.#agent.launches.length === 0) this.#agent.launches = launches;
   }
 
@@ -219,8 +238,13 @@ export class Script {
         return [`retire sandbox${effect.over === 'run' ? ' of the run before' : ''}`];
       case 'resize-container': {
         const { cpus, memMb } = effect.size.requests;
-        return [`container: ${cpus} cpus, ${memMb} MB`];
+        const volumes = (effect.volumes?.tasks ?? []).map(
+          ({ info, isNew }) => `${isNew ? 'attach' : 'keep'} the volume of ${info.task_id.value}`,
+        );
+        return [`container: ${cpus} cpus, ${memMb} MB`, ...volumes];
       }
+      case 'change-volumes':
+        return effect.destroy.map(({ id }) => `destroy the volume ${id}`);
       case 'answer-executor': {
         const { rejection } = effect;
         return rejection === undefined

@@ -12,6 +12,7 @@ import type {
   ContainerSpec,
   ContainerTermination,
   RecoveredContainer,
+  VolumeFailures,
 } from '../../../src/runtime/containerizer.js';
 import { BOOT_ID } from './core-harness.js';
 
@@ -116,6 +117,10 @@ export class FakeContainerizer implements Containerizer {
   async update(containerId: string, size: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<void> {
     const spec = this.machine.running.get(containerId);
     if (spec !== undefined) this.machine.running.set(containerId, { ...spec, ...size });
+  }
+
+  async updateVolumes(): Promise<VolumeFailures> {
+    return new Map();
   }
 
   async resize(containerId: string, { isTrial, size }: ContainerResize): Promise<void> {

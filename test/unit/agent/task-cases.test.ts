@@ -1,10 +1,14 @@
 /** Unusual tasks on their way through a master core and an agent core, with the outcomes of Mesos 1.11. `migrate check` must predict each one. */
 import { describe, expect, test } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import { linesOfUses } from '../../../src/cli/migrate/framework-text.js';
 import { FrameworkUses } from '../../../src/cli/migrate/framework-uses.js';
 import { findTaskRefusal } from '../../../src/cli/migrate/judge-task.js';
+import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { ownVariables } from '../../../src/daemon/agent/shell/task-environment.js';
 import { effectiveTask } from '../../../src/runtime/effective-task.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
+import { findUnsupported } from '../../../src/runtime/support.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ignoredFieldsIn } from '../../../src/wire/ignored-fields.js';
 import { taskInfo as offeredTask } from '../master/support/fake-scheduler.js';
@@ -136,6 +140,14 @@ describe('a task that Mesos runs', () => {
     expect(launched.ignored.filter((field) => /^container\.(?!network_infos\.)/.test(field))).toEqual([]);
   });
 
+  test('needs no rlimits isolator for an empty rlimit_info', () => {
+    const [launched] = launch(inMesos({ rlimit_info: {} })).agent.launches;
+    const surroundings = { environment: {}, sandboxDir: '/s', volumes: [], switchUser: true };
+    expect(
+      findUnsupported(containerSpec(present(launched, 'it is launched'), surroundings), DEFAULT_ISOLATION),
+    ).toBeUndefined();
+  });
+
   test('gets its variables as C strings', () => {
     const variables = [
       { name: '', value: '1' },
@@ -216,6 +228,32 @@ describe('a failed launch', () => {
   });
 });
 
+describe('a persistent volume of a task with a custom executor', () => {
+  const volume = (id: string, container_path: string): mesos.Resource => ({
+    ...resource('disk', 8),
+    reservations: [{ type: 'STATIC', role: 'eng' }],
+    disk: { persistence: { id }, volume: { container_path, mode: 'RW' } },
+  });
+  const mounting = (more: Partial<mesos.Volume>): Partial<mesos.ExecutorInfo> => ({
+    container: { type: 'MESOS', volumes: [{ mode: 'RW', container_path: '/db', host_path: '/srv', ...more }] },
+  });
+  const refusalWith = (executor: Partial<mesos.ExecutorInfo>) =>
+    findTaskRefusal(taskInfo('t', { ...withExecutor(executor), ...using(volume('v', 'data')) }));
+
+  test('is accepted next to other volumes of the executor', () => {
+    expect(refusalWith({ ...mounting({}), resources: [volume('own', 'database')] })).toBeUndefined();
+  });
+
+  test.each<[string, Partial<mesos.ExecutorInfo>, string]>([
+    ['a Docker container', inDocker({}), 'of type DOCKER'],
+    ['a persistent volume below that path', { resources: [volume('own', 'data/own')] }, 'overlaps'],
+    ['a mount point at that path', mounting({ container_path: '/mnt/mesos/sandbox/data' }), 'overlaps'],
+    ['a mount whose source is that path', mounting({ host_path: 'data' }), 'overlaps'],
+  ])('is refused if the executor has %s', (_name, executor, message) => {
+    expect(refusalWith(executor)).toContain(message);
+  });
+});
+
 describe('migrate check of a task in /state', () => {
   const volumes = (...paths: string[]) =>
     paths.map((container_path) => ({ mode: 'RW', host_path: '/srv', container_path }));
@@ -223,14 +261,52 @@ describe('migrate check of a task in /state', () => {
   const parent = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: 'x' } };
   const shared = { type: 'MESOS', volumes: [{ mode: 'RW', container_path: 'x', source: parent }] };
 
-  function refusalsOf(...tasks: object[]): readonly (string | undefined)[] {
+  function usesOf(...tasks: object[]) {
     const uses = new FrameworkUses();
     for (const task of tasks)
       uses.addTask({ framework_id: 'f', executor_id: '', resources: { cpus: 1, mem: 32 }, ...task });
     uses.addExecutor({ framework_id: 'f', executor_id: 'pod', type: 'DEFAULT' });
     uses.addExecutor({ framework_id: 'f', executor_id: 'own', command: { value: 'run' } });
-    return uses.reportOf({ id: 'f' }, () => []).uses.flatMap(({ hint, verdict }) => (verdict === 'no' ? [hint] : []));
+    return uses.reportOf({ id: 'f' }, () => []).uses;
   }
+
+  function refusalsOf(...tasks: object[]): readonly (string | undefined)[] {
+    return usesOf(...tasks).flatMap(({ hint, verdict }) => (verdict === 'no' ? [hint] : []));
+  }
+
+  function linesOf(...tasks: object[]): readonly string[] {
+    const counted = usesOf(...tasks).filter((use) => use.tasks !== undefined);
+    return linesOfUses(counted, { width: 200, paint: (text) => text });
+  }
+
+  test('lists an ignored field as ignored, not as working', () => {
+    expect(linesOf({ container: { type: 'MESOS', docker: { image: 'x' }, linux_info: { shm_size: 64 } } })).toEqual([
+      '  ignored  container.docker (1): the container type is MESOS',
+      '  ignored  container.linux_info.shm_size (1): it needs ipc_mode PRIVATE and a size above 0',
+      '  works    command tasks (1)',
+    ]);
+  });
+
+  test('counts tasks on the network of the host in one entry, whichever fields are ignored', () => {
+    const networks = [
+      { port_mappings: MAPPING },
+      { name: '' },
+      { groups: ['g'], ip_addresses: [{ protocol: 'IPv4' }] },
+    ];
+    expect(linesOf(...networks.map((one) => ({ container: { type: 'MESOS', network_infos: [one] } })))).toEqual([
+      '  ignored  container.network_infos.port_mappings (1): the network has no name',
+      '  ignored  container.network_infos.groups (1): the network has no name',
+      '  ignored  container.network_infos.ip_addresses (1): the network has no name',
+      '  works    command tasks (3), the network of the machine (3)',
+    ]);
+  });
+
+  test('counts each task once in one entry, in a group or not', () => {
+    const container = { type: 'MESOS', volumes: volumes('a', 'b') };
+    expect(linesOf({ container }, { container, executor_id: 'pod' })).toEqual([
+      '  works    volumes of the machine (2), command tasks (1)',
+    ]);
+  });
 
   test('refuses nothing that agents run', () => {
     expect(

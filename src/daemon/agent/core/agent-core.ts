@@ -132,7 +132,7 @@ class AgentSteps implements AgentCore {
         onSignalled(context, event.containerId);
         break;
       case 'container-resized':
-        onResized(context, event.containerId, event.failure);
+        onResized(context, event);
         break;
       case 'task-resized':
         onTaskResized(context, event.uuid, event.failure);

@@ -154,7 +154,13 @@ export type AgentEvent =
   /** What the driver in this container was told may not have arrived. */
   | { readonly kind: 'driver-lost'; readonly containerId: string }
   /** Answers `resize-container`. `failure`: why its limits are not what they should be. */
-  | { readonly kind: 'container-resized'; readonly containerId: string; readonly failure: string | undefined }
+  | {
+      readonly kind: 'container-resized';
+      readonly containerId: string;
+      readonly failure: string | undefined;
+      /** The ids of the tasks whose volumes could not be attached, each with the cause. */
+      readonly volumeFailures?: ReadonlyMap<string, string> | undefined;
+    }
   /** Answers `resize-task`. `failure`: why nothing has changed. */
   | { readonly kind: 'task-resized'; readonly uuid: Uint8Array; readonly failure: string | undefined }
   /**
@@ -236,6 +242,8 @@ export type AgentEffect =
       readonly kind: 'resize-container';
       readonly containerId: string;
       readonly size: ContainerSize;
+      /** Undefined for the built-in executor, whose tasks have containers of their own. */
+      readonly volumes?: TaskVolumeRequest | undefined;
     }
   /** Gives a task another size, or tells why not. */
   | {
@@ -312,6 +320,14 @@ export type AgentMessage = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term'
 
 /** What a container may use. */
 export type ContainerSize = Pick<ContainerSpec, 'requests' | 'limits'>;
+
+/** The tasks whose persistent volumes must be in the sandbox of a custom executor. The volumes of all its other tasks are detached. */
+export interface TaskVolumeRequest {
+  readonly framework: mesos.FrameworkInfo;
+  readonly executor: mesos.ExecutorInfo;
+  /** `isNew` is false for a task whose volumes the launch or an earlier request has attached. */
+  readonly tasks: readonly { readonly info: mesos.TaskInfo; readonly isNew: boolean }[];
+}
 
 export interface OuterPlace {
   readonly executorId: string;

@@ -8,7 +8,7 @@ import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
 import { seenUserOf, streamsOf } from '../shell/container-spec.js';
 import type { GuestHost } from '../shell/guests.js';
 import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-environment.js';
-import { volumesIn } from '../shell/task-volumes.js';
+import { attachedVolumesIn, volumesIn } from '../shell/task-volumes.js';
 
 export interface Host extends GuestHost {
   /** As the APIs name its container: that of a task in a group has a parent. */
@@ -60,6 +60,6 @@ function describeHost(
     user: seenUserOf({ executor, framework, task }),
     workingDir: image?.workingDir,
     streams: streamsOf(executor ?? task),
-    volumes: volumesIn(workDir, executor ?? task),
+    volumes: [...volumesIn(workDir, executor ?? task), ...(isTask ? [] : attachedVolumesIn(workDir, run))],
   };
 }

@@ -36,7 +36,6 @@ import type {
   AgentPlace,
   CheckpointState,
   ContainerFate,
-  ContainerSize,
   CoreEnd,
   LaunchRequest,
   TaskPlace,
@@ -296,7 +295,7 @@ export class AgentShell {
         this.#attempt(effect.containerId, 'destroy', containerizer.destroy(effect.containerId));
         break;
       case 'resize-container':
-        void this.#resize(effect.containerId, effect.size);
+        void this.#resize(effect);
         break;
       case 'resize-task':
         void this.#resizeTask(effect);
@@ -366,12 +365,19 @@ export class AgentShell {
     });
   }
 
-  async #resize(containerId: string, size: ContainerSize): Promise<void> {
-    const failure = await this.#options.containerizer.update(containerId, size).then(
-      () => undefined,
-      (error: unknown) => messageOf(error),
-    );
-    this.#driver.post({ kind: 'container-resized', containerId, failure });
+  async #resize(effect: Extract<ShellEffect, { readonly kind: 'resize-container' }>): Promise<void> {
+    const { containerId, size, volumes } = effect;
+    const { config, containerizer, logger } = this.#options;
+    const deps = { containerizer, workDir: config.workDir, idsOf: (user?: string) => this.#idsOf(user) };
+    try {
+      await containerizer.update(containerId, size);
+      const volumeFailures = volumes && (await this.#volumes.attach(containerId, volumes, deps));
+      for (const [taskId, reason] of volumeFailures ?? [])
+        logger.warn({ containerId, taskId, reason }, 'failed to attach the persistent volume of a task');
+      this.#driver.post({ kind: 'container-resized', containerId, failure: undefined, volumeFailures });
+    } catch (error) {
+      this.#driver.post({ kind: 'container-resized', containerId, failure: messageOf(error) });
+    }
   }
 
   async #resizeTask(effect: Extract<ShellEffect, { readonly kind: 'resize-task' }>): Promise<void> {

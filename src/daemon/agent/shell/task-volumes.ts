@@ -1,19 +1,27 @@
 /**
  * The persistent volumes of a task or an executor that is being launched: finds their directories and gives them to the task's user. The
- * owner of a shared volume does not change while another task has it. See docs/protocol.md#persistent-volumes.
+ * owner of a shared volume does not change while another task has it. A custom executor gets those of its tasks while it runs. See docs/protocol.md#persistent-volumes.
  */
 import { posix } from 'node:path';
-import { MesoError } from '../../../base/error.js';
-import { isRejection } from '../../../base/rejection.js';
+import { MesoError, messageOf } from '../../../base/error.js';
+import { isRejection, type Rejection } from '../../../base/rejection.js';
 import { upgradeResource } from '../../../offers/resources/validation.js';
-import type { ContainerVolume } from '../../../runtime/containerizer.js';
+import type { Containerizer, ContainerVolume } from '../../../runtime/containerizer.js';
 import type { Owner } from '../../../runtime/sandbox/make-below.js';
+import { taskVolumeUses } from '../../../runtime/volumes/task-volume-uses.js';
 import { type VolumeUse, volumeDirectory, volumeKey, volumeUsesOf } from '../../../runtime/volumes/volume.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { TaskView } from '../core/model/view.js';
-import type { LaunchRequest } from '../core/protocol.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import type { ExecutorView, TaskView } from '../core/model/view.js';
+import type { LaunchRequest, TaskVolumeRequest } from '../core/protocol.js';
 import { userOf } from './container-spec.js';
+
+interface AttachDeps {
+  readonly containerizer: Pick<Containerizer, 'updateVolumes'>;
+  readonly workDir: string;
+  idsOf(user: string | undefined): Promise<Owner | undefined>;
+}
 
 export class TaskVolumes {
   readonly #directories: Pick<VolumeDirectories, 'give'>;
@@ -29,7 +37,11 @@ export class TaskVolumes {
     { containerId, executor, task }: LaunchRequest,
     owner: Owner | undefined,
   ): Promise<readonly ContainerVolume[]> {
-    return this.#give(usesOf(executor ?? task), containerId, owner);
+    const own = await this.#give(usesOf(executor ?? task), containerId, owner);
+    if (executor === undefined) return own;
+    // As in Mesos, an executor finds the volumes of its first task when it starts.
+    const ofTask = await this.#give(accepted(taskVolumeUses(executor, task)), containerId, owner);
+    return [...own, ...ofTask.map((volume) => ({ ...volume, isDetachable: true }))];
   }
 
   /** Those of the executor that the task's container lives in. Once a task has run there they stay whose they are: it may have seen to that. */
@@ -46,6 +58,40 @@ export class TaskVolumes {
       volumes.push(...(await this.#give([use], containerId, hasRun ? undefined : owner)));
     }
     return volumes;
+  }
+
+  /**
+   * Makes the sandbox of a running custom executor show the volumes of exactly these tasks. Returns the ids of the tasks whose volumes are missing,
+   * each with the cause. Throws if a volume cannot be detached.
+   */
+  async attach(
+    containerId: string,
+    { executor, framework, tasks }: TaskVolumeRequest,
+    { containerizer, idsOf, workDir }: AttachDeps,
+  ): Promise<ReadonlyMap<string, string>> {
+    const failures = new Map<string, string>();
+    const taskIds = new Map<ContainerVolume, string>();
+    for (const { info: task, isNew } of tasks) {
+      try {
+        const uses = accepted(taskVolumeUses(executor, task));
+        // A running task keeps its volume even if the directory cannot be opened now, and may have changed the owner.
+        const volumes = isNew
+          ? await this.#give(uses, containerId, await idsOf(userOf({ executor, framework, task })))
+          : uses.map((use) => volumeIn(workDir, use));
+        for (const volume of volumes) taskIds.set(volume, task.task_id.value);
+      } catch (error) {
+        failures.set(task.task_id.value, `Failed to attach a persistent volume: ${messageOf(error)}`);
+      }
+    }
+    const hasImage = executor.container?.mesos?.image !== undefined;
+    const causes = await containerizer.updateVolumes(containerId, { volumes: [...taskIds.keys()], hasImage });
+    for (const [volume, taskId] of taskIds)
+      if (causes.has(volume))
+        failures.set(
+          taskId,
+          `Failed to attach the persistent volume at '${volume.containerPath}': ${causes.get(volume)}`,
+        );
+    return failures;
   }
 
   async #give(
@@ -67,6 +113,7 @@ export class TaskVolumes {
     return this.#liveTasks().some(
       (task) =>
         task.container.phase !== 'over' &&
+        !isTerminal(task.state) &&
         task.container.id !== containerId &&
         usesOf(task.info).some((other) => volumeKey(other.volume) === key),
     );
@@ -89,9 +136,23 @@ export function outerUserOf(
 
 /** Those that a program with these resources sees, for whoever lives in its container. */
 export function volumesIn(workDir: string, holder: Pick<mesos.TaskInfo, 'resources'>): readonly ContainerVolume[] {
-  return usesOf(holder).map(({ containerPath, readOnly, volume }) => {
-    return { source: volumeDirectory(workDir, volume), containerPath, readOnly };
-  });
+  return usesOf(holder).map((use) => volumeIn(workDir, use));
+}
+
+/** Returns the volumes that its running tasks have added to the sandbox of a custom executor. */
+export function attachedVolumesIn(
+  workDir: string,
+  { info: executor, tasks }: Pick<ExecutorView, 'info' | 'tasks'>,
+): readonly ContainerVolume[] {
+  if (executor === undefined) return [];
+  return [...tasks.values()]
+    .filter(({ delivery, state }) => delivery === 'sent' && !isTerminal(state))
+    .flatMap(({ info }) => accepted(taskVolumeUses(executor, info)))
+    .map((use) => volumeIn(workDir, use));
+}
+
+function volumeIn(workDir: string, { containerPath, readOnly, volume }: VolumeUse): ContainerVolume {
+  return { source: volumeDirectory(workDir, volume), containerPath, readOnly };
 }
 
 /** What the task fetches to a place that a volume covers when it starts: it would never see the file. Throws MesoError LAUNCH_FAILED. */
@@ -110,7 +171,10 @@ export function refuseCoveredFiles({ executor, task }: Pick<LaunchRequest, 'exec
 }
 
 function usesOf({ resources }: Pick<mesos.TaskInfo, 'resources'>): readonly VolumeUse[] {
-  const uses = volumeUsesOf((resources ?? []).map(upgradeResource));
+  return accepted(volumeUsesOf((resources ?? []).map(upgradeResource)));
+}
+
+function accepted(uses: readonly VolumeUse[] | Rejection): readonly VolumeUse[] {
   if (isRejection(uses)) throw new MesoError('LAUNCH_FAILED', uses.message);
   return uses;
 }

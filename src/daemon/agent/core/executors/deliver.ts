@@ -9,6 +9,7 @@ import { type ExecutorProgram, listens, type ProgramDriver } from '../model/exec
 import type { ExecutorRun } from '../model/executor-run.js';
 import { type FrameworkRecord, findCompleted } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
+import type { AgentEvent } from '../protocol.js';
 import { executorOf, liveTasksOf, undeliveredWith } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import type { Outcome } from '../tasks/ending.js';
@@ -80,7 +81,10 @@ export function settleTasks(context: TaskContext, executor: ExecutorRun): void {
 }
 
 /** A container that cannot hold its tasks to what they may use is given up. */
-export function onResized(context: TaskContext, containerId: string, failure: string | undefined): void {
+export function onResized(
+  context: TaskContext,
+  { containerId, failure, volumeFailures }: Extract<AgentEvent, { readonly kind: 'container-resized' }>,
+): void {
   const container = context.state.liveContainers.get(containerId);
   if (container === undefined && failure !== undefined)
     context.out.log('warn', 'a container does not get its new size', { containerId, reason: failure });
@@ -95,8 +99,24 @@ export function onResized(context: TaskContext, containerId: string, failure: st
     killContainer(context, container, { cause: 'RESIZE_FAILED', graceMs: 0, message });
     return;
   }
-  for (const task of fitted) if (task.delivery === 'waits') task.delivery = 'fits';
+  for (const task of fitted) {
+    const cause = volumeFailures?.get(task.taskId);
+    if (cause !== undefined) failForVolume(context, executor, task, cause);
+    else if (task.delivery === 'waits') task.delivery = 'fits';
+  }
   settleTasks(context, executor);
+}
+
+/** Fails the task and its group. The executor's other tasks keep running, and an executor that was launched only for this task is destroyed. */
+function failForVolume(context: TaskContext, executor: ExecutorRun, task: TaskRun, message: string): void {
+  if (isTerminal(task.state)) return;
+  const reason = 'REASON_CONTAINER_UPDATE_FAILED';
+  for (const one of undeliveredWith(executor, task))
+    report(context, one, { state: 'TASK_FAILED', source: 'SOURCE_AGENT', reason, message });
+  executor.isSizeStale = true;
+  const isUnneeded = executor.program?.gotTask === false && liveTasksOf(executor).length === 0;
+  if (isUnneeded && executor.container.kill === undefined)
+    killContainer(context, executor.container, { cause: 'RESIZE_FAILED', graceMs: 0, message });
 }
 
 function deliver(context: TaskContext, executor: ExecutorRun, program: ExecutorProgram, task: TaskRun): void {

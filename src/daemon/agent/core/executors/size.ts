@@ -1,8 +1,9 @@
 /** Makes the container of an executor fit the tasks that it has now. */
+import { hasPersistentVolume } from '../../../../runtime/volumes/task-volume-uses.js';
 import { containerSize } from '../model/container-size.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { TaskRun } from '../model/task-run.js';
-import type { ContainerSize } from '../protocol.js';
+import type { ContainerSize, TaskVolumeRequest } from '../protocol.js';
 import { liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 
@@ -19,5 +20,16 @@ export function sizeOf(
 export function resize(context: TaskContext, executor: ExecutorRun): void {
   executor.isSizeStale = false;
   const size = sizeOf(context, executor);
-  context.out.emit({ type: 'now', kind: 'resize-container', containerId: executor.container.id, size });
+  const volumes = volumeRequestOf(context, executor);
+  context.out.emit({ type: 'now', kind: 'resize-container', containerId: executor.container.id, size, volumes });
+}
+
+function volumeRequestOf({ state }: TaskContext, executor: ExecutorRun): TaskVolumeRequest | undefined {
+  const framework = state.frameworks.get(executor.frameworkId)?.info;
+  if (executor.program === undefined || executor.info === undefined || framework === undefined) return undefined;
+  const tasks = liveTasksOf(executor)
+    // The volume of a held task may not have been created yet.
+    .filter(({ delivery, info }) => delivery !== 'held' && hasPersistentVolume(info))
+    .map(({ delivery, info }) => ({ info, isNew: delivery === 'waits' }));
+  return { framework, executor: executor.info, tasks };
 }

@@ -16,6 +16,7 @@ import { upgradeResource } from '../../../../offers/resources/validation.js';
 import { describeVolume, volumeKey, volumeUsesOf } from '../../../../runtime/volumes/volume.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_WAITING_OPERATIONS } from '../limits.js';
 import {
   createOperation,
@@ -28,7 +29,7 @@ import {
 } from '../model/operation.js';
 import type { CheckpointState } from '../protocol.js';
 import { type Context, freshUuid } from '../step/context.js';
-import { liveExecutors, liveTasks } from '../step/live.js';
+import { liveExecutors, liveTasks, programIn } from '../step/live.js';
 import { OperationUpdates } from './operation-updates.js';
 import { differenceOf, type VolumeDifference } from './volume-changes.js';
 
@@ -175,8 +176,12 @@ export class Operations {
     const keys = new Map(destroy.map((volume) => [volumeKey(volume), volume]));
     if (keys.size === 0) return undefined;
     const { state } = this.#context;
+    // The container of a custom executor outlives its tasks, and the master offers their volumes before the last update is acknowledged.
+    const tasks = liveTasks(state).filter(
+      (task) => !isTerminal(task.state) || programIn(state, task.container) === undefined,
+    );
     const users = [
-      ...liveTasks(state).map(({ info, taskId }) => ({ who: `task ${taskId}`, resources: info.resources })),
+      ...tasks.map(({ info, taskId }) => ({ who: `task ${taskId}`, resources: info.resources })),
       ...liveExecutors(state).map(({ executorId, info }) => ({
         who: `executor ${executorId}`,
         resources: info?.resources,

@@ -1,0 +1,230 @@
+/**
+ * Attaches persistent volumes to the sandbox of a running container, and detaches them. An agent that is root mounts them in the container's mount
+ * namespace; without root or without such a namespace they are symbolic links. Neither kind puts the volume's files into the host's view of the
+ * sandbox, so collecting the sandbox cannot delete them.
+ *
+ * A volume is detached by removing its empty mount point on the host: the kernel then unmounts it in every namespace.
+ *
+ * Invariant: an attachment is recorded before it is made, so the next agent process can undo one that a crash interrupted.
+ */
+import { lstat, readdir, readFile, readlink, rmdir, stat, unlink } from 'node:fs/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import type { Logger } from '../../base/system/logger.js';
+import type { Container, FoundInit } from '../container.js';
+import type { ContainerMemory, MemoryPart } from '../container-memory.js';
+import {
+  type ContainerSpec,
+  type ContainerVolume,
+  SANDBOX_IN_ROOT,
+  type VolumeFailures,
+  type VolumeUpdate,
+} from '../containerizer.js';
+import { runCommand } from '../process/run-command.js';
+import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
+import { getSupervisorPath } from '../supervisor-path.js';
+import { closeVolumes, openVolumes } from './ids-in-volumes.js';
+import { placeVolumes } from './place-volumes.js';
+import { overlaps } from './task-volume-uses.js';
+
+const MOUNT_TIMEOUT_MS = 30_000;
+
+/** This record is stored as JSON. */
+interface Attachment extends Pick<ContainerVolume, 'source' | 'containerPath' | 'readOnly'> {
+  /** The inode of the source. A volume that was destroyed and created again has another one. */
+  readonly inode: string;
+  readonly isLink: boolean;
+  /** False until the attachment is known to exist. */
+  readonly isComplete: boolean;
+}
+
+interface LiveVolumesOptions {
+  readonly memory: ContainerMemory;
+  readonly logger: Logger;
+  readonly isAgentRoot: boolean;
+  readonly supervisorPath: string | undefined;
+  /** Whether any container may reach its volumes by symbolic links. */
+  hasLinks(): boolean;
+}
+
+/** How volumes can be attached to one container. */
+interface Target {
+  readonly init: FoundInit;
+  readonly sandboxDir: string;
+  readonly hasImage: boolean;
+  readonly canMount: boolean;
+  /** Whether its user namespace maps root to another id. */
+  readonly isShifted: boolean;
+}
+
+export class LiveVolumes {
+  readonly #options: LiveVolumesOptions;
+  readonly #records: MemoryPart<readonly Attachment[]>;
+
+  constructor(options: LiveVolumesOptions) {
+    this.#options = options;
+    this.#records = options.memory.part('live-volumes', (stored) => (Array.isArray(stored) ? stored : undefined));
+  }
+
+  /** Implements `Containerizer.updateVolumes`. `container` is undefined if it is not running. */
+  async update(container: Container | undefined, { hasImage, volumes }: VolumeUpdate): Promise<VolumeFailures> {
+    if (container === undefined) return new Map(volumes.map((volume) => [volume, 'the container is not running']));
+    return container.changes.run(async () => {
+      await this.#detachUnwanted(container, volumes);
+      const failures = new Map<ContainerVolume, string>();
+      for (const volume of volumes)
+        await this.#attach(container, volume, hasImage).catch((error) => failures.set(volume, messageOf(error)));
+      // A failed attempt may have left a mount point, or even a mount if it timed out.
+      if (failures.size > 0) await this.#detachUnwanted(container, volumes);
+      return failures;
+    });
+  }
+
+  /** Records the detachable volumes of a container that is about to be launched. Their mount points or links exist. Throws LAUNCH_FAILED. */
+  async adopt({ containerId, sandboxDir, volumes = [] }: ContainerSpec, isLink: boolean): Promise<void> {
+    const attachments: Attachment[] = [];
+    for (const { containerPath, readOnly, source } of volumes.filter(({ isDetachable }) => isDetachable === true)) {
+      if (!isLink && !(await isEmptyDirectory(sandboxDir, containerPath)))
+        throw new MesoError('LAUNCH_FAILED', `the volume at '${containerPath}' would hide files in the sandbox`);
+      attachments.push({ source, containerPath, readOnly, inode: await inodeOf(source), isLink, isComplete: true });
+    }
+    if (attachments.length > 0) await this.#records.keep(containerId, attachments);
+  }
+
+  /** Deletes the record of a container that has terminated. Its mounts ended with it. */
+  forget(containerId: string): Promise<void> {
+    return this.#records.drop(containerId);
+  }
+
+  async #detachUnwanted({ containerId, sandboxDir }: Container, wanted: readonly ContainerVolume[]): Promise<void> {
+    for (const attachment of this.#attachmentsOf(containerId)) {
+      const isWanted = attachment.isComplete && wanted.some((volume) => isSame(volume, attachment));
+      if (isWanted && !(await isReplaced(attachment))) continue;
+      const others = this.#attachmentsOf(containerId).filter((other) => other !== attachment);
+      // After a crash between the removal and its record, the volume must not count as attached.
+      if (!(await this.#tryRecord(containerId, [...others, { ...attachment, isComplete: false }]))) continue;
+      await detach(sandboxDir, attachment);
+      await this.#tryRecord(containerId, others);
+    }
+  }
+
+  /** A full disk must not cost the executor its other tasks, so the next update tries again. */
+  async #tryRecord(containerId: string, attachments: readonly Attachment[]): Promise<boolean> {
+    try {
+      await this.#records.keep(containerId, attachments);
+      return true;
+    } catch (error) {
+      const fields = { containerId, reason: messageOf(error) };
+      this.#options.logger.warn(fields, 'cannot record that a volume is detached; retrying when a task starts or ends');
+      return false;
+    }
+  }
+
+  async #attach(container: Container, volume: ContainerVolume, hasImage: boolean): Promise<void> {
+    const { containerId, sandboxDir } = container;
+    const { containerPath, readOnly, source } = volume;
+    const others = this.#attachmentsOf(containerId);
+    if (others.some((other) => other.isComplete && isSame(other, volume))) return;
+    if (others.some((other) => overlaps(other.containerPath, containerPath)))
+      throw new Error('its path overlaps the volume of another task of the executor');
+    const target = await this.#targetOf(container, hasImage);
+    if (!target.canMount) checkLink(target, volume);
+    const attachment = { source, containerPath, readOnly, inode: await inodeOf(source), isLink: !target.canMount };
+    await this.#records.keep(containerId, [...others, { ...attachment, isComplete: false }]);
+    const { gid, uid } = await lstat(sandboxDir);
+    await placeVolumes({ sandboxDir, volumes: [volume], mounts: target.canMount, owner: { uid, gid } });
+    if (target.canMount) await this.#mount(target, volume);
+    else if (this.#options.isAgentRoot) await openVolumes([source]);
+    await this.#records.keep(containerId, [...others, { ...attachment, isComplete: true }]);
+  }
+
+  async #mount(target: Target, { containerPath, readOnly, source }: ContainerVolume): Promise<void> {
+    const { hasImage, init, isShifted, sandboxDir } = target;
+    const { hasLinks, supervisorPath = getSupervisorPath() } = this.#options;
+    if (!(await isEmptyDirectory(sandboxDir, containerPath)))
+      throw new Error('its path in the sandbox is not an empty directory');
+    if (isShifted) await closeVolumes([source], hasLinks);
+    const paths = [source, sandboxDir, hasImage ? SANDBOX_IN_ROOT : sandboxDir, containerPath];
+    const modes = [readOnly ? 'ro' : 'rw', isShifted ? 'shifted' : 'plain'];
+    const args = ['--mount', String(init.pid), String(init.startTicks), ...paths, ...modes];
+    const { exitStatus, signal, stderr } = await runCommand(supervisorPath, args, { timeoutMs: MOUNT_TIMEOUT_MS });
+    if (exitStatus !== 0) throw new Error(stderr.trim() || `the mount helper was killed by ${signal}`);
+  }
+
+  /** The container itself is inspected, because an agent with another `--isolation` may have launched it. */
+  async #targetOf(container: Container, hasImage: boolean): Promise<Target> {
+    const init = await container.findInit();
+    if (init === undefined) throw new Error('the container is not running');
+    const hasOwn = async (kind: string) =>
+      this.#options.isAgentRoot &&
+      (await readlink(`/proc/${init.pid}/ns/${kind}`)) !== (await readlink(`/proc/self/ns/${kind}`));
+    const isShifted =
+      (await hasOwn('user')) && !/^\s*0\s+0\s/.test(await readFile(`/proc/${init.pid}/uid_map`, 'utf8'));
+    return { init, sandboxDir: container.sandboxDir, hasImage, canMount: await hasOwn('mnt'), isShifted };
+  }
+
+  #attachmentsOf(containerId: string): readonly Attachment[] {
+    return this.#records.find(containerId) ?? [];
+  }
+}
+
+/** Throws if a symbolic link cannot stand in for a mount. */
+function checkLink({ hasImage, isShifted }: Target, { readOnly }: ContainerVolume): void {
+  const needs = [
+    ...(readOnly ? ['a read-only volume'] : []),
+    ...(hasImage ? ['an executor with an image'] : []),
+    ...(isShifted ? ['an executor in a user namespace'] : []),
+  ];
+  if (needs.length > 0)
+    throw new Error(
+      `${needs[0]} needs an agent that is root and has namespaces/mnt in --isolation; otherwise give the volume to the executor`,
+    );
+}
+
+function isSame(one: ContainerVolume, other: ContainerVolume): boolean {
+  return one.source === other.source && one.containerPath === other.containerPath && one.readOnly === other.readOnly;
+}
+
+async function inodeOf(path: string): Promise<string> {
+  return String((await stat(path, { bigint: true })).ino);
+}
+
+/** A source that cannot be inspected does not count as replaced: its task keeps what it has. */
+async function isReplaced({ inode, source }: Attachment): Promise<boolean> {
+  return (await inodeOf(source).catch(() => inode)) !== inode;
+}
+
+async function isEmptyDirectory(sandboxDir: string, containerPath: string): Promise<boolean> {
+  return (await atEntry(sandboxDir, `${containerPath}/.`, (path) => readdir(path)))?.length === 0;
+}
+
+/** Removes only a symbolic link or an empty directory, and therefore never any data. */
+async function detach(sandboxDir: string, { containerPath, isComplete, isLink }: Attachment): Promise<void> {
+  try {
+    await atEntry(sandboxDir, containerPath, async (path) => {
+      if (!isLink) await rmdir(path);
+      else if ((await lstat(path)).isSymbolicLink()) await unlink(path);
+    });
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    // An attempt that found other files at the path has mounted nothing.
+    if (['ENOENT', 'ENOTDIR'].includes(code) || (code === 'ENOTEMPTY' && !isComplete)) return;
+    throw new Error(`cannot detach the persistent volume at '${containerPath}': ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** Calls `action` with a path to an entry of the sandbox that the container cannot redirect. Returns undefined if its directory is gone. */
+async function atEntry<T>(
+  sandboxDir: string,
+  containerPath: string,
+  action: (path: string) => Promise<T>,
+): Promise<T | undefined> {
+  const components = containerPath.split('/');
+  const directory = await openBelow(sandboxDir, components.slice(0, -1));
+  if (isRejection(directory)) return undefined;
+  try {
+    return await action(`${pathOfHandle(directory)}/${components.at(-1)}`);
+  } finally {
+    await directory.close();
+  }
+}
