@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism, constants } from 'node:os';
-import { join } from 'node:path';
+import { isAbsolute, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs';
 import { findRemedies } from './test/prerequisites.mjs';
@@ -52,7 +52,10 @@ function parseCommandLine() {
 
 /** Each word is the name of a tier, or else a part of a file path. */
 function selectTiers(available, words) {
-  const filters = words.filter((word) => !TIERS.some(({ name }) => name === word));
+  const filters = words.filter((word) => !TIERS.some(({ name }) => name === word)).map(asFilter);
+  const paths = filters.length === 0 ? [] : TIERS.flatMap((tier) => testFilesOf(tier));
+  const unknown = filters.find((filter) => !paths.some((path) => path.includes(filter)));
+  if (unknown !== undefined) exitWithUsage(`No tier or test file matches "${unknown}". ${describeTiers(available)}`);
   const named = TIERS.filter(({ name }) => words.includes(name));
   const foreign = named.find((tier) => !available.includes(tier));
   if (foreign !== undefined) exitWithUsage(`This command has no tier "${foreign.name}". ${describeTiers(available)}`);
@@ -65,6 +68,11 @@ function selectTiers(available, words) {
     return own.length > 0 ? own : TIERS.filter(hasMatch);
   });
   return { tiers: [...new Set(owners)], filters };
+}
+
+/** Shells and editors complete a path with `./` or make it absolute. */
+function asFilter(word) {
+  return isAbsolute(word) || word.startsWith('./') ? relative(join(import.meta.dirname, '..'), word) : word;
 }
 
 function describeTiers(tiers) {

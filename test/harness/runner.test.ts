@@ -101,3 +101,10 @@ it.each([
   // No test has passed, which is never a success.
   expect(exitCode).toBe(1);
 });
+
+it('refuses a path that matches no file, also beside one that does', async () => {
+  const args = ['tools/test.mjs', '--no-build', './test/unit/metrics', 'test/unit/typo.test.ts'];
+  const { stderr, exitCode } = await execa(process.execPath, args, { cwd: projectRoot, reject: false });
+  expect(stderr).toContain('No tier or test file matches "test/unit/typo.test.ts"');
+  expect(exitCode).toBe(2);
+});
