@@ -11,7 +11,7 @@ import * as spark from '../../e2e/frameworks/spark.js';
 describe.each(Object.entries({ aurora, chronos, marathon, singularity, spark }))('%s', (_, { CONTAINERS }) => {
   it.each(Object.entries(CONTAINERS))('%s: is taken by agents with the usual isolators', (__, container) => {
     expect(validateContainerInfo(container)).toBeUndefined();
-    expect(judgeTask({ container })).toEqual({ ignored: [], isolators: [], needsEngine: container.type === 'DOCKER' });
+    expect(judgeTask({ container })).toEqual({ isolators: [], needsEngine: container.type === 'DOCKER' });
   });
 });
 
