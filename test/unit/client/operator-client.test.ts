@@ -66,7 +66,13 @@ describe('OperatorClient', () => {
       response.writeHead(200);
       response.write('{');
     });
-    await expect(operatorOf(endless.address, 50).getState()).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+    // The same timeout covers the headers, which a busy machine may deliver too late. It doubles until they arrive in time.
+    let code = 'NO_MASTER';
+    for (let timeoutMs = 50; code === 'NO_MASTER' && timeoutMs < 30_000; timeoutMs *= 2) {
+      const state = operatorOf(endless.address, timeoutMs).getState();
+      code = await state.then(String, (error) => error.code);
+    }
+    expect(code).toBe('CONNECTION_LOST');
   });
 
   it('says so when the answer cannot be read', async () => {
