@@ -66,6 +66,13 @@ export class QuotaRun {
     return leastLimits(role, this.ledger.names.size, (at, index, milli) => Math.max(0, milli - at.consumed(index)));
   }
 
+  /** Returns what the limits would leave to `role` if all outstanding offers were declined. */
+  remainingLimitsWithoutOffers(role: RoleNode): Float64Array {
+    return leastLimits(role, this.ledger.names.size, (at, index, milli) =>
+      Math.max(0, milli - at.allocatedFirm.get(index) - at.reservations.get(index)),
+    );
+  }
+
   /** As `remainingLimits`, of a role that uses nothing. */
   limitsOf(role: RoleNode): Float64Array {
     return leastLimits(role, this.ledger.names.size, (_, __, milli) => milli);

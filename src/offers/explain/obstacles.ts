@@ -65,8 +65,8 @@ function addAmountObstacles(codes: Code[], inquiry: Inquiry, pair: Pair, wish: W
   const visible = visibleIn(inquiry, pair);
   const held = heldObstacle(inquiry, pair, visible, wish);
   const isByOthers = held === 'OFFERED' || held === 'IN_USE';
-  // Waiting for others does not help who could never have it.
-  if (isByOthers && isBeyondLimits(inquiry, pair, wish)) codes.push('QUOTA_LIMIT');
+  // The limit comes first if it would still block the request after the resources have been released.
+  if (isByOthers && isBeyondLimits(inquiry, pair, wish, held)) codes.push('QUOTA_LIMIT');
   if (held !== undefined) codes.push(held);
   // Quota is judged by what could be free, so that it is told also where nothing is.
   const free = held === undefined ? visible : agent.total.filter((entry) => maySee(client, entry));
@@ -110,11 +110,17 @@ function heldObstacle(inquiry: Inquiry, pair: Pair, visible: Resources, wish: Wi
   return isMet(wish, withOffered) ? 'OFFERED' : 'IN_USE';
 }
 
-/** Whether the limits forbid it even to a role that uses nothing yet. */
-function isBeyondLimits({ quota, ledger }: Inquiry, { agent, client }: Pair, wish: Wish): boolean {
+/** Whether the limits forbid the request even after all offers are declined (OFFERED), or all tasks have exited too (IN_USE). */
+function isBeyondLimits(
+  { quota, ledger }: Inquiry,
+  { agent, client }: Pair,
+  wish: Wish,
+  held: 'OFFERED' | 'IN_USE',
+): boolean {
   if (quota === undefined) return false;
+  const limits = held === 'OFFERED' ? quota.remainingLimitsWithoutOffers(client.role) : quota.limitsOf(client.role);
   const whole = agent.total.filter((entry) => maySee(client, entry));
-  return !isMet(wish, shrinkFirm(whole, quota.limitsOf(client.role), ledger.names));
+  return !isMet(wish, shrinkFirm(whole, limits, ledger.names));
 }
 
 function quotaObstacle(

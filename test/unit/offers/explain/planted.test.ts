@@ -534,6 +534,20 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     cause: 'QUOTA_LIMIT',
     behind: ['OFFERED'],
   },
+  'a limit that tasks have used up, while the rest of the agent is offered to another role': {
+    plant: () =>
+      new Plant()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f', ['ops'])
+        .allocate()
+        .launch('f', 'a', 'cpus:1;mem:64')
+        .quota('ops', {}, { cpus: 1 })
+        .framework('g')
+        .allocate(),
+    ask: { frameworkId: 'f', wanted: res('cpus:1') },
+    cause: 'QUOTA_LIMIT',
+    behind: ['OFFERED'],
+  },
   'an agent offered to another framework': {
     plant: () =>
       new Plant()
