@@ -34,8 +34,12 @@ function findBase(history) {
   const given = process.env.CI_BASE;
   if (given) {
     const commit = gitOutput('rev-parse', '--verify', `${given}^{commit}`);
-    if (commit === undefined)
-      throw new Error(`Cannot select tiers: CI_BASE=${given} is not a commit of this repository.`);
+    if (commit === undefined) {
+      console.error(
+        `Cannot select tiers: CI_BASE=${given} is not a commit of this repository. Fetch it or unset CI_BASE.`,
+      );
+      process.exit(2);
+    }
     return { commit, source: 'CI_BASE' };
   }
   const upstream = gitOutput('merge-base', 'HEAD', 'origin/main');

@@ -44,7 +44,8 @@ function exitWithUsage(message) {
 
 function parseCommandLine() {
   try {
-    return parseArgs({ options: OPTIONS, allowPositionals: true });
+    const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+    return { values, positionals, pattern: values.pattern === undefined ? undefined : new RegExp(values.pattern) };
   } catch (error) {
     return exitWithUsage(error.message);
   }
@@ -90,7 +91,7 @@ function unavailableResult(tier) {
   return { tier: tier.name, path: foldersOf(tier)[0], seconds: 0, cpuSeconds: 0, tests: [test] };
 }
 
-const { values, positionals } = parseCommandLine();
+const { values, positionals, pattern } = parseCommandLine();
 const available = values.long
   ? TIERS.filter(({ hasLongForm }) => hasLongForm)
   : values.system
@@ -126,7 +127,7 @@ const files = tiers.filter((tier) => !runnable.includes(tier)).map(unavailableRe
 for (const { tests } of files) console.log(`${tests[0].name}: ${tests[0].detail}`);
 const options = {
   filters,
-  pattern: values.pattern,
+  pattern,
   isVerbose: values.verbose,
   showsNotes: available !== DEFAULT_TIERS,
 };
