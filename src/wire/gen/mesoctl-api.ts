@@ -731,6 +731,8 @@ export interface Agent {
   domain?: mesos.DomainInfo | undefined;
   /** who makes containers there: mesos, docker, lxc; none: it is older than this field, or not here */
   containerizers?: string[] | undefined;
+  /** it honours the task labels mesoctl.docker.* */
+  docker_semantics?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -750,6 +752,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 15, name: "revocable", label: 'optional', kind: 'message', message: Amounts },
   { no: 16, name: "domain", label: 'optional', kind: 'message', message: mesos.DomainInfo },
   { no: 17, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

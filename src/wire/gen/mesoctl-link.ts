@@ -434,6 +434,8 @@ export interface Register {
   oversubscribed_resources?: mesos.Resource[] | undefined;
   /** who makes containers there: mesos, docker, lxc; none: the agent is older than this field */
   containerizers?: string[] | undefined;
+  /** honours the task labels mesoctl.docker.* */
+  docker_semantics?: boolean | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -448,6 +450,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 10, name: "resizes_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 11, name: "oversubscribed_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 12, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 13, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** A known agent returns with everything it holds; `agent_info.id` is set. */
@@ -481,6 +484,8 @@ export interface Reregister {
   oversubscribed_resources?: mesos.Resource[] | undefined;
   /** as in Register */
   containerizers?: string[] | undefined;
+  /** as in Register */
+  docker_semantics?: boolean | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -500,6 +505,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 15, name: "resizes_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 16, name: "oversubscribed_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 17, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Sent whenever one of the two has changed, with both. */

@@ -34,6 +34,7 @@ export function factsOf(
     | 'resizes_tasks'
     | 'oversubscribed_resources'
     | 'containerizers'
+    | 'docker_semantics'
   >,
   agentId: string,
   remoteIp: string,
@@ -63,6 +64,7 @@ export function factsOf(
     tellsExecutorEnds: message.tells_executor_ends === true,
     resizesTasks: message.resizes_tasks === true,
     containerizers: message.containerizers ?? [],
+    hasDockerSemantics: message.docker_semantics === true,
   };
 }
 

@@ -53,6 +53,8 @@ export interface AgentFacts {
   readonly resizesTasks: boolean;
   /** Who makes containers there; empty: it did not say. */
   readonly containerizers: readonly string[];
+  /** Whether the agent honours the labels of wire/docker-semantics.ts. */
+  readonly hasDockerSemantics: boolean;
 }
 
 export class AgentRecord extends Holder implements AgentView {
@@ -166,6 +168,9 @@ export class AgentRecord extends Holder implements AgentView {
   }
   get containerizers(): readonly string[] {
     return this.#facts.containerizers;
+  }
+  get hasDockerSemantics(): boolean {
+    return this.#facts.hasDockerSemantics;
   }
   get connected(): boolean {
     return this.link !== undefined;

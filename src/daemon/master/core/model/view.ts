@@ -101,6 +101,8 @@ export interface AgentView extends Revised {
   readonly mesoctlVersion: string | undefined;
   /** Who makes containers there; empty: it did not say. */
   readonly containerizers: readonly string[];
+  /** Whether the agent honours the labels of wire/docker-semantics.ts. */
+  readonly hasDockerSemantics: boolean;
   /** `slave(1)@ip:port`. */
   readonly pid: string;
   readonly ip: string;

@@ -56,6 +56,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     attributes: info.attributes,
     domain: info.domain,
     containerizers: agent.containerizers.length === 0 ? undefined : [...agent.containerizers],
+    docker_semantics: agent.hasDockerSemantics || undefined,
     total: amountsOf(total),
     reserved: someAmounts(total.reserved()),
     revocable: someAmounts(total.revocable()),

@@ -130,6 +130,7 @@ export const seenAgent = showing<AgentView, Eyes>()(
     ...(['revision', 'id', 'version', 'mesoctlVersion', 'pid', 'ip', 'port', 'capabilities', 'connected'] as const),
     ...([
       'containerizers',
+      'hasDockerSemantics',
       'connectionSinceUnixMs',
       'active',
       'deactivation',

@@ -1,0 +1,34 @@
+/** The status labels by which an agent reports how it ran a task's image and how it stopped the task. Pure. */
+import type * as mesos from './gen/mesos.js';
+
+const KILLED_LABEL = 'mesoctl.killed-after-grace-seconds';
+const HEALTH_CHECK_LABEL = 'mesoctl.image-health-check';
+const VOLUME_LABEL = 'mesoctl.unbacked-volume';
+
+export interface TaskNotices {
+  /** The grace period that expired before the agent sent SIGKILL. Only a terminal status has it. */
+  readonly killedAfterGraceSeconds?: number | undefined;
+  /** Whether the agent runs the image's HEALTHCHECK, and so will report `healthy`. */
+  readonly usesImageHealthCheck: boolean;
+  /** The image's VOLUME paths that no volume covers. Their data is lost when the task terminates. */
+  readonly unbackedVolumes: readonly string[];
+}
+
+export function noticeLabels(notices: Partial<TaskNotices>): mesos.Label[] {
+  const { killedAfterGraceSeconds: seconds, unbackedVolumes = [], usesImageHealthCheck = false } = notices;
+  return [
+    ...(seconds === undefined ? [] : [{ key: KILLED_LABEL, value: String(seconds) }]),
+    ...(usesImageHealthCheck ? [{ key: HEALTH_CHECK_LABEL, value: 'true' }] : []),
+    ...unbackedVolumes.map((value) => ({ key: VOLUME_LABEL, value })),
+  ];
+}
+
+export function noticesIn(labels: mesos.Labels | undefined): TaskNotices {
+  const valuesOf = (name: string) =>
+    (labels?.labels ?? []).flatMap(({ key, value }) => (key === name ? (value ?? []) : []));
+  return {
+    killedAfterGraceSeconds: valuesOf(KILLED_LABEL).map(Number).find(Number.isFinite),
+    usesImageHealthCheck: valuesOf(HEALTH_CHECK_LABEL).length > 0,
+    unbackedVolumes: valuesOf(VOLUME_LABEL),
+  };
+}
