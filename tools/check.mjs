@@ -18,6 +18,7 @@ const PARTS = [
   ['manual pages', process.execPath, ['--import', 'tsx', 'tools/gen-man.mjs', '--check']],
   ['table of task fields', process.execPath, ['--import', 'tsx', 'tools/gen-task-fields.mjs', '--check']],
   ['table of calls', process.execPath, ['--import', 'tsx', 'tools/gen-api-table.mjs', '--check']],
+  ['Marathon reference', process.execPath, ['--import', 'tsx', 'tools/gen-marathon-page.mjs', '--check']],
   ['generated wire types', process.execPath, ['tools/gen-wire.mjs', '--check']],
   ['tidy', process.execPath, ['tools/tidy.mjs']],
 ];

@@ -1,0 +1,35 @@
+/** Warnings about the parts of a definition that are accepted but have no effect. Pure. */
+import type { Place } from './spec-errors.js';
+
+export interface SpecWarning {
+  readonly at: Place;
+  readonly why: string;
+}
+
+export function formatWarning({ at, why }: SpecWarning): string {
+  return at.length === 0 ? why : `${at.join('.')}: ${why}`;
+}
+
+/** Prefixes the paths of `warnings` with the path of the object that they are about. */
+export function warningsAt(prefix: Place, warnings: readonly SpecWarning[]): SpecWarning[] {
+  return warnings.map(({ at, why }) => ({ at: [...prefix, ...at], why }));
+}
+
+/** Reports the keys of `given`, at any depth, that a schema dropped when it produced `parsed`. Empty values and `x-*` keys are not reported. */
+export function unknownKeyWarnings(given: unknown, parsed: unknown): SpecWarning[] {
+  if (given === parsed || !isContainer(given) || !isContainer(parsed)) return [];
+  return Object.entries(given).flatMap(([key, value]) => {
+    const at = [Array.isArray(given) ? Number(key) : key];
+    if (Object.hasOwn(parsed, key)) return warningsAt(at, unknownKeyWarnings(value, parsed[key]));
+    return isEmpty(value) || key.startsWith('x-') ? [] : [{ at, why: 'this key is unknown and is ignored' }];
+  });
+}
+
+/** Whether a value asks for nothing. Clients send such values for keys that the user has not set. */
+export function isEmpty(value: unknown): boolean {
+  return isContainer(value) ? Object.keys(value).length === 0 : (value ?? '') === '';
+}
+
+function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}

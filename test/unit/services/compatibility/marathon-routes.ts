@@ -1,0 +1,4 @@
+/** Marathon's routes and events, for docs/marathon-compatibility.md. */
+import type { Section } from './rows.js';
+
+export const sections: readonly Section[] = [];
