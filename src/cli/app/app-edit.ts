@@ -2,14 +2,15 @@
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
-import { writeApp } from '../../services/spec/write-app.js';
+import { givenImageOptions, withImageOptions } from '../../services/spec/image-options.js';
 import { badFlag, checkFlag } from '../bad-flag.js';
+import { type ImageInput, parseImageOptions } from '../launch/image-request.js';
 import { parseEnvironment } from '../launch/task-request.js';
 import { parseCpus } from '../launch/task-resources.js';
-import { commandOf } from '../task/command-words.js';
-import { commandJson } from './app-request.js';
+import { commandJson, parseGrace } from './app-request.js';
+import { type VolumeInput, withVolumes } from './volume-request.js';
 
-export interface AppEditInput {
+export interface AppEditInput extends ImageInput, VolumeInput {
   /** The new command; none: it stays. */
   readonly words: readonly string[];
   readonly image?: string | undefined;
@@ -17,6 +18,7 @@ export interface AppEditInput {
   readonly mem?: string | undefined;
   readonly disk?: string | undefined;
   readonly gpus?: number | undefined;
+  readonly grace?: string | undefined;
   readonly user?: string | undefined;
   /** NAME=VALUE, NAME for the user's own, NAME- to take it away. */
   readonly env?: readonly string[] | undefined;
@@ -33,29 +35,38 @@ export type AppEdit = (spec: AppSpec) => Json;
 
 /** Throws BAD_INPUT naming the flag. */
 export function parseEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): AppEdit {
-  const { cpus, disk, gpus, image, mem, user, words } = input;
+  const { cpus, disk, gpus, grace, hostUser, image, mem, user, words } = input;
   const empty = (['image', 'user'] as const).find((name) => input[name] === '');
   if (empty !== undefined) throw badFlag(`--${empty}`, 'it is empty');
   const env = (input.env ?? []).map((text) => removalOf(text) ?? variableOf(text, ownEnv));
   const labels = (input.label ?? []).map((text) => removalOf(text) ?? labelOf(text));
+  const imageSemantics = input.imageSemantics ?? (image === undefined ? undefined : 'auto');
+  const changesContainer =
+    (image ?? input.volumes) !== undefined || givenImageOptions(parseImageOptions(input, true)).length > 0;
   const plain = {
-    ...(words.length === 0 ? {} : commandJson(commandOf(words), false)),
+    ...(imageSemantics && { imageSemantics }),
+    ...(hostUser && { hostUser }),
+    ...(grace === undefined ? {} : { taskKillGracePeriodSeconds: parseGrace(grace) }),
     ...(cpus === undefined ? {} : { cpus: checkFlag('--cpus', parseCpus(cpus)) }),
     ...(mem === undefined ? {} : { mem: checkFlag('--mem', parseMegabytes(mem)) }),
     ...(disk === undefined ? {} : { disk: checkFlag('--disk', parseMegabytes(disk)) }),
     ...(gpus === undefined ? {} : { gpus }),
     ...(user === undefined ? {} : { user }),
   };
-  if (Object.keys(plain).length + env.length + labels.length === 0 && image === undefined)
+  if (Object.keys(plain).length + env.length + labels.length + words.length === 0 && !changesContainer)
     throw new MesoError('BAD_INPUT', 'nothing to set: name what changes, as in --mem 512 or --env MODE=fast', {
       suggestions: ['mesoctl app set --help'],
     });
-  return (spec) => ({
-    ...plain,
-    ...(image === undefined ? {} : { container: containerWith(spec, image) }),
-    ...(env.length === 0 ? {} : { env: withSettings(spec.env, env) }),
-    ...(labels.length === 0 ? {} : { labels: withSettings(spec.labels, labels) }),
-  });
+  return (spec) => {
+    const container = editContainer(spec, input);
+    return {
+      ...plain,
+      ...(words.length === 0 ? {} : commandJson(words, container.docker?.parameters ?? [])),
+      ...(changesContainer ? { container } : {}),
+      ...(env.length === 0 ? {} : { env: withSettings(spec.env, env) }),
+      ...(labels.length === 0 ? {} : { labels: withSettings(spec.labels, labels) }),
+    };
+  };
 }
 
 function removalOf(text: string): Setting | undefined {
@@ -79,7 +90,14 @@ function withSettings(before: Json, settings: readonly Setting[]): Json {
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
 }
 
-function containerWith(spec: AppSpec, image: string): Json {
-  const container = (writeApp(spec).container ?? { type: 'MESOS' }) as Json & { readonly docker?: Json };
-  return { ...container, docker: { ...container.docker, image } };
+function editContainer({ container }: AppSpec, input: AppEditInput) {
+  const image = input.image ?? container?.docker?.image;
+  const options = parseImageOptions(input, image !== undefined);
+  const parameters = withImageOptions(container?.docker?.parameters ?? [], options);
+  return {
+    type: 'MESOS',
+    ...container,
+    docker: image === undefined ? undefined : { ...container?.docker, image, parameters },
+    volumes: withVolumes(container?.volumes ?? [], input, image !== undefined),
+  };
 }

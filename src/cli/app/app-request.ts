@@ -1,12 +1,18 @@
 /** `app run`: what the flags of `task launch` say about a task, as an app in Marathon's JSON. Pure, but for the user's environment. */
-import { MesoError } from '../../base/error.js';
+
+import { parseDuration } from '../../base/text/duration.js';
+import { withImageOptions } from '../../services/spec/image-options.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag } from '../bad-flag.js';
+import { badFlag, checkFlag } from '../bad-flag.js';
 import type { HealthInput } from '../launch/health-request.js';
+import { parseImageOptions } from '../launch/image-request.js';
+import { parseParameter } from '../launch/runtime-request.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../launch/task-request.js';
+import { commandOf } from '../task/command-words.js';
+import { type VolumeInput, withVolumes } from './volume-request.js';
 
 /** In `health` PORT is the name of a port of the app, or a number; without it the first is meant. */
-export interface AppInput extends TaskRequestInput {
+export interface AppInput extends TaskRequestInput, VolumeInput {
   /** NAME, NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
   readonly instances?: number | undefined;
@@ -29,15 +35,23 @@ const ANY_PORT = '1';
 export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json {
   const { health = {}, instances, ports: written = [], ...task } = input;
   const ports = written.map(parsePort);
-  const request = parseTaskRequest({ ...task, name: 'app', health: probed(health) }, { userName: '', env });
+  const request = parseTaskRequest(
+    { ...task, name: 'app', volumes: [], health: probed(health) },
+    { userName: '', env },
+  );
   if (request.runtime?.name === 'lxc') throw badFlag('--runtime', 'an app is no whole system: use task launch');
   const isOnHost = request.network.names.length === 0;
   if (!isOnHost && ports.length > 0)
     throw badFlag('--port', 'it names a port of the machine: with a network of its own an app has --publish');
+  const hasImage = input.image !== undefined;
+  const parameters = withImageOptions(
+    (input.dockerParams ?? []).map(parseParameter),
+    parseImageOptions(input, hasImage),
+  );
   const { cpus, disk, gpus = 0, mem } = request.amounts;
   return withoutEmpty({
     id,
-    ...commandJson(request.command, request.image !== undefined),
+    ...commandJson(input.words, parameters),
     instances,
     cpus,
     mem,
@@ -45,6 +59,8 @@ export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json
     gpus,
     role: input.role === '*' ? undefined : input.role,
     user: input.user,
+    hostUser: input.hostUser,
+    imageSemantics: input.imageSemantics ?? (hasImage ? 'auto' : undefined),
     env: Object.fromEntries((request.command.environment?.variables ?? []).map(({ name, value }) => [name, value])),
     fetch: (request.command.uris ?? []).map(({ value, output_file, ...uri }) => ({
       uri: value,
@@ -52,13 +68,13 @@ export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json
       destPath: output_file,
     })),
     ...(isOnHost ? hostPorts(ports) : { networks: networksJson(request.network.names) }),
-    container: containerJson(request, input),
+    container: containerJson(request, input, parameters),
     healthChecks: healthJson(
       health,
       request.healthCheck,
       ports.map(({ name }) => name),
     ),
-    taskKillGracePeriodSeconds: graceOf(request),
+    taskKillGracePeriodSeconds: parseGrace(input.grace),
   });
 }
 
@@ -73,25 +89,29 @@ function hostPorts(ports: readonly NamedPort[]): Json {
   return { portDefinitions: ports, requirePorts: ports.some(({ port }) => port > 0) || undefined };
 }
 
-export function commandJson({ arguments: args = [], shell, value }: mesos.CommandInfo, hasImage: boolean): Json {
-  if (shell === true) return { cmd: value };
-  if (args.length === 0 && !hasImage) throw new MesoError('BAD_INPUT', 'nothing to run: write -- and then the command');
-  return { args };
+/** With an entry point, even a single word with blanks is an argument. */
+export function commandJson(words: readonly string[], parameters: readonly mesos.Parameter[]): Json {
+  const { shell, value } = commandOf(words);
+  const hasEntrypoint = parameters.some((one) => one.key === 'entrypoint' && one.value !== '');
+  return shell === true && !hasEntrypoint ? { cmd: value } : { args: words };
 }
 
 function networksJson(names: readonly string[]): readonly Json[] {
   return names.map((name) => (name === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name }));
 }
 
-function containerJson({ image, network, runtime, volumes = [] }: TaskRequest, input: AppInput): Json | undefined {
+function containerJson(
+  { image, network, runtime }: TaskRequest,
+  input: AppInput,
+  parameters: readonly mesos.Parameter[],
+): Json | undefined {
+  const volumes = withVolumes([], input, image !== undefined);
   const mappings = network.ports.map(({ containerPort, hostPort = 0, protocol }) => ({
     containerPort,
     hostPort,
     protocol,
   }));
   if (image === undefined && volumes.length === 0 && network.names.length === 0) return undefined;
-  const named = volumes.find(({ host_path }) => host_path === undefined);
-  if (named !== undefined) throw badFlag('--volume', 'an app takes paths of the machine, no volumes of a driver');
   return withoutEmpty({
     type: runtime === undefined ? 'MESOS' : 'DOCKER',
     docker:
@@ -100,20 +120,11 @@ function containerJson({ image, network, runtime, volumes = [] }: TaskRequest, i
         : withoutEmpty({
             image: input.image,
             forcePullImage: input.mustPull === true || undefined,
-            parameters: (input.dockerParams ?? []).map(parameterOf),
+            parameters,
           }),
-    volumes: volumes.map(({ container_path, host_path, mode }) => ({
-      containerPath: container_path,
-      hostPath: host_path,
-      mode,
-    })),
+    volumes,
     portMappings: network.names.length === 0 ? undefined : mappings,
   });
-}
-
-function parameterOf(text: string): Json {
-  const at = text.indexOf('=');
-  return at < 0 ? { key: text, value: 'true' } : { key: text.slice(0, at), value: text.slice(at + 1) };
 }
 
 /** What `task launch` reads of the same flags, but for the port. */
@@ -157,9 +168,9 @@ function portJson(flag: string, port: string, names: readonly string[]): Json {
   throw badFlag(flag, `no --port of the app is called "${port}"`);
 }
 
-function graceOf({ killPolicy }: TaskRequest): number | undefined {
-  const ns = killPolicy?.grace_period?.nanoseconds;
-  return ns === undefined ? undefined : Math.ceil(Number(ns) / 1e9);
+/** Returns whole seconds. Throws BAD_INPUT. */
+export function parseGrace(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : Math.ceil(checkFlag('--grace', parseDuration(text)) / 1000);
 }
 
 function withoutEmpty(fields: Json): Json {

@@ -7,7 +7,7 @@ import { formatCounted } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
 import type { Reject, Wait } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { engineText } from '../../services/placement/engine-needs.js';
+import { engineText, needsDockerSemantics } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { rejectText } from '../../views/facts/app.js';
@@ -47,13 +47,20 @@ export function withOwnRules(
   { spec, wait }: Pick<AppReport, 'spec' | 'wait'>,
 ): extension.Response_Why {
   const ownRules = rejectText(wait);
-  const engine = engineText(spec.container);
+  const engine = engineText(spec);
   const rejects = rejectsOf(wait);
+  const isUnsuitable = rejects.length > 0 && rejects.every(({ reason }) => reason === 'UnfulfilledConstraint');
   // The master knows nothing of engines: to it these are offers that the app has declined.
-  if (engine !== undefined && rejects.length > 0 && rejects.every(({ reason }) => reason === 'UnfulfilledConstraint'))
+  if (engine !== undefined && isUnsuitable)
     return {
       summary: `${ownRules} Its ${engine}.`,
       first_step: 'Start an agent so, or take these fields out of its definition.',
+    };
+  if (isUnsuitable && spec.constraints.length === 0 && needsDockerSemantics(spec))
+    return {
+      summary: `${ownRules} Agents of an earlier release cannot apply its user or the options of its image.`,
+      first_step: 'Upgrade an agent.',
+      commands: ['mesoctl upgrade check'],
     };
   const { available = 0, reasons = [] } = answer;
   const [remedy] = rejects.flatMap(({ reason }) => REMEDIES[reason] ?? []);

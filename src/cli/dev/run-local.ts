@@ -41,6 +41,13 @@ export function checkLocal(input: TaskRequestInput | undefined): void {
     '--network': networks.length > 0,
     '--publish': publish.length > 0,
     '--hostname': hostname !== undefined,
+    '--args': input.areWordsArguments === true,
+    '--entrypoint': input.entrypoint !== undefined,
+    '--workdir': input.workdir !== undefined,
+    '--stop-signal': input.stopSignal !== undefined,
+    '--shm-size': input.shmSize !== undefined,
+    '--host-user': input.hostUser !== undefined,
+    '--image-semantics': input.imageSemantics !== undefined,
     '--user': user !== undefined,
     '--health-*': Object.values(health).some((one) => one !== undefined),
   };

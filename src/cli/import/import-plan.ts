@@ -6,6 +6,7 @@ import { engineText } from '../../services/placement/engine-needs.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
+import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/image-semantics.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
@@ -70,8 +71,9 @@ function planApp(
   return { kind, id, fate, text, notes: [...needsOf(spec), ...userNotes(spec, defaultUser), ...left], json };
 }
 
-function needsOf({ container, networks }: AppSpec): readonly string[] {
-  const engine = engineText(container);
+function needsOf(spec: AppSpec): readonly string[] {
+  const { container, networks } = spec;
+  const engine = engineText(spec);
   const names = networks.flatMap(({ mode, name }) => (mode === 'container' && name !== undefined ? [name] : []));
   return [
     ...(engine === undefined ? [] : [`its ${engine}`]),
@@ -80,10 +82,11 @@ function needsOf({ container, networks }: AppSpec): readonly string[] {
   ];
 }
 
-/** A Docker engine takes the user of the image, which is mostly root; an agent that makes the container itself takes that of the task. */
-function userNotes({ container, user }: Pick<AppSpec, 'container' | 'user'>, defaultUser: string): readonly string[] {
-  const isByEngine = engineText(container) !== undefined;
-  if (user !== undefined || defaultUser === 'root' || container?.docker === undefined || isByEngine) return [];
+/** With Mesos semantics, the agent's own containerizer ignores the image's USER. */
+function userNotes(spec: ImageWorkload, defaultUser: string): readonly string[] {
+  const { container, user } = spec;
+  const hasImageUser = hasDockerSemantics(spec) || engineText(spec) !== undefined;
+  if (user !== undefined || defaultUser === 'root' || container?.docker === undefined || hasImageUser) return [];
   const where = container.type === 'DOCKER' ? ' on agents without a Docker engine' : '';
   return [`runs as ${defaultUser}${where}: if its image needs root, give it "user: root"`];
 }

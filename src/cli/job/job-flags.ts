@@ -6,7 +6,7 @@ import { userFlag } from '../services/services-flags.js';
 const {
   name: _name,
   resources: _resources,
-  hostname: _hostname,
+  args: _args,
   'image-secret-file': _secret,
   'volume-driver': _driver,
   'health-http': _http,

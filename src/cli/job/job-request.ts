@@ -1,5 +1,7 @@
 /** `job run` and `job schedule`: what the flags say about a task, as the definition of a job. Pure, but for the user's environment. */
 import { appOf } from '../app/app-request.js';
+import { badFlag } from '../bad-flag.js';
+import { parseImageOptions } from '../launch/image-request.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
 
 export interface JobInput extends TaskRequestInput {
@@ -17,10 +19,17 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
   const app = appOf('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
+  if (volumes?.some((volume) => 'persistent' in volume))
+    throw badFlag('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
   return {
     ...run,
     artifacts: fetch,
-    ...(docker === undefined ? {} : type === 'DOCKER' ? { docker } : { image: docker.image }),
+    ...(docker === undefined
+      ? {}
+      : type === 'DOCKER'
+        ? { docker }
+        : { ucr: { image: { id: docker.image, forcePull: docker.forcePullImage } } }),
+    ...parseImageOptions(input, docker !== undefined),
     ...(volumes === undefined ? {} : { volumes }),
     ...(retries === undefined ? {} : { retries }),
     ...(killAfter === undefined ? {} : { timeout: killAfter }),
@@ -30,13 +39,21 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
 /** `run`, as `writeJob` has it, with what the flags say; all else stays. Throws BAD_INPUT naming the flag. */
 export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
   const hasWords = input.words.length > 0;
-  const { args, cmd, env, ...others } = runOf(hasWords ? input : { ...input, words: ['true'] }, ownEnv);
+  // Flags such as --workdir are valid only with an image, which may be the stored one.
+  const stored = run as { docker?: { image: string }; ucr?: { image: { id: string } } };
+  const image = input.image ?? stored.docker?.image ?? stored.ucr?.image.id;
+  if (input.image === undefined && (input.runtime !== undefined || input.mustPull === true))
+    throw badFlag(input.runtime === undefined ? '--pull' : '--runtime', 'give --image as well');
+  const { args, cmd, docker, env, ucr, ...others } = runOf(
+    { ...input, image, words: hasWords ? input.words : ['true'] },
+    ownEnv,
+  );
   const isDefault = (key: string) => AMOUNTS.some((amount) => amount === key && input[amount] === undefined);
   const isEmpty = (value: unknown) => value === undefined || (Array.isArray(value) && value.length === 0);
   return {
     ...run,
     ...(hasWords ? { args, cmd } : {}),
-    ...(input.image === undefined ? {} : { docker: undefined, ucr: undefined }),
+    ...(input.image === undefined ? {} : { docker, ucr }),
     ...Object.fromEntries(Object.entries(others).filter(([key, value]) => !isDefault(key) && !isEmpty(value))),
     env: { ...(run.env as Json), ...(env as Json | undefined) },
   };

@@ -1,4 +1,6 @@
 /** A launch of what the command line describes: one task, or several that are alike. Pure, but for the random part of ids. */
+
+import { dockerSemanticsLabels } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { containerOf } from './container-request.js';
 import { type Launch, newId, type TaskPlan } from './launch-part.js';
@@ -34,7 +36,7 @@ function instanceOf(request: TaskRequest, number: number): TaskRequest {
 }
 
 function planOf(request: TaskRequest, console: TaskConsole | undefined): TaskPlan {
-  const { command, image, name, network, onLoan } = request;
+  const { command, dockerSemantics, image, name, network, onLoan } = request;
   return {
     label: name,
     wanted: resourcesOf(request, onLoan),
@@ -48,6 +50,9 @@ function planOf(request: TaskRequest, console: TaskConsole | undefined): TaskPla
       kill_policy: request.killPolicy,
       max_completion_time: request.maxCompletionTime,
       ...console?.task,
+      ...(dockerSemantics && {
+        labels: { labels: [...(console?.task.labels?.labels ?? []), ...dockerSemanticsLabels(dockerSemantics)] },
+      }),
       container: containerOf(request, hostPorts, console?.task.container),
     }),
   };

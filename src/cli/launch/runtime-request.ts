@@ -40,7 +40,7 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
   return { name: runtime, parameters: user === undefined ? given : [{ key: 'user', value: user }, ...given] };
 }
 
-function parseParameter(text: string): mesos.Parameter {
+export function parseParameter(text: string): mesos.Parameter {
   const [, key, value = ''] = /^(?:--)?([^=\s]+)=(.*)$/s.exec(text) ?? [];
   if (key === undefined) throw badFlag('--docker-param', `${JSON.stringify(text)} is not KEY=VALUE, as in shm-size=1g`);
   return { key, value };

@@ -5,9 +5,34 @@ import { badFile, readFlagInput, STDIN } from '../flag-file.js';
 import { Flags } from '../oclif.js';
 import { parseEnvFile } from './env-file.js';
 import type { HealthInput } from './health-request.js';
+import type { ImageInput } from './image-request.js';
 import { RUNTIMES, type Runtime } from './runtime-request.js';
 import type { TaskRequestInput } from './task-request.js';
 import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from './task-resources.js';
+
+/** The flags that override what an image declares. */
+export const imageFlags = {
+  entrypoint: Flags.string({
+    summary: "program that replaces the image's ENTRYPOINT and CMD, and gets the words after --",
+    helpValue: 'PROGRAM',
+  }),
+  workdir: Flags.string({ summary: 'working directory in the image (its WORKDIR, or /)', helpValue: 'PATH' }),
+  'stop-signal': Flags.string({
+    summary: "signal that stops it (the image's STOPSIGNAL, or SIGTERM)",
+    helpValue: 'SIGNAL',
+  }),
+  'shm-size': Flags.string({ summary: 'size of /dev/shm in the image: 256M, 1G (64M)', helpValue: 'MB' }),
+  hostname: Flags.string({ summary: 'host name inside the container', helpValue: 'NAME' }),
+  'host-user': Flags.string({
+    summary: "user of the agent that the image's root is mapped to (root, if you may run tasks as root)",
+    helpValue: 'USER',
+  }),
+  'image-semantics': Flags.option({
+    options: ['docker', 'mesos'] as const,
+    summary: "docker honours the image's USER, STOPSIGNAL and HEALTHCHECK; mesos does not (docker, or as stored)",
+    helpValue: 'NAME',
+  })(),
+};
 
 export const taskFlags = {
   name: Flags.string({ summary: 'name of the task (default: that of the program)', helpValue: 'NAME' }),
@@ -42,6 +67,7 @@ export const taskFlags = {
     summary: 'image whose files it sees: alpine:3.20, registry.lan/shop/web:1.9; without COMMAND runs its own program',
     helpValue: 'IMAGE',
   }),
+  args: Flags.boolean({ summary: "pass the words after -- to the image's ENTRYPOINT, as docker run does" }),
   'image-secret-file': Flags.string({
     summary: 'credentials for its registry, as docker login writes them (default: those of the agent)',
     helpValue: 'FILE',
@@ -86,10 +112,13 @@ export const taskFlags = {
     multiple: true,
     multipleNonGreedy: true,
   }),
-  hostname: Flags.string({ summary: 'what it finds as the name of its machine', helpValue: 'NAME' }),
-  user: Flags.string({ summary: 'user it runs as (default: you)', helpValue: 'USER' }),
+  ...imageFlags,
+  user: Flags.string({
+    summary: "user it runs as; in an image also UID:GID (you, or the image's USER)",
+    helpValue: 'USER',
+  }),
   grace: Flags.string({
-    summary: 'time that it gets to end when it is told to, before it is killed (3s; a system of LXC: 30s)',
+    summary: 'time from the stop signal to SIGKILL (3s; an image: 10s; a persistent volume or an LXC system: 30s)',
     helpValue: 'DURATION',
   }),
   'kill-after': Flags.string({
@@ -116,7 +145,27 @@ export const taskFlags = {
   }),
 };
 
-interface TaskFlags {
+interface ImageFlags extends Pick<ImageInput, 'entrypoint' | 'workdir' | 'hostname'> {
+  readonly 'stop-signal'?: string | undefined;
+  readonly 'shm-size'?: string | undefined;
+  readonly 'host-user'?: string | undefined;
+  readonly 'image-semantics'?: ImageInput['imageSemantics'];
+}
+
+export function imageInputOf(flags: ImageFlags): ImageInput {
+  return {
+    entrypoint: flags.entrypoint,
+    workdir: flags.workdir,
+    stopSignal: flags['stop-signal'],
+    shmSize: flags['shm-size'],
+    hostname: flags.hostname,
+    hostUser: flags['host-user'],
+    imageSemantics: flags['image-semantics'],
+  };
+}
+
+interface TaskFlags extends ImageFlags {
+  readonly args?: boolean | undefined;
   readonly image?: string | undefined;
   readonly 'image-secret-file'?: string | undefined;
   readonly pull?: string | undefined;
@@ -137,7 +186,6 @@ interface TaskFlags {
   readonly 'volume-driver'?: string | undefined;
   readonly network?: readonly string[] | undefined;
   readonly publish?: readonly string[] | undefined;
-  readonly hostname?: string | undefined;
   readonly user?: string | undefined;
   readonly grace?: string | undefined;
   readonly 'kill-after'?: string | undefined;
@@ -152,21 +200,7 @@ interface TaskFlags {
 
 /** Reads the files of `--env-file` and `--image-secret-file`. Throws BAD_INPUT. */
 export async function taskInputOf(flags: TaskFlags, words: readonly string[]): Promise<Omit<TaskRequestInput, 'role'>> {
-  const {
-    name,
-    cpus,
-    mem,
-    disk,
-    resources,
-    env,
-    hostname,
-    image,
-    network: networks,
-    publish,
-    uri,
-    user,
-    volume,
-  } = flags;
+  const { name, cpus, mem, disk, resources, env, image, network: networks, publish, uri, user, volume } = flags;
   checkStdin(flags);
   const variables: string[] = [];
   for (const path of flags['env-file'] ?? []) variables.push(...(await readEnvFile(path)));
@@ -192,7 +226,8 @@ export async function taskInputOf(flags: TaskFlags, words: readonly string[]): P
     volumeDriver: flags['volume-driver'],
     networks,
     publish,
-    hostname,
+    ...imageInputOf(flags),
+    areWordsArguments: flags.args,
     user,
     grace: flags.grace,
     killAfter: flags['kill-after'],

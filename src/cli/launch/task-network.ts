@@ -1,4 +1,6 @@
 /** `--network`, `--publish` and `--hostname`: where a task is to be found, and by which ports. Pure. */
+
+import { isHostname } from '../../base/text/hostname.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag } from '../bad-flag.js';
 
@@ -28,8 +30,6 @@ const NETWORK_OF_MACHINE = 'host';
 /** The one that needs nothing but an agent. */
 const DEFAULT_NETWORK = 'bridge';
 const PORT = /^(?:(\d{1,5}):)?(\d{1,5})(?:\/(tcp|udp))?$/i;
-const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i;
-const MAX_HOSTNAME_CHARS = 64;
 
 /** Throws BAD_INPUT naming the flag. */
 export function parseTaskNetwork({ hostname, networks = [], publish = [] }: NetworkInput): TaskNetwork {
@@ -70,10 +70,6 @@ function parsePublished(text: string): PublishedPort {
 
 function isPort(port: number): boolean {
   return port >= 1 && port <= 65_535;
-}
-
-function isHostname(name: string): boolean {
-  return name.length <= MAX_HOSTNAME_CHARS && name.split('.').every((label) => LABEL.test(label));
 }
 
 /** `hostPorts`: of each published port the one that the task got. undefined: the network of the machine. */

@@ -3,14 +3,16 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { type ImageReference, parseImageReference } from '../../runtime/provision/reference.js';
+import { IMAGE_GRACE_SECONDS } from '../../services/spec/app-traits.js';
+import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { checkFlag } from '../bad-flag.js';
-import { commandOf } from '../task/command-words.js';
 import { type HealthInput, parseHealthCheck } from './health-request.js';
-import { commandForEngine, parseRuntime, type RuntimeInput, type RuntimeRequest } from './runtime-request.js';
+import type { RuntimeRequest } from './runtime-request.js';
 import { parseTaskFile } from './task-file.js';
 import { type NetworkInput, parseTaskNetwork, type TaskNetwork } from './task-network.js';
+import { type ProcessInput, parseTaskProcess } from './task-process.js';
 import { parseTaskResources, type ResourceInput, type WantedResources } from './task-resources.js';
 import { parseTaskVolume } from './task-volume.js';
 
@@ -18,6 +20,7 @@ export interface TaskRequest extends WantedResources {
   readonly name: string;
   readonly command: mesos.CommandInfo;
   readonly image?: mesos.Image | undefined;
+  readonly dockerSemantics?: DockerSemantics | undefined;
   /** Who makes its container; undefined: the agent. */
   readonly runtime?: RuntimeRequest | undefined;
   readonly volumes?: readonly mesos.Volume[] | undefined;
@@ -33,9 +36,7 @@ export interface TaskRequest extends WantedResources {
 }
 
 /** As the command line gives it. */
-export interface TaskRequestInput extends NetworkInput, ResourceInput, RuntimeInput {
-  /** Everything after `--`. */
-  readonly words: readonly string[];
+export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessInput {
   readonly image?: string | undefined;
   /** The text of a Docker configuration. */
   readonly imageSecret?: string | undefined;
@@ -74,7 +75,7 @@ export function parseTaskRequest(input: TaskRequestInput, { userName, env }: Sur
     throw new MesoError('BAD_INPUT', 'nothing to run: write -- and then the command', {
       suggestions: ['mesoctl task launch -- echo hello'],
     });
-  const runtime = parseRuntime(input);
+  const { command, dockerSemantics, frameworkUser, runtime } = parseTaskProcess(input);
   const isOfEngine = runtime?.name === 'docker';
   const environment = checkFlag('--env', parseEnvironment(input.env, env));
   const uris = (input.uris ?? []).map((uri) => checkFlag('--uri', parseTaskFile(uri)));
@@ -83,31 +84,33 @@ export function parseTaskRequest(input: TaskRequestInput, { userName, env }: Sur
   return {
     name: checkFlag('--name', parseName(input.name ?? nameOfTask(input))),
     command: {
-      ...(runtime?.name === 'docker' ? commandForEngine(input.words, runtime) : commandOf(input.words)),
-      // Those of an image are none of its machine.
-      user: isOfEngine ? undefined : input.user,
+      ...command,
       environment,
       ...(uris.length === 0 ? {} : { uris }),
     },
     image: imageOf(input),
+    dockerSemantics,
     runtime,
     volumes: volumesOf(input),
     network: parseTaskNetwork(isOfEngine ? { ...input, networks: input.networks ?? ['bridge'] } : input),
     ...parseTaskResources(input),
     onLoan: input.onLoan,
     role: input.role,
-    user: (isOfEngine ? undefined : input.user) ?? userName,
+    user: frameworkUser ?? userName,
     healthCheck: parseHealthCheck(input.health ?? {}),
-    killPolicy: killPolicyOf(input),
+    killPolicy: killPolicyOf(input, dockerSemantics !== undefined),
     maxCompletionTime: input.killAfter === undefined ? undefined : durationOf('--kill-after', input.killAfter),
   };
 }
 
-/** A whole system has services to end, one after the other. */
-function killPolicyOf({ grace, runtime, words }: TaskRequestInput): mesos.KillPolicy | undefined {
+/** A whole system has to stop its services one by one. */
+function killPolicyOf(
+  { grace, runtime, words }: TaskRequestInput,
+  hasDockerSemantics: boolean,
+): mesos.KillPolicy | undefined {
   const isSystem = runtime === 'lxc' && words.length === 0;
-  if (grace === undefined && !isSystem) return undefined;
-  return { grace_period: durationOf('--grace', grace ?? SYSTEM_GRACE) };
+  if (grace === undefined && !isSystem && !hasDockerSemantics) return undefined;
+  return { grace_period: durationOf('--grace', grace ?? (isSystem ? SYSTEM_GRACE : `${IMAGE_GRACE_SECONDS}secs`)) };
 }
 
 function durationOf(flag: string, text: string): mesos.DurationInfo {
@@ -157,13 +160,14 @@ function isDirectory(image: string, runtime: TaskRequestInput['runtime']): boole
 
 function volumesOf(input: TaskRequestInput): readonly mesos.Volume[] | undefined {
   const { image, runtime, volumeDriver: driver, volumes } = input;
-  const surroundings = { hasImage: image !== undefined, driver, isOfEngine: runtime === 'docker' };
+  const surroundings = { hasImage: image !== undefined, driver, allowsNames: runtime === 'docker' };
   return volumes?.map((volume) => checkFlag('--volume', parseTaskVolume(volume, surroundings)));
 }
 
-/** What an engine is given may be arguments alone. */
-function nameOfTask({ image, runtime, words }: TaskRequestInput): string {
-  if (image === undefined || (words.length > 0 && runtime !== 'docker')) return nameOfProgram(words);
+/** The words do not name a program if they are arguments of an ENTRYPOINT. */
+function nameOfTask({ areWordsArguments, entrypoint, image, runtime, words }: TaskRequestInput): string {
+  const areArguments = runtime === 'docker' || areWordsArguments === true || entrypoint !== undefined;
+  if (image === undefined || (words.length > 0 && !areArguments)) return nameOfProgram(words);
   return nameOfProgram([isDirectory(image, runtime) ? image : referenceOf(image).repository]);
 }
 

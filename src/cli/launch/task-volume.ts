@@ -6,13 +6,13 @@ interface VolumeSurroundings {
   readonly hasImage: boolean;
   /** Brings volumes that have a name. */
   readonly driver?: string | undefined;
-  /** It is a Docker engine's, which has such volumes itself. */
-  readonly isOfEngine?: boolean | undefined;
+  /** True if a name needs no driver, because it is a volume of a Docker Engine or a persistent volume of an app. */
+  readonly allowsNames?: boolean | undefined;
 }
 
 export function parseTaskVolume(
   text: string,
-  { driver, hasImage, isOfEngine = false }: VolumeSurroundings,
+  { driver, hasImage, allowsNames = false }: VolumeSurroundings,
 ): mesos.Volume | Rejection {
   const [source = '', container_path = '', ...rights] = text.split(':');
   const [access = 'rw'] = rights;
@@ -29,8 +29,11 @@ export function parseTaskVolume(
   if (source.startsWith('/')) return { ...seen, host_path: source };
   if (source.includes('/') || source.startsWith('.'))
     return reject('invalid', `"${source}" must be an absolute path, as the task may run on any machine`);
-  if (driver === undefined && !isOfEngine)
-    return reject('invalid', `"${source}" is the name of a volume: --volume-driver says whose. Paths begin with /`);
+  if (driver === undefined && !allowsNames)
+    return reject(
+      'invalid',
+      `"${source}" is the name of a volume: --volume-driver says whose. Paths begin with /. For a persistent volume, use app run`,
+    );
   return {
     ...seen,
     source: { type: 'DOCKER_VOLUME', docker_volume: { ...(driver === undefined ? {} : { driver }), name: source } },

@@ -37,5 +37,8 @@ export const readyTimeoutFlag = Flags.string({
 
 /** Apps and jobs run when nobody is there, so their user is not whoever typed the command. */
 export const userFlag = {
-  user: Flags.string({ summary: 'user it runs as (nobody, or as masters say by --services-user)', helpValue: 'USER' }),
+  user: Flags.string({
+    summary: "user it runs as; in an image also UID:GID (the masters' --services-user, or the image's USER)",
+    helpValue: 'USER',
+  }),
 };

@@ -1,19 +1,9 @@
+import { appFlags } from '../../cli/app/app-flags.js';
 import { splitAtDoubleDash } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { taskFlags, taskInputOf } from '../../cli/launch/task-flags.js';
-import { Args, Flags } from '../../cli/oclif.js';
-import { readyTimeoutFlag, rolloutFlags, servicesFlags, userFlag } from '../../cli/services/services-flags.js';
-
-// An app has its name as an argument; the rest of these is of tasks that end.
-const {
-  name: _name,
-  resources: _resources,
-  hostname: _hostname,
-  'image-secret-file': _secret,
-  'volume-driver': _driver,
-  'kill-after': _killAfter,
-  ...appFlags
-} = taskFlags;
+import { taskInputOf } from '../../cli/launch/task-flags.js';
+import { Args } from '../../cli/oclif.js';
+import { readyTimeoutFlag, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Starts an app that is kept running. */
 export default class AppRun extends BaseCommand {
@@ -21,11 +11,13 @@ export default class AppRun extends BaseCommand {
   static override description = [
     'Waits until it is ready and prints its addresses; Ctrl-C stops the wait only. Each --port is a port of the agent, which',
     'the command finds as PORT, PORT1, ... and PORT_NAME. A single word with blanks after -- is a command line for sh.',
+    'With --image, other words replace its CMD, as with docker run.',
   ].join('\n');
   static override examples = [
     "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'",
     "mesoctl app run web --port http --health-http /health -n 3 -- './serve --port $PORT_HTTP'",
     'mesoctl app run cache --image redis:7 --publish 6379 --mem 1G',
+    'mesoctl app run db --image postgres:16 -e POSTGRES_PASSWORD -v pgdata:/var/lib/postgresql/data',
   ];
   static override usage = 'NAME [flags] -- COMMAND [ARG...]';
   static override helpExtras = {
@@ -43,28 +35,6 @@ export default class AppRun extends BaseCommand {
   };
   static override flags = {
     ...appFlags,
-    ...userFlag,
-    port: Flags.string({
-      summary: 'port of the agent by its name, and its number if it must have one: http, http:8080',
-      helpValue: 'NAME[:NUMBER]',
-      multiple: true,
-      multipleNonGreedy: true,
-    }),
-    instances: Flags.integer({ char: 'n', summary: 'how many (1)', helpValue: 'N', min: 0, max: 100_000 }),
-    role: Flags.string({
-      summary: 'role whose resources it uses (*, or the only role of your account)',
-      helpValue: 'ROLE',
-      default: '*',
-    }),
-    gpus: Flags.integer({ summary: 'GPUs that each has to itself', helpValue: 'N', min: 1, max: 1000 }),
-    'health-http': Flags.string({
-      summary: 'ready while this answers 200 to 399: /health, admin/ready; PORT is a name or a number (the first)',
-      helpValue: '[PORT]/PATH',
-    }),
-    'health-tcp': Flags.string({
-      summary: 'ready while this port, a name or a number, takes connections',
-      helpValue: 'PORT',
-    }),
     detach: rolloutFlags.detach,
     message: rolloutFlags.message,
     timeout: readyTimeoutFlag,
@@ -75,7 +45,7 @@ export default class AppRun extends BaseCommand {
     const { args, flags } = await this.parse(AppRun, [...before]);
     const input = await taskInputOf(flags, after ?? []);
     const { runApp } = await import('../../cli/app/run-app.js');
-    const { instances, port: ports, role } = flags;
-    process.exitCode = await runApp(args.name, { ...input, role, ports, instances }, flags);
+    const { instances, port: ports, role, 'volume-size': volumeSize } = flags;
+    process.exitCode = await runApp(args.name, { ...input, role, ports, instances, volumeSize }, flags);
   }
 }

@@ -1,6 +1,7 @@
 import { splitAtDoubleDash } from '../../cli/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { membershipFlags } from '../../cli/client-flags.js';
+import { imageFlags, imageInputOf, taskFlags } from '../../cli/launch/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
@@ -33,7 +34,15 @@ export default class AppSet extends BaseCommand {
     mem: Flags.string({ summary: 'memory of each: 512, 512M, 2G', helpValue: 'MB' }),
     disk: Flags.string({ summary: 'disk of each', helpValue: 'MB' }),
     gpus: Flags.integer({ summary: 'GPUs that each has to itself', helpValue: 'N', min: 0, max: 1000 }),
-    user: Flags.string({ summary: 'user it runs as', helpValue: 'USER' }),
+    user: Flags.string({ summary: 'user it runs as; in an image also UID:GID', helpValue: 'USER' }),
+    ...imageFlags,
+    grace: taskFlags.grace,
+    volume: Flags.string({
+      ...settings,
+      char: 'v',
+      summary: 'mount a path of the agent, or a persistent volume that the app has',
+      helpValue: 'SOURCE:PATH',
+    }),
     env: Flags.string({ ...settings, char: 'e', summary: 'variable; NAME alone passes on your own, NAME- removes it' }),
     label: Flags.string({ ...settings, summary: 'label; NAME- removes it' }),
     ...rolloutFlags,
@@ -44,6 +53,7 @@ export default class AppSet extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, flags } = await this.parse(AppSet, [...before]);
     const { setApp } = await import('../../cli/app/set-app.js');
-    process.exitCode = await setApp(args.app, { ...flags, words: after ?? [] }, flags);
+    const input = { ...flags, ...imageInputOf(flags), volumes: flags.volume, words: after ?? [] };
+    process.exitCode = await setApp(args.app, input, flags);
   }
 }

@@ -10,11 +10,13 @@ export default class TaskLaunch extends BaseCommand {
   static override description = [
     'Several words after -- are a program and its arguments, as they are. A single word with blanks is a command line',
     'for sh. Ctrl-C kills the task and waits for it; a second Ctrl-C leaves at once.',
+    'With --image the words bypass its ENTRYPOINT, unless you add --args.',
   ].join('\n');
   static override examples = [
     'mesoctl task launch -- echo hello',
     "mesoctl task launch --cpus 2 --mem 1G --name train -- 'python3 train.py | tee log'",
     'mesoctl task launch --image alpine:3.20 -it -- sh',
+    'mesoctl task launch --image redis:7 --args -- --maxmemory 100mb',
     'mesoctl task launch --runtime docker --image nginx --publish 80 -d',
     'mesoctl task launch --volume /srv/models:models:ro -- ls models',
     'mesoctl task launch --uri https://example.com/app-1.2.tgz,cache -- app-1.2/bin/run',

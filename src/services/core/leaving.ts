@@ -4,6 +4,8 @@
  *
  * Windows that had begun before we heard of them stop nobody: such entries stay behind when a machine has long been back.
  */
+
+import { graceSecondsOf } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import { put, stop } from './instances.js';
@@ -37,6 +39,7 @@ export function changeAgents(
 /** An offer can arrive before this update, and is then declined for a reason that no longer holds. */
 function mayHaveBecomeUsable(before: AgentFacts | undefined, after: AgentFacts): boolean {
   if (after.hasEngine === true && before?.hasEngine !== true) return true;
+  if (before?.lacksDockerSemantics === true && after.lacksDockerSemantics !== true) return true;
   if (before?.isDraining === true && !after.isDraining) return true;
   return before?.unavailableAt !== undefined && before.unavailableAt !== after.unavailableAt;
 }
@@ -80,7 +83,7 @@ export function markOne(context: Context, book: AppBook, instance: Instance): vo
   put(context, book, { ...instance, leavingAt });
   if (leavingAt === undefined || leavingAt <= now.unixMs) return;
   book.losses++;
-  const graceSeconds = book.appOf(instance.version)?.spec.taskKillGracePeriodSeconds ?? USUAL_GRACE_SECONDS;
+  const graceSeconds = graceSecondsOf((book.appOf(instance.version) ?? book.app).spec) ?? USUAL_GRACE_SECONDS;
   context.after(leavingAt - graceSeconds * 1000 - SPARE_MS - now.unixMs, () => {
     const current = book.instances.get(instance.id);
     if (current?.incarnation === instance.incarnation && current.leavingAt === leavingAt)

@@ -101,6 +101,8 @@ export interface AgentFacts {
   readonly attributes: readonly mesos.Attribute[];
   /** It has containers of a Docker engine, too. */
   readonly hasEngine?: boolean | undefined;
+  /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
+  readonly lacksDockerSemantics?: boolean | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }

@@ -35,7 +35,7 @@ export function whyNotChangeJob(permissions: Permissions, jobs: JobsView, change
     const reason = permissions.whyNotStop(workload);
     if (reason !== undefined) return permissions.maySee(workload) ? reason : belongsToOthers(id);
   }
-  if (change.type === 'put-job') return permissions.whyNotRun(change.spec.run);
+  if (change.type === 'put-job') return permissions.whyNotDefine(change.spec.run, current);
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
   return onlyStops ? undefined : current && permissions.whyNotRun(current);
@@ -101,7 +101,8 @@ class AppChecks {
 
   #defineApp({ id, spec }: AppChange): string | undefined {
     if (spec === null) return this.#destroyVolumes(id);
-    return this.permissions.whyNotRun(spec) ?? (this.view.apps.has(id) ? undefined : this.#addToGroup(id));
+    const before = this.view.apps.get(id)?.spec;
+    return this.permissions.whyNotDefine(spec, before) ?? (before === undefined ? this.#addToGroup(id) : undefined);
   }
 
   *#revert(deployment: Deployment | undefined): Checks {

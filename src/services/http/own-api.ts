@@ -18,7 +18,7 @@ export const OWN_PATHS: Paths<Way> = [
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => steerRollout(request, absoluteId(id)) }],
   [/^problems$/, { get: listProblems }],
-  [/^defaults$/, { get: ({ rights }) => json(rights.defaults) }],
+  [/^defaults$/, { get: ({ rights: { defaults } }) => json({ role: defaults.role, user: defaults.user }) }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],

@@ -9,16 +9,14 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { isRoleOf } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
-import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { AppContainer } from '../spec/app-spec.js';
+import { mayUseEngine, onlyOfEngine } from '../placement/engine-needs.js';
+import type { CallerDefaults } from '../spec/account-defaults.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/image-semantics.js';
 import type { PodSpec } from '../spec/pod-spec.js';
 
 /** The part of an app, pod or job that authorization looks at. */
-export interface Workload {
-  readonly role: string;
-  readonly user?: string | undefined;
-  readonly container?: AppContainer | undefined;
+export interface Workload extends ImageWorkload {
   readonly pod?: PodSpec | undefined;
 }
 
@@ -41,11 +39,22 @@ export class Permissions {
   }
 
   /** These only fill in a definition, which is then authorized like any other. A pattern such as `web/%` stands for many roles. */
-  get defaults(): AccountDefaults {
+  get defaults(): CallerDefaults {
     const [role, user] = [this.caller.roles, this.caller.runAs].map((names) =>
       names?.length === 1 ? names[0] : undefined,
     );
-    return { role: role?.endsWith('/%') ? undefined : role, user: user === this.#defaultUser ? undefined : user };
+    return {
+      role: role?.endsWith('/%') ? undefined : role,
+      user: user === this.#defaultUser ? undefined : user,
+      chooseHostUser: (workload) => this.#chooseHostUser(workload),
+    };
+  }
+
+  /** `user` may exist only in the image, so it comes last unless the account is bound to it. */
+  #chooseHostUser({ role, user }: Workload): string {
+    const { runAs = [] } = this.caller;
+    const candidates = [ROOT_USER, runAs.find((one) => one === user), this.#defaultUser, ...runAs, user];
+    return candidates.find((one) => one && this.#may('run_tasks', inRole(role, one))) ?? this.#defaultUser;
   }
 
   /** Checks the account's level, before the request's object is known. */
@@ -84,15 +93,30 @@ export class Permissions {
       const fix = `. Set --role, or "role" in the definition, to one of: ${this.caller.roles?.join(', ')}`;
       return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role) || fix}`;
     }
-    const userFix = `. Set --user, or "user" in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
+    const setting = hasDockerSemantics(workload) ? '--host-user, or "hostUser"' : '--user, or "user"';
+    const userFix = `. Set ${setting} in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
     const whyNotAsUser = this.#whyNotAsUsers(workload, userFix);
     if (whyNotAsUser !== undefined) return whyNotAsUser;
+    const engineKeys = onlyOfEngine(workload);
     const hasRootPower =
-      container?.type === 'DOCKER' || (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
+      mayUseEngine(workload) ||
+      engineKeys.length > 0 ||
+      (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
     if (hasRootPower && !mayActAsRoot(this.caller))
       return `${this.#name} may not run tasks as root, which containers of a Docker engine and linuxInfo take`;
+    if (engineKeys.length > 0 && !mayUseEngine(workload))
+      return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
     if (persistentVolumesOf({ container }).length === 0) return undefined;
     return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
+  }
+
+  /** A Docker Engine runs an image as root whatever the task's user is. A stored definition that already may use one stays manageable. */
+  whyNotDefine(workload: Workload, before: Workload | undefined): string | undefined {
+    const gainsEngine =
+      mayUseEngine(workload) && (before === undefined || !mayUseEngine(before) || hasDockerSemantics(before));
+    const reason = this.whyNotRun(workload);
+    if (reason !== undefined || !gainsEngine) return reason;
+    return this.#whyNotAsUsers({ role: workload.role, user: ROOT_USER });
   }
 
   /** Killing, replacing or deleting tasks needs what killing them at the master needs. An account that is bound to users manages only their apps. */
@@ -131,8 +155,9 @@ export class Permissions {
     return isOutOfBounds ? '' : ` (see ${action} in --acls)`;
   }
 
-  #usersOf({ pod, user }: Workload): readonly string[] {
-    const common = user || this.#defaultUser;
+  #usersOf(workload: Workload): readonly string[] {
+    const { hostUser, pod, user } = workload;
+    const common = (hasDockerSemantics(workload) ? hostUser : user) || this.#defaultUser;
     return pod?.containers.map((container) => container.user || common) ?? [common];
   }
 

@@ -1,6 +1,13 @@
 /** A job as it is kept: what runs (named as in Metronome's JSON, defaults filled in), and when. Seconds are numbers, sizes are MB. */
 import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { AppContainer, AppNetwork, Constraint, FetchUri, SecretReference } from '../spec/app-spec.js';
+import type {
+  AppContainer,
+  AppNetwork,
+  Constraint,
+  FetchUri,
+  ImageSettings,
+  SecretReference,
+} from '../spec/app-spec.js';
 
 export interface JobSpec {
   /** "report", "team.report". */
@@ -11,7 +18,7 @@ export interface JobSpec {
   readonly schedules: readonly Schedule[];
 }
 
-export interface RunSpec {
+export interface RunSpec extends ImageSettings {
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
   readonly cpus: number;

@@ -41,6 +41,8 @@ function appSpecOf(job: JobSpec): AppSpec {
     portDefinitions: [],
     requirePorts: false,
     container,
+    imageSemantics: job.run.imageSemantics,
+    hostUser: job.run.hostUser,
     healthChecks: [],
     readinessChecks: [],
     dependencies: [],

@@ -1,17 +1,40 @@
-/** What an app asks of its container that only a Docker engine does, so that agents without one are no place for it. Pure. */
-import type { AppContainer } from '../spec/app-spec.js';
+/** Decides which agents can run the container of an app. Pure. */
+import { needsDockerEngine } from '../../wire/docker-parameters.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/image-semantics.js';
 
-/** Names of the fields, as people write them. */
-export function onlyOfEngine(container: AppContainer | undefined): readonly string[] {
-  if (container?.type !== 'DOCKER' || container.docker === undefined) return [];
-  const { parameters, privileged } = container.docker;
-  return [...(parameters.length > 0 ? ['docker.parameters'] : []), ...(privileged ? ['docker.privileged'] : [])];
+export interface ContainerSupport {
+  /** True if the agent has a Docker Engine. */
+  readonly hasEngine?: boolean | undefined;
+  /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
+  readonly lacksDockerSemantics?: boolean | undefined;
 }
 
-/** undefined: it needs none. */
-export function engineText(container: AppContainer | undefined): string | undefined {
-  const fields = onlyOfEngine(container);
+/** Returns the keys of the definition that only a Docker Engine can honour. */
+export function onlyOfEngine(workload: ImageWorkload): readonly string[] {
+  const { container } = workload;
+  if (container?.type !== 'DOCKER' || container.docker === undefined) return [];
+  const { parameters, privileged } = container.docker;
+  const hasParameters = parameters.some((one) => !hasDockerSemantics(workload) || needsDockerEngine(one));
+  return [...(hasParameters ? ['docker.parameters'] : []), ...(privileged ? ['docker.privileged'] : [])];
+}
+
+/** Undefined if the workload needs no Docker Engine. */
+export function engineText(workload: ImageWorkload): string | undefined {
+  const fields = onlyOfEngine(workload);
   if (fields.length === 0) return undefined;
   const need = fields.length === 1 ? 'needs' : 'need';
   return `${fields.join(' and ')} ${need} an agent with a Docker engine and --containerizers mesos,docker`;
+}
+
+/** A Docker Engine runs containers with the real user ids of the host, so it cannot confine one to a host user. */
+export function mayUseEngine(workload: ImageWorkload): boolean {
+  return workload.container?.type === 'DOCKER' && (!hasDockerSemantics(workload) || workload.hostUser === ROOT_USER);
+}
+
+/** Whether the containerizer of an earlier release would lose a parameter or the user. */
+export function needsDockerSemantics(workload: ImageWorkload): boolean {
+  if (!hasDockerSemantics(workload)) return false;
+  const { container, hostUser, user = hostUser } = workload;
+  const losesUser = user !== hostUser && (hostUser !== ROOT_USER || /^\d+$|:/.test(user ?? ''));
+  return losesUser || (container?.docker?.parameters ?? []).some(({ key }) => key !== 'label');
 }

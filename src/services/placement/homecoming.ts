@@ -43,13 +43,13 @@ export class Homecoming {
       return undefined;
     }
     const { offer, resources } = home;
-    const { hasEngine, id: offerId, spot } = offer;
+    const { hasEngine, lacksDockerSemantics, id: offerId, spot } = offer;
     const { host, region, zone } = spot;
     const fields = demand.spec.constraints.map(([field]) => field);
     const containers = demand.spec.pod?.containers.map(({ name }) => name);
     const place: Place = { ...before, host, region, zone, values: valuesAt(spot, fields), launchedAt: at, containers };
     use(offer);
-    const tasks = tasksOf({ demand, waiting: returning, place, hasEngine, resources, random });
+    const tasks = tasksOf({ demand, waiting: returning, place, hasEngine, lacksDockerSemantics, resources, random });
     return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, version: demand.version };
   }
 }

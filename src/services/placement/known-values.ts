@@ -1,5 +1,6 @@
 /** The values that the usable agents have for an app's constraints: what GROUP_BY without a number spreads over. */
 import type { Values } from './counted-constraints.js';
+import type { ContainerSupport } from './engine-needs.js';
 import { type Spot, valuesAt } from './field-value.js';
 import { isAgentLeaving, type OpenOffer } from './open-offer.js';
 import type { PassInput } from './placement.js';
@@ -21,8 +22,8 @@ export class KnownValues {
     const known = this.#found.get(key);
     if (known !== undefined) return known;
     const distinct = new Map<string, Values>();
-    for (const { spot, hasEngine } of this.#usableAgents()) {
-      if (!mayRunOn(shape, spot, hasEngine, this.#input.region)) continue;
+    for (const { spot, support } of this.#usableAgents()) {
+      if (!mayRunOn(shape, spot, support, this.#input.region)) continue;
       const values = valuesAt(spot, fields);
       distinct.set(fields.map((field) => values[field]).join('\0'), values);
     }
@@ -32,11 +33,10 @@ export class KnownValues {
   }
 
   /** An agent's offer can arrive before the master has reported the agent, so both sources count. */
-  *#usableAgents(): Iterable<{ readonly spot: Spot; readonly hasEngine: boolean }> {
+  *#usableAgents(): Iterable<{ readonly spot: Spot; readonly support: ContainerSupport }> {
     const { agents, at } = this.#input;
     for (const agent of agents.values())
-      if (agent.isAway !== true && !isAgentLeaving(agent, at))
-        yield { spot: agent, hasEngine: agent.hasEngine === true };
-    for (const offer of this.#offers) if (!offer.isLeaving) yield offer;
+      if (agent.isAway !== true && !isAgentLeaving(agent, at)) yield { spot: agent, support: agent };
+    for (const offer of this.#offers) if (!offer.isLeaving) yield { spot: offer.spot, support: offer };
   }
 }

@@ -15,7 +15,7 @@ import { tasksOf } from './task-group.js';
 export function launch({ demand, next }: Contender, offer: OpenOffer, values: Values, input: PassInput): PlacedTask {
   const { at, isRestingPort, random } = input;
   const { accepted, amounts, volumes } = shapeOf(demand.spec);
-  const { agentId, hasEngine, id: offerId, room, spot } = offer;
+  const { agentId, hasEngine, lacksDockerSemantics, id: offerId, room, spot } = offer;
   const waiting = present(next, 'only who waits has a turn');
   const needs = portNeedsOf(demand.spec);
   const scalars = present(room.takeScalars(amounts, accepted), 'what fits can be taken');
@@ -34,7 +34,15 @@ export function launch({ demand, next }: Contender, offer: OpenOffer, values: Va
     containers: demand.spec.pod?.containers.map(({ name }) => name),
   };
   const { instanceId, taskId } = waiting;
-  const order = { demand, waiting, place, hasEngine, resources: [...scalars, ...taken.resources], random };
+  const order = {
+    demand,
+    waiting,
+    place,
+    hasEngine,
+    lacksDockerSemantics,
+    resources: [...scalars, ...taken.resources],
+    random,
+  };
   const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
   if (volumes.length === 0) return { ...placed, ...tasksOf(order) };
   const reserver = present(input.reserver, 'who wants volumes says who reserves');

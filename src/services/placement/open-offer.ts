@@ -25,6 +25,7 @@ export interface OpenOffer {
   readonly hasGpus: boolean;
   /** Of Docker, beside what every agent makes containers with. */
   readonly hasEngine: boolean;
+  readonly lacksDockerSemantics: boolean;
   /** Instances that this pass has put there. */
   taken: number;
 }
@@ -55,6 +56,7 @@ export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: Pas
     role: offer.allocation_info?.role ?? '*',
     ...content,
     hasEngine: agent?.hasEngine === true,
+    lacksDockerSemantics: agent?.lacksDockerSemantics === true,
     isLeaving: agent?.isDraining === true || leavesAt <= at + LEAVING_MS,
     isLastChoice: leavesAt <= at + LEAVING_SOON_MS || hasOnly(room, (port) => isRestingPort(agentId, port)),
     taken: 0,

@@ -7,7 +7,7 @@ import type { AcceptedResources } from '../../client/offer-room.js';
 import type { RejectReason } from '../core/view.js';
 import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
-import { onlyOfEngine } from './engine-needs.js';
+import { type ContainerSupport, mayUseEngine, needsDockerSemantics, onlyOfEngine } from './engine-needs.js';
 import type { Spot } from './field-value.js';
 import { isFixed, isMet } from './fixed-constraints.js';
 import { portNeedsOf } from './host-ports.js';
@@ -37,6 +37,8 @@ export interface Shape {
   readonly mayWasteGpus: boolean;
   /** Of Docker. */
   readonly needsEngine: boolean;
+  /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
+  readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
 }
 
 const MILLI = 1000;
@@ -73,10 +75,16 @@ function makeShape(spec: AppSpec): Shape {
     namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
     fixed: spec.constraints.filter(isFixed),
     namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
-    needsEngine: onlyOfEngine(spec.container).length > 0,
+    needsEngine: onlyOfEngine(spec).length > 0,
+    olderAgentNeeds: olderAgentNeedsOf(spec),
     mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
   };
   return { key: JSON.stringify(shape), ...shape };
+}
+
+function olderAgentNeedsOf(spec: AppSpec): Shape['olderAgentNeeds'] {
+  if (!needsDockerSemantics(spec)) return undefined;
+  return mayUseEngine(spec) ? 'engine' : 'upgrade';
 }
 
 /** Who has less than that of anything has nothing for any of them. */
@@ -97,9 +105,10 @@ export function fits(shape: Shape, offer: OpenOffer, region: string | undefined)
 }
 
 /** Whether the agent's region, attributes and Docker Engine suit the shape. `region` is the master's. */
-export function mayRunOn(shape: Shape, spot: Spot, hasEngine: boolean, region: string | undefined): boolean {
+export function mayRunOn(shape: Shape, spot: Spot, agent: ContainerSupport, region: string | undefined): boolean {
   if (!shape.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region) return false;
-  if (shape.needsEngine && !hasEngine) return false;
+  const need = agent.lacksDockerSemantics === true ? shape.olderAgentNeeds : undefined;
+  if (need === 'upgrade' || ((shape.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
   return shape.fixed.length === 0 || shape.fixed.every((constraint) => isMet(constraint, spot));
 }
 
@@ -109,7 +118,7 @@ export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | u
   const { kinds, room, spot } = offer;
   const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
   if (offer.role !== shape.role || !isAccepted) return 'UnfulfilledRole';
-  if (!mayRunOn(shape, spot, offer.hasEngine, region)) return 'UnfulfilledConstraint';
+  if (!mayRunOn(shape, spot, offer, region)) return 'UnfulfilledConstraint';
   if (offer.isLeaving) return 'AgentMaintenance';
   const free = room.free(accepted);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';

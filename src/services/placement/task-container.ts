@@ -2,6 +2,7 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppNetwork, AppSpec, AppVolume, ExternalVolume, PortMapping } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
+import { parametersOf } from './task-image.js';
 import type { TaskPort } from './task-ports.js';
 
 /** The agents' own network, for what Marathon calls container/bridge. */
@@ -66,7 +67,7 @@ function ofEngine(spec: AppSpec, taskId: string, ports: readonly TaskPort[]): Pa
       network: kind,
       ...(port_mappings.length === 0 ? {} : { port_mappings }),
       privileged: docker.privileged,
-      parameters: [...docker.parameters, { key: 'label', value: `MESOS_TASK_ID=${taskId}` }],
+      parameters: [...parametersOf(spec), { key: 'label', value: `MESOS_TASK_ID=${taskId}` }],
       force_pull_image: docker.forcePullImage,
     },
     ...(kind === 'USER' && network !== undefined ? { network_infos: [namedNetwork(network)] } : {}),

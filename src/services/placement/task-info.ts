@@ -4,20 +4,20 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { Place } from '../core/model.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { isOnHostNetwork } from '../spec/app-traits.js';
+import { graceSecondsOf, isOnHostNetwork } from '../spec/app-traits.js';
+import type { ContainerSupport } from './engine-needs.js';
 import type { Demand, WaitingTask } from './placement.js';
 import { agentCheckOf, agentHealthCheckOf } from './task-checks.js';
 import { containerOf, labelsOf } from './task-container.js';
 import { environmentOf } from './task-environment.js';
+import { imageLaunchOf } from './task-image.js';
 import { type TaskPort, taskPortsOf } from './task-ports.js';
 
-export interface TaskOrder {
+export interface TaskOrder extends ContainerSupport {
   readonly demand: Pick<Demand, 'spec' | 'version' | 'enforcesRole'>;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv'>;
   readonly place: Pick<Place, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
-  /** Whether its agent has containers of a Docker engine. */
-  readonly hasEngine: boolean;
   readonly random: Random;
 }
 
@@ -25,13 +25,15 @@ const NS_PER_S = 1e9;
 /** Of Marathon: runs the command itself. */
 const COMMAND_EXECUTOR = '//cmd';
 
-export function taskInfo({ demand, hasEngine, place, random, resources, waiting }: TaskOrder): mesos.TaskInfo {
+export function taskInfo(order: TaskOrder): mesos.TaskInfo {
+  const { demand, place, random, resources, waiting } = order;
   const { enforcesRole, spec, version } = demand;
   const { extraEnv, taskId } = waiting;
   const ports = taskPortsOf(spec, place.ports, random);
   const environment = environmentOf({ spec, version, taskId, host: place.host, ports, enforcesRole, extraEnv });
-  const container = containerOf(spec, { taskId, ports, hasEngine });
-  const command = commandOf(spec, environment);
+  const image = imageLaunchOf(spec, order, extraEnv !== undefined);
+  const container = containerOf(spec, { taskId, ports, hasEngine: image.usesEngine });
+  const command = commandOf(spec, environment, image.hostUser);
   const healthCheck = agentHealthCheckOf(spec, ports);
   const check = agentCheckOf(spec, ports);
   const name = taskNameOf(spec.id);
@@ -46,17 +48,19 @@ export function taskInfo({ demand, hasEngine, place, random, resources, waiting 
     info.command = command;
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
-  if (Object.keys(spec.labels).length > 0) info.labels = labelsOf(spec.labels);
+  const labels = [...(labelsOf(spec.labels).labels ?? []), ...image.labels];
+  if (labels.length > 0) info.labels = { labels };
   if (healthCheck !== undefined) info.health_check = healthCheck;
   if (check !== undefined) info.check = check;
-  if (spec.taskKillGracePeriodSeconds !== undefined)
-    info.kill_policy = { grace_period: { nanoseconds: Math.round(spec.taskKillGracePeriodSeconds * NS_PER_S) } };
+  const graceSeconds = graceSecondsOf(spec);
+  if (graceSeconds !== undefined)
+    info.kill_policy = { grace_period: { nanoseconds: Math.round(graceSeconds * NS_PER_S) } };
   if (spec.resourceLimits !== undefined) info.limits = limitsOf(spec.resourceLimits);
   return info;
 }
 
-function commandOf(spec: AppSpec, environment: mesos.Environment): mesos.CommandInfo {
-  const { args, cmd, container, fetch, user } = spec;
+function commandOf(spec: AppSpec, environment: mesos.Environment, user: string | undefined): mesos.CommandInfo {
+  const { args, cmd, container, fetch } = spec;
   const command: mesos.CommandInfo = { environment, shell: args === undefined && cmd !== undefined };
   if (args !== undefined) {
     command.arguments = [...args];

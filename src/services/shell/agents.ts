@@ -132,6 +132,7 @@ export class Agents {
       unavailableAt: this.#unavailableAt(agent),
       attributes,
       hasEngine: containerizers.includes('docker'),
+      lacksDockerSemantics: agent.docker_semantics !== true,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
     };

@@ -4,25 +4,33 @@ export interface AccountDefaults {
   readonly user?: string | undefined;
 }
 
+export interface CallerDefaults extends AccountDefaults {
+  /** Picks the host user of an image. It needs the authorization rules, so only the scheduler has it. */
+  readonly chooseHostUser?: ((workload: Pick<Owned, 'role' | 'user'>) => string) | undefined;
+}
+
 interface Owned {
   readonly role: string;
   readonly user?: string | undefined;
+  readonly hostUser?: string | undefined;
   readonly accountDefaults?: AccountDefaults | undefined;
 }
 
 /** A caller without defaults of its own uses those of the account that deployed the object. An administrator can therefore redeploy a team's file. */
-export function effectiveDefaults(ofCaller: AccountDefaults | undefined, existing: Owned | undefined): AccountDefaults {
+export function effectiveDefaults(ofCaller: CallerDefaults | undefined, existing: Owned | undefined): CallerDefaults {
   const stored = existing?.accountDefaults;
-  return { role: ofCaller?.role ?? stored?.role, user: ofCaller?.user ?? stored?.user };
+  return { ...ofCaller, role: ofCaller?.role ?? stored?.role, user: ofCaller?.user ?? stored?.user };
 }
 
 /** Returns the field that records which defaults an object uses. It changes only with the role or the user, so it never causes a restart by itself. */
 export function recordDefaults(
-  { role, user }: Owned,
+  owned: Owned,
   defaults: AccountDefaults,
   existing: Owned | undefined,
 ): Pick<Owned, 'accountDefaults'> {
-  if (existing !== undefined && existing.role === role && existing.user === user)
+  const { role } = owned;
+  const user = owned.hostUser ?? owned.user;
+  if (existing !== undefined && existing.role === role && (existing.hostUser ?? existing.user) === user)
     return existing.accountDefaults === undefined ? {} : { accountDefaults: existing.accountDefaults };
   const used = {
     ...(role === defaults.role && { role }),

@@ -196,6 +196,8 @@ export function appShape({ fields }: Kit) {
       .optional(),
     tty: flag.optional(),
     rollout: rollout.optional(),
+    imageSemantics: z.enum(['docker', 'mesos', 'auto']).optional(),
+    hostUser: someText.optional(),
     // Old keys; `old-keys.ts` knows what they are today.
     ports: z.array(port).optional(),
     uris: z.array(text).optional(),

@@ -7,7 +7,15 @@
 import type { AccountDefaults } from './account-defaults.js';
 import type { PodSpec } from './pod-spec.js';
 
-export interface AppSpec {
+/** How the image of an app or job runs (`image-semantics.ts`). Marathon's and Metronome's responses have neither key. */
+export interface ImageSettings {
+  /** Undefined means Mesos semantics, which every definition of an earlier release has. */
+  readonly imageSemantics?: 'docker' | undefined;
+  /** With Docker semantics, the authorized user of the host. `user` is then a user of the image. */
+  readonly hostUser?: string | undefined;
+}
+
+export interface AppSpec extends ImageSettings {
   /** Absolute: "/shop/web". */
   readonly id: string;
   readonly cmd?: string | undefined;

@@ -1,5 +1,6 @@
 /** What follows from a definition, and much depends on. Pure. */
 import type { AppContainer, AppSpec, AppVolume } from './app-spec.js';
+import { hasDockerSemantics } from './image-semantics.js';
 
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
@@ -26,4 +27,18 @@ export function persistentVolumesOf({
   container,
 }: Pick<AppSpec, 'container'>): readonly Extract<AppVolume, { readonly persistent: unknown }>[] {
   return container?.volumes.filter((volume) => 'persistent' in volume) ?? [];
+}
+
+/** The default of `docker stop`. */
+export const IMAGE_GRACE_SECONDS = 10;
+/** A database may have to write its memory to the volume before it exits. */
+const VOLUME_GRACE_SECONDS = 30;
+
+/** Returns the time between the stop signal and SIGKILL. Undefined means the agent's default. */
+export function graceSecondsOf(
+  spec: Pick<AppSpec, 'container' | 'imageSemantics' | 'taskKillGracePeriodSeconds'>,
+): number | undefined {
+  if (spec.taskKillGracePeriodSeconds !== undefined) return spec.taskKillGracePeriodSeconds;
+  if (hasPersistentVolumes(spec)) return VOLUME_GRACE_SECONDS;
+  return hasDockerSemantics(spec) ? IMAGE_GRACE_SECONDS : undefined;
 }

@@ -11,7 +11,8 @@ export function* containerFaults({ container, gpus }: AppSpec): Iterable<Fault> 
     yield { at, why: 'a container of type DOCKER needs "docker" with an image' };
   if (type === 'DOCKER' && gpus > 0)
     yield { at: ['gpus'], why: 'containers of type DOCKER get no GPUs: use type MESOS' };
-  if (type === 'MESOS' && docker !== undefined) yield* mesosImageFaults(docker);
+  if (type === 'MESOS' && docker?.privileged === true)
+    yield { at: [...at, 'docker', 'privileged'], why: 'containers of type MESOS are never privileged' };
   if (docker?.pullConfig !== undefined)
     yield {
       at: [...at, 'docker', 'pullConfig'],
@@ -21,16 +22,6 @@ export function* containerFaults({ container, gpus }: AppSpec): Iterable<Fault> 
   for (const [i, volume] of volumes.entries()) yield* volumeFaults(volume, [...at, 'volumes', i]);
   const names = volumes.flatMap((volume) => ('external' in volume ? volume.external.name : []));
   if (new Set(names).size < names.length) yield { at: [...at, 'volumes'], why: 'a volume is named twice' };
-}
-
-function* mesosImageFaults(docker: NonNullable<AppContainer['docker']>): Iterable<Fault> {
-  const at = ['container', 'docker'];
-  if (docker.parameters.length > 0)
-    yield {
-      at: [...at, 'parameters'],
-      why: 'they are for the Docker engine, which containers of type MESOS do without',
-    };
-  if (docker.privileged) yield { at: [...at, 'privileged'], why: 'containers of type MESOS are never privileged' };
 }
 
 function* volumeFaults(volume: AppVolume, at: Place): Iterable<Fault> {

@@ -25,6 +25,16 @@ export const span = readAs((value) => {
   return isRejection(ms) ? ms : ms / 1000;
 });
 
+/** The keys of `ImageOptions`, and the grace period in whole seconds. Apps and jobs share them. */
+export const runOptions = {
+  entrypoint: text.optional(),
+  workdir: text.optional(),
+  stop_signal: text.optional(),
+  shm_size: megabytes.optional(),
+  hostname: text.optional(),
+  grace: span.transform(Math.ceil).optional(),
+};
+
 const names = z
   .union([someText, z.array(someText)])
   .transform((value) => (typeof value === 'string' ? [value] : value));
@@ -71,6 +81,7 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
     mem: megabytes.optional(),
     disk: megabytes.optional(),
     image: someText.optional(),
+    ...runOptions,
     volumes: z.record(someText, megabytes).optional(),
     ports: ports.optional(),
     health: health.optional(),

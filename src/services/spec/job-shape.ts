@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
 import { appShape } from './app-shape.js';
-import { megabytes, span } from './file-shapes.js';
+import { megabytes, runOptions, span } from './file-shapes.js';
 import { count, flag, type Kit, lenient, seconds, someText, strict, text, texts } from './shape.js';
 
 function jobShape(kit: Kit) {
@@ -31,6 +31,9 @@ function jobShape(kit: Kit) {
     secrets: shared.secrets.default({}),
     artifacts: z.array(shared.fetch).default([]),
     image: someText.optional(),
+    imageSemantics: shared.app.imageSemantics,
+    hostUser: shared.app.hostUser,
+    ...runOptions,
     docker: fields({
       image: someText,
       forcePullImage: flag.default(false),

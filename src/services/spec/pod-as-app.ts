@@ -4,7 +4,7 @@
  * under their names; one container is an app by itself. Pure.
  */
 import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from './app-spec.js';
-import { isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
+import { graceSecondsOf, isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
 import type { Endpoint, PodCheck, PodContainer, PodHealthCheck, PodResources, PodSpec } from './pod-spec.js';
 
 const MILLI = 1000;
@@ -58,7 +58,7 @@ export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer)
     container: { ...container, type: 'MESOS', volumes: [], docker, linuxInfo },
     healthChecks: healthCheck === undefined ? [] : [healthCheckOf(healthCheck, endpoints)],
     check: check && checkOf(check, endpoints),
-    taskKillGracePeriodSeconds: own.lifecycle?.killGracePeriodSeconds,
+    taskKillGracePeriodSeconds: own.lifecycle?.killGracePeriodSeconds ?? graceSecondsOf({ container: whole.container }),
     tty: own.tty,
   };
 }

@@ -3,7 +3,7 @@
  * rules. Pure.
  */
 
-import { type AccountDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
+import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
 import { faultsOfApp } from './app-rules.js';
@@ -11,6 +11,7 @@ import { type AppJson, sent } from './app-shape.js';
 import type { AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
+import { defaultUserFor, hasDockerSemantics, resolveImageSettings, validateImageSettings } from './image-semantics.js';
 import { withNewKeys } from './old-keys.js';
 import { residentChangeFaults } from './resident-rules.js';
 import { readShape } from './shape.js';
@@ -27,7 +28,7 @@ export interface ReadAppOptions {
   readonly base?: string | undefined;
   /** Its top-level group is the only role for new apps. */
   readonly enforceRole?: boolean | undefined;
-  readonly defaults?: AccountDefaults | undefined;
+  readonly defaults?: CallerDefaults | undefined;
 }
 
 /** A command that cannot run has ended by then; where there are checks they tell. */
@@ -41,10 +42,8 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const id = options.id ?? read.id ?? existing?.id;
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'it is missing' }]);
   const { app, faults } = withNewKeys(read);
-  const whole =
-    isPartial && existing !== undefined
-      ? { ...keptFor(app, existing), ...app }
-      : { ...app, user: app.user ?? defaults.user };
+  const isMerged = isPartial && existing !== undefined;
+  const whole = isMerged ? { ...keptFor(app, existing), ...app } : app;
   const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
   const { role, roles } = rolesFor(absoluteId(id, base), whole, {
     enforceRole,
@@ -53,12 +52,22 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     accountRole: defaults.role,
   });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
+  const image = resolveImageSettings(app, complete, existing, defaults);
+  const keepsUser = isMerged && !hasDockerSemantics(existing);
+  const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));
   const spec: AppSpec = {
     ...complete,
-    ...recordDefaults(complete, defaults, existing),
+    ...image,
+    user,
+    ...recordDefaults({ ...complete, ...image, user }, defaults, existing),
     rollout: rolloutOf(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
   };
-  const all = [...faults, ...faultsOfApp(spec, roles), ...(existing ? residentChangeFaults(spec, existing) : [])];
+  const all = [
+    ...faults,
+    ...faultsOfApp(spec, roles),
+    ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
+    ...(existing ? residentChangeFaults(spec, existing) : []),
+  ];
   return all.length === 0 ? spec : new SpecErrors('rule', all);
 }
 

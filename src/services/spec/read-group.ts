@@ -3,7 +3,7 @@
  * does not name goes. A list that is not there leaves everything as it is. Pure.
  */
 import { z } from 'zod';
-import type { AccountDefaults } from './account-defaults.js';
+import type { CallerDefaults } from './account-defaults.js';
 import { absoluteId, faultOfGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
@@ -21,7 +21,7 @@ export interface GroupNote {
 export interface GroupsNow {
   readonly apps: ReadonlyMap<string, AppSpec>;
   readonly groups: ReadonlyMap<string, GroupNote>;
-  readonly defaults?: AccountDefaults | undefined;
+  readonly defaults?: CallerDefaults | undefined;
 }
 
 export type GroupUpdate =

@@ -1,10 +1,11 @@
 /** A job as Metronome's clients and people write it, to the one form that everything else works with. Pure. */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { JobSpec, RunSpec, Schedule } from '../jobs/job-spec.js';
-import { type AccountDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
+import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
+import { validateJobImage, withJobImage } from './job-image.js';
 import { type JobJson, sentJob } from './job-shape.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
@@ -13,30 +14,30 @@ import { type Fault, SpecErrors } from './spec-errors.js';
 const ALWAYS = 1_000_000;
 
 /** `existing` is the run of the job that this definition replaces. */
-export function readJob(json: unknown, ofCaller?: AccountDefaults, existing?: RunSpec): JobSpec | SpecErrors {
+export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {
   const read = readShape<JobJson>(sentJob, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const defaults = effectiveDefaults(ofCaller, existing);
-  const spec = completeJob(read as JobJson, defaults);
+  const spec = completeJob(read as JobJson, defaults, existing);
   if (spec instanceof SpecErrors) return spec;
   return { ...spec, run: { ...spec.run, ...recordDefaults(spec.run, defaults, existing) } };
 }
 
-export function completeJob(job: JobJson, defaults: AccountDefaults = {}): JobSpec | SpecErrors {
+export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existing?: RunSpec): JobSpec | SpecErrors {
   const { schedule, schedules = [] } = job;
   const all = schedule === undefined ? schedules : [schedule];
   const spec: JobSpec = {
     id: job.id,
     description: job.description,
     labels: job.labels,
-    run: runOf(job.run, defaults),
+    run: withJobImage(runOf(job.run, defaults), job.run, existing, defaults),
     schedules: all.map(scheduleOf),
   };
-  const faults = [...faultsOf(job, spec)];
+  const faults = [...faultsOf(job, spec), ...validateJobImage(job.run, spec.run)];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 
-function runOf(run: JobJson['run'], defaults: AccountDefaults): RunSpec {
+function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
   return {
     cmd: run.cmd,
     args: run.args,
@@ -55,7 +56,7 @@ function runOf(run: JobJson['run'], defaults: AccountDefaults): RunSpec {
     retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? ALWAYS : 0),
     timeoutSeconds: run.timeout ?? run.restart?.activeDeadlineSeconds,
     maxLaunchDelaySeconds: run.maxLaunchDelay,
-    taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds,
+    taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds ?? run.grace,
   };
 }
 

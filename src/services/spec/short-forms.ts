@@ -2,8 +2,11 @@
  * Short forms of files, expanded to what the API takes: named ports, sizes, volumes, one health check, where instances may run. A short form beside
  * the long one is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
  */
+
+import type { DockerImage } from './app-spec.js';
 import { PORT_VARIABLES_LABEL } from './app-traits.js';
 import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-shapes.js';
+import { givenImageOptions, type ImageOptions, validateImageOptions, withImageOptions } from './image-options.js';
 import type { Fault } from './spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -27,7 +30,8 @@ export function withoutShortPortLabels(json: Json): Json | undefined {
 }
 
 export function expandApp(app: AppInFile): Expanded {
-  const { health, image, ports, rollout, spread, unique, volumes, where, ...long } = app;
+  const { entrypoint, hostname, shm_size, stop_signal, workdir, ...others } = app;
+  const { grace, health, image, ports, rollout, spread, unique, volumes, where, ...long } = others;
   const faults: Fault[] = [];
   const origins = new Map<string, string>();
   const json: Record<string, unknown> = { ...long };
@@ -38,7 +42,12 @@ export function expandApp(app: AppInFile): Expanded {
     } else faults.push({ at: [short], why: `it cannot stand beside "${key}", which says the same at length` });
   };
 
-  if (image !== undefined) set('container', { type: 'MESOS', docker: { image } }, 'image');
+  if (image !== undefined) {
+    set('container', { type: 'MESOS', docker: { image } }, 'image');
+    json.imageSemantics ??= 'auto';
+  }
+  faults.push(...addImageOptions({ entrypoint, hostname, shm_size, stop_signal, workdir }, json));
+  if (grace !== undefined) set('taskKillGracePeriodSeconds', grace, 'grace');
   if (Array.isArray(ports)) json.ports = ports;
   else if (ports !== undefined) nameThePorts(ports, json, set);
   // After the ports: a container that is there for volumes only has no network of its own.
@@ -54,6 +63,18 @@ export function expandApp(app: AppInFile): Expanded {
   }
   if (rollout !== undefined) json.rollout = expandRollout(rollout);
   return { json, faults, origins };
+}
+
+/** Returns the validation errors of the options. */
+function addImageOptions(options: ImageOptions, json: Record<string, unknown>): Iterable<Fault> {
+  const container = json.container as { readonly docker?: Partial<DockerImage> } | undefined;
+  const docker = container?.docker;
+  if (docker !== undefined && givenImageOptions(options).length > 0)
+    json.container = {
+      ...container,
+      docker: { ...docker, parameters: withImageOptions(docker.parameters ?? [], options) },
+    };
+  return validateImageOptions(options, docker !== undefined);
 }
 
 /** How many there are is `instances` from here on, as of an app. */

@@ -1,0 +1,46 @@
+/** Applies `--volume` to the volumes of an app. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
+import { parseMegabytes } from '../../base/text/size.js';
+import type { AppVolume } from '../../services/spec/app-spec.js';
+import { badFlag, checkFlag } from '../bad-flag.js';
+import { parseTaskVolume } from '../launch/task-volume.js';
+
+export interface VolumeInput {
+  readonly volumes?: readonly string[] | undefined;
+  /** The size of each new persistent volume. */
+  readonly volumeSize?: string | undefined;
+}
+
+const DEFAULT_SIZE = '1G';
+
+/** A flag replaces the existing mount at its path. Throws BAD_INPUT naming the flag. */
+export function withVolumes(
+  existing: readonly AppVolume[],
+  { volumes = [], volumeSize }: VolumeInput,
+  hasImage: boolean,
+): readonly AppVolume[] {
+  const size = Math.ceil(checkFlag('--volume-size', parseMegabytes(volumeSize ?? DEFAULT_SIZE)));
+  const given = volumes.map((text) => checkFlag('--volume', parseTaskVolume(text, { hasImage, allowsNames: true })));
+  if (volumeSize !== undefined && given.every(({ source }) => source === undefined))
+    throw badFlag('--volume-size', 'it is the size of a persistent volume: add --volume NAME:PATH');
+  if (new Set(given.map(({ container_path }) => container_path)).size < given.length)
+    throw badFlag('--volume', 'two volumes are mounted at the same path: remove one');
+  const all = [...existing];
+  for (const { container_path: containerPath, host_path, mode, source } of given) {
+    const name = source?.docker_volume?.name;
+    // A persistent volume is a directory of the sandbox, so it needs a second entry only to appear elsewhere.
+    const isInPlace = name === containerPath;
+    if (name !== undefined && !all.some((one) => 'persistent' in one && one.containerPath === name))
+      all.push({
+        containerPath: name,
+        mode: isInPlace ? mode : 'RW',
+        persistent: { size, type: 'root', constraints: [] },
+      });
+    if (!isInPlace) setMount(all, { containerPath, hostPath: name ?? host_path ?? '', mode });
+  }
+  return all;
+}
+
+function setMount(volumes: AppVolume[], mount: AppVolume): void {
+  const at = volumes.findIndex((one) => !('persistent' in one) && one.containerPath === mount.containerPath);
+  volumes[at === -1 ? volumes.length : at] = mount;
+}

@@ -1,0 +1,30 @@
+/** Parses the flags that override what an image declares. Pure. */
+import { parseMegabytes } from '../../base/text/size.js';
+import { type ImageOptions, parameterNameOf, validateImageOptions } from '../../services/spec/image-options.js';
+import { badFlag, checkFlag } from '../bad-flag.js';
+
+export interface ImageInput {
+  readonly entrypoint?: string | undefined;
+  readonly workdir?: string | undefined;
+  readonly stopSignal?: string | undefined;
+  readonly shmSize?: string | undefined;
+  readonly hostname?: string | undefined;
+  readonly hostUser?: string | undefined;
+  readonly imageSemantics?: 'docker' | 'mesos' | undefined;
+}
+
+/** Throws BAD_INPUT naming the flag. */
+export function parseImageOptions(input: ImageInput, hasImage: boolean): ImageOptions {
+  const { entrypoint, hostname, hostUser, imageSemantics, shmSize, stopSignal, workdir } = input;
+  const shm_size = shmSize === undefined ? undefined : checkFlag('--shm-size', parseMegabytes(shmSize));
+  const options = { entrypoint, workdir, stop_signal: stopSignal, shm_size, hostname };
+  const [error] = validateImageOptions(options, hasImage);
+  if (error !== undefined) throw badFlag(`--${parameterNameOf(String(error.at[0]))}`, error.why);
+  if (hostUser === '') throw badFlag('--host-user', 'it is empty');
+  if (!hasImage && (hostUser ?? imageSemantics) !== undefined)
+    throw badFlag(
+      hostUser === undefined ? '--image-semantics' : '--host-user',
+      'it applies only to an image: name one',
+    );
+  return options;
+}

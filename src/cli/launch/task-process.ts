@@ -1,0 +1,79 @@
+/** Decides what a task of the command line executes, as which users, and with which image semantics. Pure. */
+import { withImageOptions } from '../../services/spec/image-options.js';
+import type { DockerSemantics } from '../../wire/docker-semantics.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { badFlag } from '../bad-flag.js';
+import { commandOf } from '../task/command-words.js';
+import { type ImageInput, parseImageOptions } from './image-request.js';
+import { commandForEngine, parseRuntime, type RuntimeInput, type RuntimeRequest } from './runtime-request.js';
+
+export interface ProcessInput extends ImageInput, RuntimeInput {
+  /** Everything after `--`. */
+  readonly words: readonly string[];
+  /** True if the words go to the image's ENTRYPOINT instead of bypassing it. */
+  readonly areWordsArguments?: boolean | undefined;
+}
+
+interface TaskProcess {
+  readonly command: mesos.CommandInfo;
+  readonly runtime?: RuntimeRequest | undefined;
+  /** Undefined for Mesos semantics. */
+  readonly dockerSemantics?: DockerSemantics | undefined;
+  /** Undefined means the caller's own name. */
+  readonly frameworkUser: string | undefined;
+}
+
+/** Throws BAD_INPUT naming the flag. */
+export function parseTaskProcess(input: ProcessInput): TaskProcess {
+  const { areWordsArguments = false, hostUser, image, imageSemantics, user, words } = input;
+  const runtime = parseRuntime(input);
+  // The host name of a task is a field of its container, and needs no image.
+  const parameters = withImageOptions([], parseImageOptions({ ...input, hostname: undefined }, image !== undefined));
+  if (runtime?.name === 'docker')
+    return engineProcess(input, { ...runtime, parameters: [...runtime.parameters, ...parameters] });
+  if (image !== undefined && runtime === undefined && imageSemantics !== 'mesos')
+    return imageProcess(input, parameters);
+  const flag = parameters[0]?.key ?? (areWordsArguments ? 'args' : hostUser && 'host-user');
+  if (flag !== undefined)
+    throw badFlag(`--${flag}`, 'it needs --image, without --runtime lxc or --image-semantics mesos');
+  return { command: { ...commandOf(words), user }, runtime, frameworkUser: user };
+}
+
+function engineProcess(input: ProcessInput, runtime: RuntimeRequest): TaskProcess {
+  const { areWordsArguments, hostUser = 'root', imageSemantics, words } = input;
+  if (hostUser !== 'root')
+    throw badFlag('--host-user', 'a Docker engine cannot confine a container to a host user: leave out --runtime');
+  return {
+    command: areWordsArguments === true ? argumentsOf(words) : commandForEngine(words, runtime),
+    runtime,
+    dockerSemantics:
+      imageSemantics === 'mesos' ? undefined : { parameters: [], usesImageHealthCheck: runsDefaultCommand(input) },
+    frameworkUser: undefined,
+  };
+}
+
+function imageProcess(input: ProcessInput, options: readonly mesos.Parameter[]): TaskProcess {
+  const { areWordsArguments, entrypoint, hostUser, user, words } = input;
+  const command = areWordsArguments === true || entrypoint !== undefined ? argumentsOf(words) : commandOf(words);
+  const parameters = [
+    ...(user === undefined ? [] : [{ key: 'user', value: user }]),
+    ...options,
+    // As process 1, a program without signal handlers would ignore Ctrl-C.
+    ...(command.shell === false && command.value !== undefined ? [{ key: 'init', value: 'true' }] : []),
+  ];
+  return {
+    command: { ...command, user: hostUser },
+    dockerSemantics: { parameters, usesImageHealthCheck: runsDefaultCommand(input) },
+    // The master authorizes this user, and replaces it with root if the caller may run tasks as root.
+    frameworkUser: hostUser ?? (user === undefined || /^\d+$|:/.test(user) ? undefined : user),
+  };
+}
+
+function argumentsOf(words: readonly string[]): mesos.CommandInfo {
+  return { shell: false, arguments: [...words] };
+}
+
+/** The HEALTHCHECK of a server's image would kill a shell or a client that is run from that image. */
+function runsDefaultCommand({ entrypoint, words }: ProcessInput): boolean {
+  return words.length === 0 && entrypoint === undefined;
+}

@@ -1,0 +1,33 @@
+/** Translates the image settings of an app into what its task asks of one particular agent. Pure. */
+import { dockerSemanticsLabels } from '../../wire/docker-semantics.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { hasDockerSemantics, ROOT_USER } from '../spec/image-semantics.js';
+import { type ContainerSupport, mayUseEngine } from './engine-needs.js';
+
+interface ImageLaunch {
+  readonly usesEngine: boolean;
+  /** The value of `command.user`. */
+  readonly hostUser: string | undefined;
+  readonly labels: readonly mesos.Label[];
+}
+
+export function imageLaunchOf(spec: AppSpec, agent: ContainerSupport, isJob: boolean): ImageLaunch {
+  const { healthChecks, hostUser, user } = spec;
+  const usesEngine = agent.hasEngine === true && mayUseEngine(spec);
+  if (!hasDockerSemantics(spec)) return { usesEngine, hostUser: user, labels: [] };
+  // Such an agent ignores the image's USER and would run the program itself as root.
+  if (agent.lacksDockerSemantics === true && hostUser === ROOT_USER)
+    return { usesEngine, hostUser: usesEngine ? undefined : user, labels: [] };
+  const parameters = usesEngine ? [] : parametersOf(spec);
+  // A job often runs a client from the image of a server, whose HEALTHCHECK would kill it.
+  const labels = dockerSemanticsLabels({ parameters, usesImageHealthCheck: !isJob && healthChecks.length === 0 });
+  return { usesEngine, hostUser, labels };
+}
+
+/** Returns the flags of `docker run`. A parameter named `user` overrides the app's `user`. */
+export function parametersOf(spec: AppSpec): readonly mesos.Parameter[] {
+  const { container, user } = spec;
+  const given = container?.docker?.parameters ?? [];
+  return user && hasDockerSemantics(spec) ? [{ key: 'user', value: user }, ...given] : given;
+}

@@ -1,0 +1,58 @@
+/** The options of `docker run` that have a flag and a key in files. They are stored as `docker.parameters`, which Marathon's clients preserve. Pure. */
+import { isHostname } from '../../base/text/hostname.js';
+import type { Parameter } from '../../wire/gen/mesos.js';
+import type { Fault } from './spec-errors.js';
+
+/** An empty text or a size of 0 restores the default. An empty `entrypoint` instead clears the image's ENTRYPOINT, as in Docker. */
+export interface ImageOptions {
+  readonly entrypoint?: string | undefined;
+  readonly workdir?: string | undefined;
+  readonly stop_signal?: string | undefined;
+  /** In MB. */
+  readonly shm_size?: number | undefined;
+  readonly hostname?: string | undefined;
+}
+
+const KEYS = ['entrypoint', 'workdir', 'stop_signal', 'shm_size', 'hostname'] as const;
+/** A larger number was probably meant as bytes, which is Docker's unit. */
+const MAX_SHM_MB = 4 * 1024 * 1024;
+const MAX_SIGNAL = 64;
+const SIGNAL_NAME =
+  /^(SIG)?(ABRT|ALRM|BUS|CHLD|CONT|FPE|HUP|ILL|INT|IOT?|KILL|PIPE|POLL|PROF|PWR|QUIT|SEGV|STKFLT|STOP|SYS|TERM|TRAP|TSTP|TTIN|TTOU|URG|USR[12]|VTALRM|WINCH|XCPU|XFSZ|RTMIN(\+[12]?\d)?|RTMAX(-[12]?\d)?)$/i;
+
+export function givenImageOptions(options: ImageOptions): readonly (keyof ImageOptions)[] {
+  return KEYS.filter((key) => options[key] !== undefined);
+}
+
+/** Returns the name of the option as a parameter and as a flag. */
+export function parameterNameOf(key: string): string {
+  return key.replace('_', '-');
+}
+
+/** Sets the options in a list of parameters. A parameter keeps its position, so setting the same value again restarts nothing. */
+export function withImageOptions(parameters: readonly Parameter[], options: ImageOptions): readonly Parameter[] {
+  return givenImageOptions(options).reduce((list, option) => {
+    const [key, given] = [parameterNameOf(option), options[option] ?? ''];
+    if (!given && option !== 'entrypoint') return list.filter((one) => one.key !== key);
+    const set = { key, value: typeof given === 'number' ? `${Math.ceil(given)}m` : given };
+    return list.some((one) => one.key === key) ? list.map((one) => (one.key === key ? set : one)) : list.concat(set);
+  }, parameters);
+}
+
+export function* validateImageOptions(options: ImageOptions, hasImage: boolean): Iterable<Fault> {
+  const { hostname, shm_size = 0, stop_signal, workdir } = options;
+  if (!hasImage)
+    for (const key of givenImageOptions(options)) yield { at: [key], why: 'it applies only to an image: name one' };
+  if (workdir && !workdir.startsWith('/'))
+    yield { at: ['workdir'], why: `${JSON.stringify(workdir)} is not an absolute path in the image` };
+  if (stop_signal && !isSignal(stop_signal))
+    yield { at: ['stop_signal'], why: `${JSON.stringify(stop_signal)} is not a signal: write SIGQUIT, QUIT or 3` };
+  if (shm_size > MAX_SHM_MB)
+    yield { at: ['shm_size'], why: 'it is more than 4 TB. A number without a unit is MB: write 256M or 1G' };
+  if (hostname && !isHostname(hostname))
+    yield { at: ['hostname'], why: `${JSON.stringify(hostname)} is not a host name: use letters, digits, "-" and "."` };
+}
+
+function isSignal(text: string): boolean {
+  return /^[1-9]\d?$/.test(text) ? Number(text) <= MAX_SIGNAL : SIGNAL_NAME.test(text);
+}
