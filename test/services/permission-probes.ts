@@ -307,9 +307,18 @@ const schedule: Body = () => SCHEDULE;
 
 /** Each entry is the request line, then its body or the placeholder that a filtered response contains. */
 const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
-  ...['/', '/ping', '/ready', '/metrics', '/metrics/prometheus', '/v2/info', '/v2/leader'].map(
-    (path) => [`GET ${path}`] as const,
-  ),
+  ...[
+    '/',
+    '/ping',
+    '/ready',
+    '/metrics',
+    '/metrics/prometheus',
+    '/v2/info',
+    '/v2/leader',
+    '/info',
+    '/leader',
+    '/v1/metrics',
+  ].map((path) => [`GET ${path}`] as const),
   ...['/v2/events', '/mesoctl/v1/events', '/mesoctl/v1/names'].map((path) => [`GET ${path}`] as const),
   ['DELETE /v2/leader'],
   ['GET /v2/apps', 'APP'],

@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 import { appShape } from '../../services/spec/app-shape.js';
+import { withMetronomeDialect } from '../../services/spec/metronome-job.js';
 import { podShape } from '../../services/spec/pod-shape.js';
 import { lenient } from '../../services/spec/shape.js';
 
@@ -64,7 +65,8 @@ function read(value: unknown, at: Surroundings): void {
       `${at.name} is no answer of /v2/groups, /v2/apps or /v1/jobs: something has no id`,
     );
   else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
-  else if ('run' in value) at.found.push({ kind: 'job', id: value.id, json: without(value, TOLD_OF_JOBS) });
+  else if ('run' in value)
+    at.found.push({ kind: 'job', id: value.id, json: withMetronomeDialect(without(value, TOLD_OF_JOBS)) });
   else at.found.push(appOf('app', withoutOldTwins(without(value, TOLD)), at));
 }
 

@@ -108,8 +108,6 @@ function planJob({ id, json, kind }: FoundOf<'job'>, { defaults, defaultUser, jo
   const before = jobs.find((job) => job.spec.id === id);
   const spec = keptJob(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
-  if (Array.isArray(json.dependencies) && json.dependencies.length > 0)
-    return { kind, id, fate: 'impossible', text: 'this version has no jobs that wait for others', notes: [], json };
   const notes = userNotes(spec.run, defaultUser);
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
   const isEqual = isSame(before.spec, spec);

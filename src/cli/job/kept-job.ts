@@ -1,10 +1,9 @@
 /** A job as the scheduler would keep it, so that what it would refuse is told before anything is sent. Pure. */
-import { isRejection } from '../../base/rejection.js';
 import type { JobSpec } from '../../services/jobs/job-spec.js';
 import { readSchedules } from '../../services/jobs/schedule/read-schedules.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { readJob } from '../../services/spec/read-job.js';
-import { isSpecErrors, SpecErrors } from '../../services/spec/spec-errors.js';
+import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { keptOfJob } from '../../services/spec/write-job.js';
 
 export function keptJob(
@@ -14,8 +13,8 @@ export function keptJob(
 ): JobSpec | SpecErrors {
   const spec = readJob(json, defaults, before?.run);
   if (isSpecErrors(spec)) return spec;
-  const schedules = readSchedules(spec.schedules, nowMs);
-  return isRejection(schedules)
-    ? new SpecErrors('rule', [{ at: ['schedules'], why: schedules.message }])
+  const schedules = readSchedules(spec.schedules, nowMs, before?.schedules);
+  return isSpecErrors(schedules)
+    ? schedules
     : { ...(before === undefined ? spec : keptOfJob(spec, before, json)), schedules };
 }

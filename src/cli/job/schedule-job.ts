@@ -4,7 +4,8 @@ import { MesoError } from '../../base/error.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Schedule } from '../../services/jobs/job-spec.js';
-import { faultOf, nextDue } from '../../services/jobs/schedule/next-due.js';
+import { repeatsDayFields } from '../../services/jobs/schedule/cron-dialect.js';
+import { nextDue, validateSchedule } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/write-job.js';
 import { dueTimeText, isSuspended } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
@@ -25,7 +26,7 @@ const TIMES_SHOWN = 3;
 
 export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
   checkJobId(id);
-  const wrong = faultOf({ cron: flags.cron, timezone: flags.timezone ?? 'UTC' }, Date.now());
+  const wrong = validateSchedule({ cron: flags.cron, timezone: flags.timezone ?? 'UTC' }, Date.now());
   if (wrong !== undefined) throw new MesoError('BAD_INPUT', wrong.message);
   return withServices(flags, async ({ cluster, console, services }) => {
     const { timeoutMs } = cluster;
@@ -55,6 +56,8 @@ function scheduleFrom(flags: JobScheduleFlags, before: Schedule | undefined): ob
   return {
     ...(before ?? { id: 'default' }),
     cron,
+    // --cron is required for every change, so repeating the day fields of a Metronome schedule must not change its days.
+    dialect: before !== undefined && repeatsDayFields(cron, before) ? before.dialect : undefined,
     ...(timezone === undefined ? {} : { timezone }),
     ...(overlap === undefined ? {} : { concurrencyPolicy: overlap.toUpperCase() }),
     ...(flags['catch-up'] === undefined ? {} : { startingDeadlineSeconds: secondsFrom(flags['catch-up']) }),

@@ -48,7 +48,7 @@ export function jobDetailRecord(report: JobReport): Readonly<Record<string, unkn
 
 /** Pure. */
 export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number): string {
-  const { args, cmd, container, cpus, mem, retries, timeoutSeconds } = spec.run;
+  const { args, cmd, container, cpus, mem, retries, retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const [last] = runs;
   const rows = runs
     .slice(0, RUNS_SHOWN)
@@ -78,6 +78,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
       ['image', container?.docker?.image],
       ['has', `${formatScalar(cpus)} cpus, ${formatSize(mem)} memory`],
       ['tried again', retries > 0 ? `${retries} times` : undefined],
+      ['retry limit', retries > 0 && retryDeadlineSeconds !== undefined ? `${retryDeadlineSeconds}s` : undefined],
       ['at most', timeoutSeconds === undefined ? undefined : `${timeoutSeconds}s`],
       ['schedule', scheduleText(spec.schedules)],
       ['next', nextDueAt === undefined ? undefined : dueTimeText(nextDueAt, spec.schedules)],

@@ -15,8 +15,14 @@ interface Gauge {
 const VERSION = '4.0.0';
 
 export function metricsAsJson(view: ServicesView | undefined): Reply {
-  const gauges = Object.fromEntries(gaugesOf(view).map(({ name, value }) => [name, { value }]));
-  const body = JSON.stringify({ version: VERSION, counters: {}, gauges, histograms: {}, meters: {}, timers: {} });
+  return dropwizardReply(Object.fromEntries(gaugesOf(view).map(({ name, value }) => [name, { value }])));
+}
+
+export function dropwizardReply(
+  gauges: Readonly<Record<string, { readonly value: number }>>,
+  counters: Readonly<Record<string, { readonly count: number }>> = {},
+): Reply {
+  const body = JSON.stringify({ version: VERSION, counters, gauges, histograms: {}, meters: {}, timers: {} });
   return { status: 200, body };
 }
 

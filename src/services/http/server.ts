@@ -20,10 +20,11 @@ import { auditLineOf } from './audit-line.js';
 import { durableReply } from './durable-reply.js';
 import { EventStreams } from './event-stream.js';
 import { AppTexts } from './marathon/app-texts.js';
-import type { AboutScheduler } from './marathon/info.js';
+import { type AboutScheduler, showLeader } from './marathon/info.js';
 import { answerMarathon } from './marathon/marathon-api.js';
 import { ping } from './marathon/ping.js';
 import { metricsAsJson, metricsAsText } from './metrics.js';
+import { showMetronomeInfo } from './metronome/info.js';
 import { answerMetronome } from './metronome/metronome-api.js';
 import { NameStreams } from './name-streams.js';
 import { namedIdsOf } from './named-ids.js';
@@ -184,6 +185,11 @@ class ServicesPort {
         return answerMarathon({ request, texts: this.#textsOf(request.services), about: this.#about }, path);
       }),
     );
+    for (const [path, show] of [
+      ['/info', showMetronomeInfo],
+      ['/leader', () => showLeader(this.#about)],
+    ] as const)
+      router.add(path, { methods: ['GET'], access: KNOWN, isExact: true, handle: this.#route(path, show).handle });
     for (const version of ['v0', 'v1'])
       router.add(
         `/${version}`,

@@ -1,8 +1,8 @@
 /** Requests for jobs: what they change, and the answer. */
 import type { Random } from '../../base/random.js';
-import { isRejection } from '../../base/rejection.js';
 import type { JobsHost } from '../core/jobs-part.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
+import { isSpecErrors } from '../spec/spec-errors.js';
 import { type NextDue, nextDueOf } from './due-times.js';
 import type { JobBook } from './job-book.js';
 import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
@@ -57,8 +57,14 @@ function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host,
       `cannot create job "${spec.id}": its DNS name ${name} belongs to another job. Choose another id`,
     );
   }
-  const schedules = readSchedules(spec.schedules, now);
-  if (isRejection(schedules)) return refuse(422, schedules.message);
+  const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
+  if (isSpecErrors(schedules))
+    return {
+      type: 'refused',
+      status: 422,
+      message: schedules.faults.map(({ why }) => why).join('; '),
+      errors: schedules,
+    };
   if (isDryRun) return { type: 'done' };
   const kept = { ...spec, schedules };
   // A time that has just come is served, whoever changes something else meanwhile.
@@ -73,7 +79,7 @@ function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host,
 }
 
 function timesOf(schedules: readonly Schedule[]): string {
-  return JSON.stringify(schedules.map(({ cron, enabled, timezone }) => [cron, timezone, enabled]));
+  return JSON.stringify(schedules.map(({ cron, dialect, enabled, timezone }) => [cron, dialect, timezone, enabled]));
 }
 
 /** What was due while it was off is not caught up with. */
@@ -87,7 +93,7 @@ function switchJob(job: Job, isEnabled: boolean, desk: JobsDesk): JobAnswer {
 
 function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobsDesk): JobAnswer {
   const live = [...book.liveOf(spec.id).values()];
-  if (live.length > 0 && !stopsRuns)
+  if (!stopsRuns && live.some(({ ending }) => ending !== 'stopped'))
     return refuse(409, `job "${spec.id}" has ${live.length === 1 ? 'a run' : `${live.length} runs`} under way`);
   for (const run of live) keeper.drop(run, host);
   host.countRole(spec.run.role, -1);

@@ -1,5 +1,6 @@
 /** Ended runs of a job, newest first: some of each kind, so that what happens often does not push out what went wrong. */
-import type { Run } from './protocol.js';
+import type { Run, RunTotals } from './protocol.js';
+import { isOver } from './run.js';
 
 const KEPT = { succeeded: 50, failed: 50, unmade: 20 } as const;
 /** Above this many ended runs of all jobs together, histories are shortened. A run takes about 1 kB of memory. */
@@ -16,10 +17,22 @@ export function addToHistory(
   const share = Math.max(MIN_KEPT, Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(KEPT).length));
   const limit = totals.runs < MAX_TOTAL_RUNS ? Number.POSITIVE_INFINITY : share;
   const counts = { succeeded: 0, failed: 0, unmade: 0 };
-  return [run, ...runs].filter((one) => {
+  return [{ ...run, totals: totalsOf([run, ...runs]) }, ...runs].filter((one) => {
     const kind = kindOf(one);
     return ++counts[kind] <= Math.min(KEPT[kind], limit);
   });
+}
+
+/** Counts the ended runs of a job, including evicted ones. `runs` is newest first. A skipped run is neither a success nor a failure. */
+export function totalsOf(runs: readonly Run[]): RunTotals {
+  let [succeeded, failed] = [0, 0];
+  for (const run of runs) {
+    const { state, totals } = run;
+    if (totals !== undefined) return { succeeded: succeeded + totals.succeeded, failed: failed + totals.failed };
+    if (state === 'succeeded') succeeded++;
+    else if (isOver(run) && state !== 'skipped') failed++;
+  }
+  return { succeeded, failed };
 }
 
 function kindOf({ state }: Run): keyof typeof KEPT {

@@ -39,14 +39,23 @@ export interface RunSpec extends ImageSettings {
   readonly retries: number;
   /** Of the whole run; undefined: none. */
   readonly timeoutSeconds?: number | undefined;
+  /** A failure this long after the run's creation is not retried. It never kills a task. Metronome calls it `activeDeadlineSeconds`. */
+  readonly retryDeadlineSeconds?: number | undefined;
   readonly maxLaunchDelaySeconds: number;
   readonly taskKillGracePeriodSeconds?: number | undefined;
 }
 
+/** The `retries` of Metronome's policy ON_FAILURE, which has no count. */
+export const UNLIMITED_RETRIES = 1_000_000;
+
+export type CronDialect = 'vixie' | 'metronome';
+
 export interface Schedule {
   readonly id: string;
   readonly cron: string;
-  /** Of the tz database. */
+  /** Decides how the two day fields combine (schedule/cron-dialect.ts). */
+  readonly dialect?: CronDialect | undefined;
+  /** A name from the tz database, or a fixed offset such as `GMT+2`. */
   readonly timezone: string;
   /** How late a run may still begin. */
   readonly startingDeadlineSeconds: number;

@@ -1,6 +1,7 @@
 /** What the jobs add to events, effects and records of the services core. */
 import type { EndedTask } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
+import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec } from './job-spec.js';
 
 export type RunState =
@@ -50,11 +51,20 @@ export interface Run {
   readonly isReplacing?: boolean | undefined;
   /** It is being ended, for that. */
   readonly ending?: 'timed-out' | 'stopped' | undefined;
+  /** When the stop was requested, in Unix ms. The task exits later. */
+  readonly stoppedAt?: number | undefined;
+  /** The counts of the job's ended runs up to and including this one. They outlast the eviction of older runs. */
+  readonly totals?: RunTotals | undefined;
   /** Of the first attempt. */
   readonly startedAt?: number | undefined;
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly message?: string | undefined;
+}
+
+export interface RunTotals {
+  readonly succeeded: number;
+  readonly failed: number;
 }
 
 export type JobRecord =
@@ -95,7 +105,7 @@ export type JobAnswer =
   | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'done' }
   | { readonly type: 'unknown'; readonly what: string }
-  | { readonly type: 'refused'; readonly status: 409 | 422; readonly message: string };
+  | { readonly type: 'refused'; readonly status: 409 | 422; readonly message: string; readonly errors?: SpecErrors };
 
 export type JobEvent = { readonly kind: 'job-request'; readonly id: number; readonly change: JobChange };
 export type JobEffect = {

@@ -1,4 +1,4 @@
-/** A run as placement and agents see it: like an instance of an app, whose environment says what it is instead. */
+/** A run as placement and agents see it: like an instance of an app, with further variables that name the run. */
 import type { Place } from '../core/model.js';
 import type { Demand } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -11,9 +11,16 @@ const specs = new WeakMap<JobSpec, AppSpec>();
 /** `placed`: where other runs of the job are. */
 export function demandOf(run: Run, version: string, placed: readonly Place[]): Demand {
   const { attempt, dueAt, id, jobId, notBefore, taskId } = run;
-  const extraEnv = { MESOCTL_JOB_ID: jobId, MESOCTL_RUN_ID: id, MESOCTL_RUN_ATTEMPT: String(attempt) };
+  const spec = appSpecOf(run.spec);
+  // Metronome launches each run as a Marathon app below the job's path.
+  const extraEnv = {
+    MARATHON_APP_ID: `${spec.id}/${id}`,
+    MESOCTL_JOB_ID: jobId,
+    MESOCTL_RUN_ID: id,
+    MESOCTL_RUN_ATTEMPT: String(attempt),
+  };
   const task = { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv };
-  return { id, spec: appSpecOf(run.spec), version, waiting: [task], placed, underWay: 0 };
+  return { id, spec, version, waiting: [task], placed, underWay: 0 };
 }
 
 function appSpecOf(job: JobSpec): AppSpec {

@@ -66,7 +66,7 @@ export class RunKeeper {
   stop(run: Run, host: JobsHost): void {
     if (run.state === 'waiting') this.put(end(run, 'stopped', host.now.unixMs), host);
     else if (run.ending === undefined) {
-      this.put({ ...run, ending: 'stopped' }, host);
+      this.put({ ...run, ending: 'stopped', stoppedAt: host.now.unixMs }, host);
       this.#kill(run, host);
     }
   }

@@ -9,14 +9,14 @@ import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
 import { meaningOf } from '../core/statuses.js';
-import type { JobSpec } from './job-spec.js';
+import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
 import type { Run, RunState } from './protocol.js';
 
 /** Before another task, whatever became of the last. */
 export const LONGEST_PAUSE_MS = 60_000;
-/** After a failure. */
+/** After a failure, if the job limits only the number of retries. */
 const RETRY_MS = LONGEST_PAUSE_MS;
-/** After an ACCEPT that came to nothing: 1 s, then twice as long each time. */
+/** The exponential backoff after any other failure, and after an ACCEPT that launched no task, starts here. */
 const FIRST_PAUSE_MS = 1_000;
 const SIGNAL_BASE = 128;
 
@@ -89,12 +89,16 @@ function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): bool
   return state === 'TASK_GONE' && reason === 'REASON_RECONCILIATION';
 }
 
-/** Ends the current attempt, and the run if it has no retries left. `run.message` gives the cause. */
+/** Ends the current attempt, and the run if it has no retries or no time for them left. `run.message` gives the cause. */
 export function fail(run: Run, at: number, { reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): Run {
-  if (run.attempt > run.spec.run.retries) return end(run, 'failed', at);
+  const { retries, retryDeadlineSeconds } = run.spec.run;
+  const deadline = run.dueAt + (retryDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000;
+  if (run.attempt > retries || at >= deadline) return end(run, 'failed', at);
+  const isCounted = retries < UNLIMITED_RETRIES && retryDeadlineSeconds === undefined;
+  const retryAt = Math.min(deadline, at + (isCounted ? RETRY_MS : pauseAfter(run)));
   const { earlierTasks: known = [], message, place, taskId } = run;
   const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
-  return again({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, at + RETRY_MS, at);
+  return again({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, retryAt, at);
 }
 
 /** The master has refused the ACCEPT: there is no task. */

@@ -15,7 +15,7 @@ export interface NamedTask {
   readonly ports: readonly TaskPort[];
   /** Its group gives it its role. */
   readonly enforcesRole?: boolean | undefined;
-  /** Of tasks that are none of an app: says what they are instead. */
+  /** Variables of a job run. They replace Marathon's variables of the same name. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -32,7 +32,9 @@ const commons = new WeakMap<AppSpec, Common>();
 
 export function environmentOf(task: NamedTask): mesos.Environment {
   const { extraEnv, host, ports, spec, taskId } = task;
-  const variables = [...(extraEnv === undefined ? commonOf(task) : valuesOf(spec.env))];
+  const variables = commonOf(task).filter(
+    ({ name }) => extraEnv?.[name] === undefined || Object.hasOwn(spec.env, name),
+  );
   const add = (name: string, value: string) => {
     if (!Object.hasOwn(spec.env, name)) variables.push(variable(name, value));
   };

@@ -3,7 +3,10 @@ import { z } from 'zod';
 import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
 import { appShape } from './app-shape.js';
 import { megabytes, runOptions, span } from './file-shapes.js';
-import { count, flag, type Kit, lenient, seconds, someText, strict, text, texts } from './shape.js';
+import { amount, count, flag, type Kit, lenient, seconds, someText, strict, text, texts } from './shape.js';
+
+const NO_DEPENDENCIES =
+  'job dependencies are not supported. Remove the key, and give the job a schedule or start it from the job that it depends on';
 
 function jobShape(kit: Kit) {
   const { fields } = kit;
@@ -11,6 +14,7 @@ function jobShape(kit: Kit) {
   const schedule = fields({
     id: someText.optional(),
     cron: someText,
+    dialect: z.enum(['vixie', 'metronome']).optional(),
     timezone: someText.optional(),
     timeZone: someText.optional(),
     startingDeadlineSeconds: seconds.optional(),
@@ -56,14 +60,15 @@ function jobShape(kit: Kit) {
     retries: count.optional(),
     timeout: span.optional(),
     maxLaunchDelay: seconds.default(3600),
-    taskKillGracePeriodSeconds: seconds.optional(),
-    user: someText.optional(),
+    taskKillGracePeriodSeconds: amount.transform(Math.trunc).optional(),
+    user: text.optional(),
     role: someText.optional(),
   });
   return fields({
     id: z.string().max(MAX_LENGTH).regex(SEGMENT, JOB_ID_RULE),
     description: text.optional(),
     labels: texts.default({}),
+    dependencies: z.array(z.unknown()).max(0, NO_DEPENDENCIES).optional(),
     run,
     schedule: schedule.optional(),
     schedules: z.array(schedule).optional(),

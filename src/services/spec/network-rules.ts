@@ -4,7 +4,7 @@ import type { Fault } from './spec-errors.js';
 
 const MESOS_KINDS: ReadonlySet<string> = new Set(['COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP']);
 
-export function* networkFaults({ networks, container }: AppSpec): Iterable<Fault> {
+export function* networkFaults({ networks, container }: Pick<AppSpec, 'networks' | 'container'>): Iterable<Fault> {
   const at = ['networks'];
   const modes = networks.map(({ mode }) => mode);
   const names = networks.flatMap(({ name }) => name ?? []);

@@ -1,17 +1,16 @@
 /** A job as Metronome's clients and people write it, to the one form that everything else works with. Pure. */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
-import type { JobSpec, RunSpec, Schedule } from '../jobs/job-spec.js';
+import { type JobSpec, type RunSpec, type Schedule, UNLIMITED_RETRIES } from '../jobs/job-spec.js';
+import { dialectToStore } from '../jobs/schedule/cron-dialect.js';
 import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
 import { validateJobImage, withJobImage } from './job-image.js';
 import { type JobJson, sentJob } from './job-shape.js';
+import { networkFaults } from './network-rules.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
-
-/** As often as it takes: Metronome knows no number, only an end of the time. */
-const ALWAYS = 1_000_000;
 
 /** `existing` is the run of the job that this definition replaces. */
 export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {
@@ -40,7 +39,7 @@ export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existin
 function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
   return {
     cmd: run.cmd,
-    args: run.args,
+    args: run.cmd !== undefined && run.args?.length === 0 ? undefined : run.args,
     cpus: run.cpus,
     mem: run.mem,
     disk: run.disk,
@@ -50,11 +49,12 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
     fetch: run.artifacts,
     container: containerOf(run),
     networks: run.networks.length === 0 ? [{ mode: 'host' }] : run.networks,
-    constraints: (run.placement?.constraints ?? []).map(placementOf),
-    user: run.user ?? defaults.user,
+    constraints: (run.placement?.constraints ?? []).filter((one) => !lacksValue(one)).map(placementOf),
+    user: run.user || defaults.user,
     role: run.role ?? defaults.role ?? DEFAULT_ROLE,
-    retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? ALWAYS : 0),
-    timeoutSeconds: run.timeout ?? run.restart?.activeDeadlineSeconds,
+    retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? UNLIMITED_RETRIES : 0),
+    timeoutSeconds: run.timeout,
+    retryDeadlineSeconds: run.restart?.activeDeadlineSeconds,
     maxLaunchDelaySeconds: run.maxLaunchDelay,
     taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds ?? run.grace,
   };
@@ -74,6 +74,11 @@ function containerOf({ docker, image, ucr, volumes }: JobJson['run']): AppContai
 
 type Placement = NonNullable<JobJson['run']['placement']>['constraints'][number];
 
+/** Metronome accepts such a constraint and ignores it. */
+export function lacksValue({ operator, value }: Placement): boolean {
+  return value === undefined && ['EQ', 'IS', 'LIKE', 'UNLIKE'].includes(operator.toUpperCase());
+}
+
 /** EQ is Metronome's older word. */
 function placementOf({ attribute, operator, value }: Placement): Constraint {
   const word = operator.toUpperCase() === 'EQ' ? 'IS' : operator;
@@ -85,6 +90,7 @@ function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): 
   return {
     id: schedule.id ?? (index === 0 ? 'default' : `schedule-${index + 1}`),
     cron: schedule.cron,
+    dialect: dialectToStore(schedule.cron, schedule.dialect ?? 'vixie'),
     timezone: schedule.timezone ?? schedule.timeZone ?? 'UTC',
     startingDeadlineSeconds: schedule.catch_up ?? schedule.startingDeadlineSeconds ?? 900,
     concurrencyPolicy: schedule.concurrencyPolicy ?? overlap ?? 'ALLOW',
@@ -95,13 +101,19 @@ function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): 
 function* faultsOf({ run, schedule, schedules }: JobJson, spec: JobSpec): Iterable<Fault> {
   if (schedule !== undefined && schedules !== undefined)
     yield { at: ['schedule'], why: 'it cannot stand beside "schedules", which says the same at length' };
-  for (const [i, constraint] of spec.run.constraints.entries()) {
-    const why = faultOfConstraint(constraint);
+  const scheduleIds = new Set<string>();
+  for (const [i, { id }] of spec.schedules.entries()) {
+    if (scheduleIds.has(id)) yield { at: ['schedules', i, 'id'], why: `another schedule has the id "${id}"` };
+    scheduleIds.add(id);
+  }
+  for (const { at, why } of networkFaults(spec.run)) yield { at: ['run', ...at], why };
+  for (const [i, constraint] of (run.placement?.constraints ?? []).entries()) {
+    const why = lacksValue(constraint) ? undefined : faultOfConstraint(placementOf(constraint));
     if (why !== undefined) yield { at: ['run', 'placement', 'constraints', i], why };
   }
   const images = [run.image, run.docker, run.ucr].filter((image) => image !== undefined);
   if (images.length > 1) yield { at: ['run'], why: 'it has one of "image", "docker" and "ucr"' };
-  if (run.cmd !== undefined && run.args !== undefined)
+  if (run.cmd !== undefined && spec.run.args !== undefined)
     yield { at: ['run', 'args'], why: 'it cannot stand beside "cmd"' };
   if (run.cmd === undefined && run.args === undefined && images.length === 0)
     yield { at: ['run'], why: 'it needs "cmd" or "args", or an image that has a command' };

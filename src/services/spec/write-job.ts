@@ -4,8 +4,16 @@
  */
 import type { JobSpec, RunSpec } from '../jobs/job-spec.js';
 
+/** Writes the job for our own route, which has the key `timeout`. */
 export function writeJob({ description, id, labels, run }: JobSpec): Record<string, unknown> {
   return { id, ...(description === undefined ? {} : { description }), labels, run: writeRun(run) };
+}
+
+/** Metronome has no timeout. Version 0.2.0 reported it as `activeDeadlineSeconds`, so a job without a retry deadline still does. */
+export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
+  const { retryDeadlineSeconds, timeoutSeconds } = spec.run;
+  const run = { ...spec.run, timeoutSeconds: undefined, retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds };
+  return { ...writeJob({ ...spec, run }), dependencies: [] };
 }
 
 function writeRun(run: RunSpec): object {
@@ -31,7 +39,8 @@ function writeRun(run: RunSpec): object {
         ? { image: { id: image.image, kind: 'docker', forcePull: image.forcePullImage }, privileged: false }
         : undefined,
     volumes: container?.volumes ?? [],
-    restart: { policy: run.retries > 0 ? 'ON_FAILURE' : 'NEVER', activeDeadlineSeconds: timeoutSeconds },
+    restart: { policy: run.retries > 0 ? 'ON_FAILURE' : 'NEVER', activeDeadlineSeconds: run.retryDeadlineSeconds },
+    timeout: timeoutSeconds,
     taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds,
     secrets: run.secrets,
     networks: run.networks,
@@ -46,8 +55,20 @@ export function keptOfJob(spec: JobSpec, before: JobSpec, json: unknown): JobSpe
     ...spec,
     run: {
       ...spec.run,
+      ...(echoesTimeout(spec.run, before.run)
+        ? { timeoutSeconds: before.run.timeoutSeconds, retryDeadlineSeconds: undefined }
+        : {}),
       retries: sent.retries === undefined && isSamePolicy ? before.run.retries : spec.run.retries,
       role: sent.role === undefined ? before.run.role : spec.run.role,
     },
   };
+}
+
+/** Whether `activeDeadlineSeconds` only repeats the timeout that `writeMetronomeJob` reported under that name. */
+function echoesTimeout(run: RunSpec, before: RunSpec): boolean {
+  return (
+    run.timeoutSeconds === undefined &&
+    before.retryDeadlineSeconds === undefined &&
+    run.retryDeadlineSeconds === before.timeoutSeconds
+  );
 }

@@ -1,4 +1,5 @@
 /** How jobs and their runs stand, and in which order they are shown, in lists and pages alike. Pure. */
+import { parseUtcOffset } from '../../base/text/utc-offset.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Severity } from './rows.js';
 
@@ -36,16 +37,25 @@ export function compareJobs(a: JobReport, b: JobReport): number {
 
 /** `0 3 * * * Europe/Berlin`; '': none. */
 export function scheduleText(schedules: JobReport['spec']['schedules']): string {
-  return schedules.map(({ cron, enabled, timezone }) => `${cron} ${timezone}${enabled ? '' : ' (off)'}`).join('; ');
+  return schedules
+    .map(
+      ({ cron, dialect, enabled, timezone }) =>
+        `${cron} ${timezone}${dialect === 'metronome' ? ' (Metronome)' : ''}${enabled ? '' : ' (off)'}`,
+    )
+    .join('; ');
 }
 
 /** `2027-01-01 03:00:00 +01:00`: a due time in the time zone of the job's first active schedule, so that it matches the cron pattern. */
 export function dueTimeText(unixMs: number, schedules: JobReport['spec']['schedules']): string {
   const { timezone: timeZone = 'UTC' } = schedules.find(({ enabled }) => enabled) ?? schedules[0] ?? {};
+  const offset = parseUtcOffset(timeZone) ?? zoneOffsetAt(unixMs, timeZone);
+  const local = new Date(unixMs + offset * 60_000).toISOString();
+  const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
+  return `${local.slice(0, 10)} ${local.slice(11, 19)} ${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
+}
+
+/** Returns minutes east of UTC. */
+function zoneOffsetAt(unixMs: number, timeZone: string): number {
   const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-  const zone = format.formatToParts(unixMs).find(({ type }) => type === 'timeZoneName')?.value ?? '';
-  const [, sign = '+', hours = '00', minutes = '00'] = /([+-])(\d\d):(\d\d)/.exec(zone) ?? [];
-  const offsetMs = (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
-  const local = new Date(unixMs + offsetMs).toISOString();
-  return `${local.slice(0, 10)} ${local.slice(11, 19)} ${sign}${hours}:${minutes}`;
+  return parseUtcOffset(format.formatToParts(unixMs).find(({ type }) => type === 'timeZoneName')?.value ?? '') ?? 0;
 }

@@ -112,7 +112,7 @@ describe('app import', () => {
     const here = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
     const found = findDefinitions([job('never', '0 0 31 2 *'), job('daily', '0 0 * * *')], 'there');
     expect(found.map((one) => planOf(one, here))).toMatchObject([
-      { fate: 'impossible', text: 'schedules: "0 0 31 2 *" never comes' },
+      { fate: 'impossible', text: 'schedules.0.cron: "0 0 31 2 *" never comes' },
       { fate: 'new' },
     ]);
   });

@@ -1,9 +1,11 @@
 /** Jobs, schedules and runs as Metronome shows them. Its times end in +0000, not in Z, and clients read no other. Pure. */
+import { totalsOf } from '../../jobs/history.js';
 import type { Schedule } from '../../jobs/job-spec.js';
 import type { Job, Run, RunState } from '../../jobs/protocol.js';
 import { isOver } from '../../jobs/run.js';
+import { isAmbiguous } from '../../jobs/schedule/cron-dialect.js';
 import { nextDue } from '../../jobs/schedule/next-due.js';
-import { writeJob } from '../../spec/write-job.js';
+import { writeMetronomeJob } from '../../spec/write-job.js';
 
 const STATUSES: Readonly<Record<RunState, string>> = {
   waiting: 'STARTING',
@@ -17,14 +19,19 @@ const STATUSES: Readonly<Record<RunState, string>> = {
   skipped: 'FAILED',
 };
 
+/** In Metronome a run has failed as soon as it is stopped, while its task is still being killed. */
+export function asMetronomeRun(run: Run): Run {
+  return run.ending === 'stopped' ? { ...run, state: 'stopped', endedAt: run.stoppedAt ?? run.dueAt } : run;
+}
+
 /** With what `embed` asks for. */
 export function writeJobInfo(job: Job, runs: readonly Run[], embed: ReadonlySet<string>, now: number): object {
   const active = runs.filter((run) => !isOver(run));
   const history = embed.has('history') || embed.has('historySummary') ? historyOf(runs) : undefined;
   return {
-    ...writeJob(job.spec),
-    ...(embed.has('schedules') ? { schedules: writeSchedules(job, now) } : {}),
-    // Clients take any list for a job that runs.
+    ...writeMetronomeJob(job.spec),
+    schedules: writeSchedules(job, now),
+    // In the list of jobs, clients take any `activeRuns` for a job that is running.
     ...(embed.has('activeRuns') && active.length > 0 ? { activeRuns: active.map(writeJobRun) } : {}),
     ...(embed.has('history') ? { history: { ...history?.summary, ...history?.lists } } : {}),
     ...(embed.has('historySummary') ? { historySummary: history?.summary } : {}),
@@ -39,20 +46,25 @@ export function writeSchedule({ nextDueAt, spec }: Job, schedule: Schedule, now:
   // To work it out takes a while for thousands of jobs.
   const isOnly = spec.schedules.length === 1 && schedule.enabled;
   const next = isOnly ? nextDueAt : nextDue(schedule, now);
-  return { ...schedule, nextRunAt: next === undefined ? undefined : time(next) };
+  // The dialect is named only where Metronome would read the pattern differently.
+  const dialect = schedule.dialect !== 'metronome' && isAmbiguous(schedule.cron) ? 'vixie' : undefined;
+  return { ...schedule, dialect, nextRunAt: next === undefined ? undefined : time(next) };
 }
 
 export function writeJobRun(run: Run): object {
-  const { endedAt, startedAt, taskId } = run;
+  const { earlierTasks = [], endedAt, startedAt, taskId } = run;
   const completedAt = endedAt === undefined ? null : time(endedAt);
   const task = { id: taskId, startedAt: time(startedAt ?? run.dueAt), completedAt, status: taskStateOf(run) };
+  const earlier = earlierTasks
+    .toReversed()
+    .map(({ at, taskId: id }) => ({ ...task, id, completedAt: time(at), status: 'TASK_FAILED' }));
   return {
     id: run.id,
     jobId: run.jobId,
     status: STATUSES[run.state],
     createdAt: time(run.dueAt),
     completedAt,
-    tasks: run.place === undefined ? [] : [task],
+    tasks: run.place === undefined ? earlier : [...earlier, task],
   };
 }
 
@@ -66,10 +78,11 @@ function historyOf(runs: readonly Run[]): { readonly summary: object; readonly l
   const ended = runs.filter(isOver);
   const good = ended.filter(({ state }) => state === 'succeeded');
   const bad = ended.filter(({ state }) => state !== 'succeeded' && state !== 'skipped');
+  const totals = totalsOf(ended);
   return {
     summary: {
-      successCount: good.length,
-      failureCount: bad.length,
+      successCount: totals.succeeded,
+      failureCount: totals.failed,
       lastSuccessAt: lastOf(good),
       lastFailureAt: lastOf(bad),
     },
@@ -82,8 +95,9 @@ function lastOf([newest]: readonly Run[]): string | null {
   return newest === undefined ? null : time(newest.endedAt ?? newest.dueAt);
 }
 
-function writeFinished({ dueAt, endedAt, id, taskId }: Run): object {
-  return { id, createdAt: time(dueAt), finishedAt: time(endedAt ?? dueAt), tasks: [taskId] };
+function writeFinished({ dueAt, earlierTasks = [], endedAt, id, taskId }: Run): object {
+  const tasks = [...earlierTasks.map((task) => task.taskId).reverse(), taskId];
+  return { id, createdAt: time(dueAt), finishedAt: time(endedAt ?? dueAt), tasks };
 }
 
 function time(unixMs: number): string {

@@ -7,14 +7,17 @@ import { systemClock } from '../../../base/system/clock.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
 import type { Job, JobAnswer, JobChange, Run } from '../../jobs/protocol.js';
 import { isOver } from '../../jobs/run.js';
+import { readSchedules } from '../../jobs/schedule/read-schedules.js';
+import { withHiddenSettings, withMetronomeDialect } from '../../spec/metronome-job.js';
 import { readJob } from '../../spec/read-job.js';
-import { isSpecErrors } from '../../spec/spec-errors.js';
+import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import { keptOfJob } from '../../spec/write-job.js';
 import type { ApiRequest, Fields } from '../api-request.js';
 import { findWay, type Paths } from '../find-way.js';
 import { listInSlices } from '../in-slices.js';
 import { isRefusal, json, Refusal, type Reply } from '../reply.js';
-import { writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
+import { showMetronomeMetrics } from './info.js';
+import { asMetronomeRun, writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
 
 interface Asked {
   readonly request: ApiRequest;
@@ -25,7 +28,7 @@ interface Asked {
 
 type Way = (asked: Asked) => Reply | Promise<Reply>;
 
-const WITH_SCHEDULES: ReadonlySet<string> = new Set(['schedules']);
+const NO_EMBED: ReadonlySet<string> = new Set();
 
 export const METRONOME_PATHS: Paths<Way> = [
   [/^v1\/jobs$/, { get: listJobs, post: ({ request }) => createJob(request) }],
@@ -37,6 +40,7 @@ export const METRONOME_PATHS: Paths<Way> = [
   // Its documents write `action`, its clients `actions`.
   [/^v1\/jobs\/([^/]+)\/runs\/([^/]+)\/actions?\/stop$/, { post: stopRun }],
   [/^v1\/queue$/, { get: ({ request }) => showQueue(request) }],
+  [/^v1\/metrics$/, { get: ({ request }) => showMetronomeMetrics(request) }],
   [/^v0\/scheduled-jobs$/, { post: ({ request }) => createJob(request) }],
   [/^v0\/scheduled-jobs\/([^/]+)$/, { put: (asked) => updateJob(asked, true) }],
 ];
@@ -54,18 +58,20 @@ async function listJobs({ request }: Asked): Promise<Reply> {
   const { unixMs } = systemClock.now();
   const embed = embedOf(request);
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
-  const write = (job: Job) => [writeJobInfo(job, visibleRuns(request, job.spec.id), embed, unixMs)];
+  const write = (job: Job) => [writeJobInfo(job, metronomeRuns(request, job.spec.id), embed, unixMs)];
   return { status: 200, body: await listInSlices(jobs, write) };
 }
 
 function showJob({ id, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
-  return json(writeJobInfo(job, visibleRuns(request, id), embedOf(request), systemClock.now().unixMs));
+  const embed = embedOf(request);
+  const info = writeJobInfo(job, metronomeRuns(request, id), embed, systemClock.now().unixMs);
+  return json(embed.has('activeRuns') ? { activeRuns: [], ...info } : info);
 }
 
 async function createJob(request: ApiRequest): Promise<Reply> {
-  const spec = specOf(request, await request.readFields(), {});
+  const spec = metronomeSpecOf(request, await request.readFields(), {});
   return isRefusal(spec) ? spec : askFor(request, { type: 'put-job', spec, isNew: true }, 201);
 }
 
@@ -73,7 +79,7 @@ async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise
   const fields = await request.readFields();
   const before = findJob(request, id);
   if (isRefusal(before)) return before;
-  const spec = specOf(request, fields, { id, before: before.spec });
+  const spec = metronomeSpecOf(request, fields, { id, before: before.spec });
   if (isRefusal(spec)) return spec;
   const schedules = hasSchedules ? spec.schedules : before.spec.schedules;
   return askFor(request, { type: 'put-job', spec: { ...spec, schedules } });
@@ -83,7 +89,7 @@ function deleteJob({ id, request }: Asked): Reply | Promise<Reply> {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
   const stopsRuns = request.flag('stopCurrentJobRuns');
-  const written = json(writeJobInfo(job, [], WITH_SCHEDULES, systemClock.now().unixMs));
+  const written = json(writeJobInfo(job, [], NO_EMBED, systemClock.now().unixMs));
   return askFor(request, { type: 'delete-job', jobId: id, stopsRuns }, 200, () => written);
 }
 
@@ -145,9 +151,18 @@ function putSchedules(
 /** Judged as a part of its job. */
 function scheduleOf({ spec }: Job, fields: Fields | Refusal): Schedule | Refusal {
   if (isRefusal(fields)) return fields;
-  const read = readJob({ id: spec.id, run: { cmd: 'true' }, schedules: [fields] });
-  if (isSpecErrors(read)) return new Refusal(422, read.message, { details: read.details });
-  return read.schedules[0] ?? new Refusal(422, 'Invalid JSON');
+  const sent = { id: spec.id, run: { cmd: 'true' }, schedules: [fields] };
+  const job = readJob(withMetronomeDialect(sent));
+  const read = isSpecErrors(job)
+    ? job
+    : readSchedules(withHiddenSettings(job, spec, sent).schedules, systemClock.now().unixMs, spec.schedules);
+  if (!isSpecErrors(read)) return read[0] ?? new Refusal(422, 'Invalid JSON');
+  // The request's body is the schedule itself, so its paths do not start with `/schedules(0)`.
+  const { details, message } = new SpecErrors(
+    read.kind,
+    read.faults.map(({ at, why }) => ({ at: at.slice(2), why })),
+  );
+  return new Refusal(422, message, { details });
 }
 
 function writeOne(job: Job, id: string): Reply {
@@ -165,7 +180,7 @@ function listRuns({ id, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
   return json(
-    visibleRuns(request, id)
+    metronomeRuns(request, id)
       .filter((run) => !isOver(run))
       .map(writeJobRun),
   );
@@ -174,8 +189,8 @@ function listRuns({ id, request }: Asked): Reply {
 function showRun({ id, part, request }: Asked): Reply {
   const job = findJob(request, id);
   if (isRefusal(job)) return job;
-  const run = visibleRuns(request, id).find((one) => one.id === part);
-  return run === undefined ? new Refusal(404, 'Job Run not found', { id: part }) : json(writeJobRun(run));
+  const run = metronomeRuns(request, id).find((one) => one.id === part);
+  return run === undefined ? new Refusal(404, 'Job Run not found', { jobSpec: id, id: part }) : json(writeJobRun(run));
 }
 
 function startRun({ id, request }: Asked): Reply | Promise<Reply> {
@@ -193,7 +208,7 @@ function showQueue(request: ApiRequest): Reply {
   const { rights, services } = request;
   const queue = [...services.jobs.jobs.values()].flatMap(({ spec }) => {
     if (!rights.maySee(spec.run)) return [];
-    const runs = visibleRuns(request, spec.id).filter(({ state }) => state === 'waiting');
+    const runs = metronomeRuns(request, spec.id).filter(({ state }) => state === 'waiting');
     return runs.length === 0 ? [] : [{ jobId: spec.id, runs: runs.map(({ id }) => ({ runId: id })) }];
   });
   return json(queue);
@@ -208,6 +223,10 @@ function embedOf({ query }: ApiRequest): ReadonlySet<string> {
 /** A run keeps the definition that it started with, which may have another role than the job has now. */
 export function visibleRuns({ rights, services }: ApiRequest, id: string): readonly Run[] {
   return services.jobs.runsOf(id).filter(({ spec }) => rights.maySee(spec.run));
+}
+
+function metronomeRuns(request: ApiRequest, id: string): readonly Run[] {
+  return visibleRuns(request, id).map(asMetronomeRun);
 }
 
 function findJob({ rights, services }: ApiRequest, id: string): Job | Refusal {
@@ -227,6 +246,16 @@ export function specOf(
   return before === undefined ? read : keptOfJob(read, before, fields);
 }
 
+function metronomeSpecOf(
+  request: ApiRequest,
+  fields: Fields | Refusal,
+  target: Parameters<typeof specOf>[2],
+): JobSpec | Refusal {
+  if (isRefusal(fields)) return fields;
+  const spec = specOf(request, withMetronomeDialect(fields), target);
+  return isRefusal(spec) || target.before === undefined ? spec : withHiddenSettings(spec, target.before, fields);
+}
+
 export async function askFor(
   request: ApiRequest,
   change: JobChange,
@@ -238,7 +267,9 @@ export async function askFor(
   try {
     const answer = await request.services.askJobs(change, request.onAccepted);
     if (answer.type === 'unknown') return new Refusal(404, `${answer.what} not found`);
-    return answer.type === 'refused' ? new Refusal(answer.status, answer.message) : write(answer);
+    return answer.type === 'refused'
+      ? new Refusal(answer.status, answer.message, { details: answer.errors?.details })
+      : write(answer);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     return new Refusal(503, error.message);
@@ -246,7 +277,6 @@ export async function askFor(
 }
 
 function writeAnswer(answer: JobAnswer, status: number): Reply {
-  if (answer.type === 'job')
-    return json(writeJobInfo(answer.job, [], WITH_SCHEDULES, systemClock.now().unixMs), { status });
+  if (answer.type === 'job') return json(writeJobInfo(answer.job, [], NO_EMBED, systemClock.now().unixMs), { status });
   return json(answer.type === 'run' ? writeJobRun(answer.run) : {}, { status });
 }

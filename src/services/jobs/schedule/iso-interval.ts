@@ -1,6 +1,6 @@
 /** ISO 8601 intervals that repeat for ever, `R/START/PERIOD`, as Chronos has them: taken where a cron pattern says the same. */
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { faultOf, nextDue, type When } from './next-due.js';
+import { nextDue, validateSchedule, type When } from './next-due.js';
 
 const INTERVAL = /^R(\d*)\/([^/]*)\/([^/]*)$/i;
 const START = /^(\d{4}-\d{2}-\d{2}T\d{2}:\d{2})(?::00(?:\.0+)?)?(Z?)$/i;
@@ -26,7 +26,8 @@ export function cronOfInterval({ cron, timezone }: When, now: number): When | Re
   const pattern = patternOf(at, Number(days ?? hours), `${unitOfDays ?? `T${unitOfHours}`}`.toUpperCase());
   if (pattern === undefined) return refuse(cron, 'no cron pattern repeats like that');
   const when = { cron: pattern, timezone };
-  const beginsAt = faultOf(when, now) === undefined ? nextDue({ cron: `${clock}:00`, timezone }, now) : undefined;
+  const beginsAt =
+    validateSchedule(when, now) === undefined ? nextDue({ cron: `${clock}:00`, timezone }, now) : undefined;
   if (beginsAt !== undefined && beginsAt > (nextDue(when, now) ?? 0))
     return refuse(cron, 'it begins only after some of its times: create the job later');
   return when;

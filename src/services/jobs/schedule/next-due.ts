@@ -4,10 +4,12 @@
  * follows the clock on the wall.
  */
 import { Cron } from 'croner';
-import { type Rejection, reject } from '../../../base/rejection.js';
+import { parseUtcOffset } from '../../../base/text/utc-offset.js';
 import type { Schedule } from '../job-spec.js';
+import { requiresBothDays } from './cron-dialect.js';
+import { describeInvalidPattern, hasInvalidYear, toCroner } from './cron-syntax.js';
 
-export type When = Pick<Schedule, 'cron' | 'timezone'>;
+export type When = Pick<Schedule, 'cron' | 'dialect' | 'timezone'>;
 
 /** Parsed patterns by zone and text, least recently used first. Each takes about 100 kB, so jobs must not have one each. */
 const patterns = new Map<string, Cron>();
@@ -18,32 +20,33 @@ const zones = new Set<string>();
 const MOST_ZONES = 1_000;
 const TIMES_WRITTEN_OUT = /^\s*[\d,]+\s+[\d,]+\s/;
 
-/** Unix ms, the first after `after`; undefined: never again. The schedule is one that `faultOf` has no fault in. */
+/** Unix ms, the first after `after`; undefined: never again. The schedule must have passed `validateSchedule`. */
 export function nextDue(when: When, after: number): number | undefined {
   return patternOf(when).nextRun(new Date(after))?.getTime();
 }
 
-/** What keeps it from ever being due; undefined: nothing. */
-export function faultOf(when: When, after: number): Rejection | undefined {
+/** Returns the reason why the schedule is never due after `after`, or undefined if it is valid. */
+export function validateSchedule(
+  when: When,
+  after: number,
+): { readonly key: 'cron' | 'timezone'; readonly message: string } | undefined {
   const { cron, timezone } = when;
   if (!isTimezone(timezone))
-    return reject('invalid', `"${timezone}" is no time zone: write one like "Europe/Berlin", or "UTC"`);
+    return {
+      key: 'timezone',
+      message: `unknown time zone "${timezone}": use a name such as "Europe/Berlin", or an offset such as "GMT+2"`,
+    };
+  if (hasInvalidYear(when)) return { key: 'cron', message: describeInvalidPattern(when) };
   try {
-    if (nextDue(when, after) !== undefined) return undefined;
+    return nextDue(when, after) === undefined ? { key: 'cron', message: `"${cron}" never comes` } : undefined;
   } catch {
-    return reject(
-      'invalid',
-      `"${cron}" is no schedule: write minute, hour, day of the month, month and day of the week, as in "0 2 * * *"`,
-    );
+    return { key: 'cron', message: describeInvalidPattern(when) };
   }
-  return reject('invalid', `"${cron}" never comes`);
 }
 
 function patternOf(when: When): Cron {
-  const { cron, timezone } = when;
-  const key = `${timezone} ${cron}`;
-  const fixedTimeRule = TIMES_WRITTEN_OUT.test(cron) ? 'no-wildcard' : 'single-value';
-  const pattern = patterns.get(key) ?? new Cron(cron, { timezone, mode: '5-part', fixedTimeRule, paused: true });
+  const key = `${when.timezone} ${when.dialect} ${when.cron}`;
+  const pattern = patterns.get(key) ?? parsePattern(when);
   patterns.delete(key);
   patterns.set(key, pattern);
   const [oldest = ''] = patterns.keys();
@@ -51,8 +54,21 @@ function patternOf(when: When): Cron {
   return pattern;
 }
 
+function parsePattern(when: When): Cron {
+  const { cron, timezone } = when;
+  const { mode, pattern } = toCroner(cron);
+  const utcOffset = parseUtcOffset(timezone);
+  return new Cron(pattern, {
+    ...(utcOffset === undefined ? { timezone } : { utcOffset }),
+    mode,
+    domAndDow: requiresBothDays(when),
+    fixedTimeRule: TIMES_WRITTEN_OUT.test(cron) ? 'no-wildcard' : 'single-value',
+    paused: true,
+  });
+}
+
 function isTimezone(name: string): boolean {
-  if (zones.has(name)) return true;
+  if (zones.has(name) || parseUtcOffset(name) !== undefined) return true;
   try {
     new Intl.DateTimeFormat('en', { timeZone: name }).format();
   } catch {

@@ -1,16 +1,24 @@
-/** The schedules of a job as they are kept: patterns that come, in zones that exist. */
-import { isRejection, type Rejection } from '../../../base/rejection.js';
+/** Validates the schedules of a job, and converts ISO 8601 intervals to cron patterns. */
+import { isRejection } from '../../../base/rejection.js';
+import { SpecErrors } from '../../spec/spec-errors.js';
 import type { Schedule } from '../job-spec.js';
 import { cronOfInterval, isInterval } from './iso-interval.js';
-import { faultOf } from './next-due.js';
+import { validateSchedule } from './next-due.js';
 
-export function readSchedules(schedules: readonly Schedule[], now: number): readonly Schedule[] | Rejection {
+/** A pattern that is among the `stored` schedules stays valid after its last due time. */
+export function readSchedules(
+  schedules: readonly Schedule[],
+  now: number,
+  stored: readonly Schedule[] = [],
+): readonly Schedule[] | SpecErrors {
   const read: Schedule[] = [];
-  for (const schedule of schedules) {
+  for (const [i, schedule] of schedules.entries()) {
+    const invalid = (key: string, why: string) => new SpecErrors('rule', [{ at: ['schedules', i, key], why }]);
     const when = isInterval(schedule.cron) ? cronOfInterval(schedule, now) : schedule;
-    const fault = isRejection(when) ? when : faultOf(when, now);
-    if (fault !== undefined) return fault;
-    if (!isRejection(when)) read.push(when === schedule ? schedule : { ...schedule, cron: when.cron });
+    if (isRejection(when)) return invalid('cron', when.message);
+    const error = validateSchedule(when, stored.some(({ cron }) => cron === when.cron) ? 0 : now);
+    if (error !== undefined) return invalid(error.key, error.message);
+    read.push(when === schedule ? schedule : { ...schedule, cron: when.cron });
   }
   return read;
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { isRejection } from '../../../../src/base/rejection.js';
 import { dueTimes } from '../../../../src/services/jobs/due-times.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { readSchedules } from '../../../../src/services/jobs/schedule/read-schedules.js';
+import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { jobSpec, schedule } from '../../../sim/services/job-world.js';
 
 /** Of one day, in UTC: "01:00 02:00". */
@@ -37,7 +37,7 @@ describe('schedules as they are written', () => {
   const now = Date.UTC(2026, 0, 1, 12);
   const read = (cron: string, timezone = 'UTC') => {
     const schedules = readSchedules([schedule(cron, { timezone })], now);
-    return isRejection(schedules) ? schedules.message : schedules[0]?.cron;
+    return isSpecErrors(schedules) ? schedules.faults[0]?.why : schedules[0]?.cron;
   };
 
   it.each([
@@ -60,7 +60,7 @@ describe('schedules as they are written', () => {
     ['R/2026-02-01T02:00:00Z/P1D', /begins only after some of its times/],
     ['R//P1D', /write R\/2026/],
     ['0 0 31 2 *', /never comes/],
-    ['61 0 * * *', /write minute, hour/],
+    ['61 0 * * *', /minute field "61"/],
     ['* * * * * *', /write minute, hour/],
     ['', /write minute, hour/],
   ])('"%s" is refused', (written, why) => {
@@ -68,7 +68,7 @@ describe('schedules as they are written', () => {
   });
 
   it('a time zone that is none is refused, and one that an interval does not follow', () => {
-    expect(read('0 0 * * *', 'Mars/X')).toMatch(/"Mars\/X" is no time zone/);
+    expect(read('0 0 * * *', 'Mars/X')).toMatch(/unknown time zone "Mars\/X"/);
     expect(read('R/2026-01-01T02:00:00Z/P1D', 'Europe/Berlin')).toMatch(/give the time zone UTC/);
     expect(read('R/2026-01-01T02:00:00/P1D', 'Europe/Berlin')).toBe('0 2 * * *');
   });

@@ -66,8 +66,9 @@ describe('the environment of a task', () => {
     });
   });
 
-  it('of what is no app says what it is instead', () => {
+  it('of a job run has the variables of an app and those of the run', () => {
     expect(envOf(taskOf({ env: { A: '1' } }, [], { extraEnv: { JOB: 'x', A: '2' } }))).toEqual({
+      ...envOf(taskOf({}, [])),
       A: '1',
       JOB: 'x',
       HOST: 'a1.lan',

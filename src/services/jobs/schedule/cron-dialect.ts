@@ -1,0 +1,44 @@
+/**
+ * How a pattern that restricts both the day of the month and the day of the week is read. Pure.
+ *
+ * - `metronome`: a day must match both fields.
+ * - `vixie`: a day must match either field, or both if one of them starts with `*`.
+ * - No dialect: a day must match either field. Schedules that version 0.2.0 stored have none.
+ */
+import type { CronDialect, Schedule } from '../job-spec.js';
+
+type Pattern = Pick<Schedule, 'cron' | 'dialect'>;
+
+export function splitFields(cron: string): readonly string[] {
+  return cron.trim().split(/\s+/);
+}
+
+function dayFieldsOf(cron: string): readonly string[] {
+  const [, , dayOfMonth = '*', , dayOfWeek = '*'] = splitFields(cron);
+  return [dayOfMonth, dayOfWeek];
+}
+
+function restrictsBothDays(cron: string): boolean {
+  return dayFieldsOf(cron).every((field) => field !== '*' && field !== '?');
+}
+
+export function requiresBothDays({ cron, dialect }: Pattern): boolean {
+  if (dialect === undefined || !restrictsBothDays(cron)) return false;
+  return dialect === 'metronome' || dayFieldsOf(cron).some((field) => field.startsWith('*'));
+}
+
+/** Whether Metronome and Vixie cron run the pattern on different days. */
+export function isAmbiguous(cron: string): boolean {
+  return restrictsBothDays(cron) && !requiresBothDays({ cron, dialect: 'vixie' });
+}
+
+/** A dialect is stored only where it has an effect, so that equivalent definitions compare as equal. */
+export function dialectToStore(cron: string, dialect: CronDialect): CronDialect | undefined {
+  const hasYear = splitFields(cron).length === 6;
+  return requiresBothDays({ cron, dialect }) || (dialect === 'metronome' && hasYear) ? dialect : undefined;
+}
+
+/** Whether `cron` repeats the day fields of `before`, and the dialect decides what they mean. */
+export function repeatsDayFields(cron: string, before: Pattern): boolean {
+  return restrictsBothDays(cron) && dayFieldsOf(cron).join(' ') === dayFieldsOf(before.cron).join(' ');
+}
