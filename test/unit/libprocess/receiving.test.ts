@@ -82,7 +82,10 @@ describe('messages that come', () => {
       .pause()
       .on('error', () => undefined);
     socket.write(message('x').repeat(200_000));
-    await until('all', () => got.length === 200_000);
+    // Each batch has its own deadline, which detects a stall without limiting the total time.
+    for (let count = 10_000; count <= 200_000; count += 10_000)
+      await until(`${count} messages`, () => got.length >= count);
+    expect(got).toHaveLength(200_000);
     socket.destroy();
   });
 
