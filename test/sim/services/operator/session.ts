@@ -122,8 +122,7 @@ export class Session {
       case 'repeat-put':
         return this.#put(app, current, action.force);
       case 'restart':
-        await this.#request(() => this.#api.marathon('POST', `apps${idOf(app)}/restart`, {}, action.force));
-        return;
+        return this.#restart(app, action.force);
       case 'rollback':
         return this.#rollBack(app, action.force);
       case 'abort':
@@ -288,10 +287,22 @@ export class Session {
     return this.#request(() => this.#api.steer(idOf(app), 'promote'));
   }
 
+  #deploymentsOf(app: AppName) {
+    return [...this.#view.deployments.values()].filter(({ affectedApps }) => affectedApps.includes(idOf(app)));
+  }
+
+  #restart(app: AppName, force: boolean): Promise<void> {
+    return this.#request(async () => {
+      const locks = this.#deploymentsOf(app);
+      const { status } = await this.#api.marathon('POST', `apps${idOf(app)}/restart`, {}, force);
+      if (status === 200) for (const { affectedApps } of locks) this.#markHeld(affectedApps, [idOf(app)]);
+    });
+  }
+
   #rollBack(app: AppName, force: boolean): Promise<void> {
     return this.#request(async () => {
       const { release } = present(this.#model.definitions.get(app), app);
-      const locks = [...this.#view.deployments.values()].filter(({ affectedApps }) => affectedApps.includes(idOf(app)));
+      const locks = this.#deploymentsOf(app);
       const response = await this.#api.rollBack(idOf(app), force);
       if (response?.status === 409 && !force && locks.length > 0) return;
       if (response?.status === 200) {
@@ -318,9 +329,7 @@ export class Session {
   }
 
   async #hold(app: AppName, how: 'pause' | 'cancel'): Promise<void> {
-    const deployment = [...this.#view.deployments.values()].find(({ affectedApps }) =>
-      affectedApps.includes(idOf(app)),
-    );
+    const [deployment] = this.#deploymentsOf(app);
     if (deployment === undefined) return;
     this.#markHeld(how === 'pause' ? [idOf(app)] : deployment.affectedApps);
     if (how === 'pause') await this.#api.steer(idOf(app), 'pause');
