@@ -22,6 +22,17 @@ export interface MountStep {
   readonly data: string;
   /** Of a bind: its files have on the disk the ids that they have in the container, whatever its user namespace. */
   readonly keepsIds?: boolean | undefined;
+  /** Whether an empty volume is filled from the directory of the image that it covers. */
+  readonly populates?: boolean | undefined;
+}
+
+/** The values of `enum process_mode`. */
+const PROCESS_MODES = { shell: 1, 'under-init': 2, 'pid-1': 3 } as const;
+
+/** How the program of a container with Docker semantics runs and is stopped. */
+export interface ProcessPlan {
+  readonly mode: keyof typeof PROCESS_MODES;
+  readonly stopSignal: number;
 }
 
 /** One setrlimit(2); the largest 64-bit number is no limit. */
@@ -119,6 +130,8 @@ export interface LaunchPlan {
   readonly streams?: StreamsSpec | undefined;
   /** When the machine runs out of memory, it is the first to go. */
   readonly isExpendable?: boolean | undefined;
+  /** Undefined with Mesos semantics. */
+  readonly process?: ProcessPlan | undefined;
   /** With CLONE_NEWUSER only. */
   readonly userMap?: UserMap | undefined;
 }
@@ -165,10 +178,12 @@ const FIELD = {
   expendable: 39,
   devices: 40,
   owner: 41,
+  process: 50,
 } as const;
 
 /** Beside the flags of the kernel. */
 const MOUNT_KEEPS_IDS = 2 ** 32;
+const MOUNT_POPULATES = 2 ** 33;
 
 const PRIVILEGES_BOUNDING = 1;
 const PRIVILEGES_EFFECTIVE = 2;
@@ -225,9 +240,9 @@ function encodeU64s(...values: readonly (number | bigint)[]): Buffer {
 }
 
 function writeMount(out: PlanWriter, field: number, step: MountStep): void {
-  const { data, flags, inside, keepsIds, source, target, type } = step;
+  const { data, flags, inside, keepsIds, populates, source, target, type } = step;
   const strings = [source, target, type, data, ...(inside === undefined ? [] : [inside === '' ? '.' : inside])];
-  const allFlags = flags + (keepsIds === true ? MOUNT_KEEPS_IDS : 0);
+  const allFlags = flags + (keepsIds === true ? MOUNT_KEEPS_IDS : 0) + (populates === true ? MOUNT_POPULATES : 0);
   out.bytes(field, Buffer.concat([encodeU64s(allFlags), Buffer.from(`${strings.join('\0')}\0`)]));
 }
 
@@ -318,6 +333,8 @@ export function encodeLaunchPlan(plan: LaunchPlan): Buffer {
   out.bytes(FIELD.logs, Buffer.concat([encodeU64s(plan.maxLogSizeBytes), encodeU32s(plan.maxLogFiles)]));
   writeUser(out, plan);
   writeIsolation(out, plan);
+  if (plan.process !== undefined)
+    out.bytes(FIELD.process, Buffer.of(PROCESS_MODES[plan.process.mode], plan.process.stopSignal));
   if (plan.isExpendable === true) out.bytes(FIELD.expendable, Buffer.alloc(0));
   if (plan.privileges !== undefined) out.bytes(FIELD.privileges, encodePrivileges(plan.privileges));
   if (plan.streams !== undefined) writeStreams(out, plan.streams);

@@ -4,7 +4,7 @@
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 
-export const PROTOCOL_VERSION = 12;
+export const PROTOCOL_VERSION = 13;
 export const MAX_FRAME_BYTES = 4 << 20;
 /** The launcher's own events are small; more means that the stream is out of step. */
 const MAX_EVENT_BYTES = 1024;

@@ -176,6 +176,8 @@ static void make_stream(struct container *c, int *ours, int *theirs, bool we_rea
   /* So that the task may open /dev/stdout again. */
   if (plan->gives_away && fchown(*theirs, plan->owner_uid, plan->owner_gid) < 0)
     give_up(c, STAGE_STREAMS, (uint32_t)errno, "pipe");
+  /* The entry point of an image may switch to another user first. */
+  if (plan->process_mode != PROCESS_DEFAULT) fchmod(*theirs, 0666);
   fcntl(*ours, F_SETFL, O_NONBLOCK);
 }
 
@@ -445,6 +447,10 @@ static void drain(struct log_pump *log) {
 static void finish(struct container *c) {
   kill_everything(c);
   while (c->reports >= 0) on_report(c);
+  if (c->plan->process_mode == PROCESS_PID_1) {
+    c->report = (struct report){.wait_status = c->init_status, .finished_ms = wall_clock_ms(), .usage = c->init_usage};
+    c->reported = true;
+  }
   drain(&c->logs[0]);
   drain(&c->logs[1]);
   streams_finish(&c->streams, c->plan->lasting ? HAND_OVER_MS : -1);

@@ -1,8 +1,8 @@
 /*
- * Pid 1 of a container. It finishes the namespaces from inside, forks the task (which therefore is never pid 1), reaps
+ * Pid 1 of a container. It finishes the namespaces from inside, forks the task, reaps
  * orphans, passes signals from outside on to every process of the container, reports how the task ended and exits, at
  * once or, when the container was told to end, after the last process; the kernel then kills what is left in the pid
- * namespace. It must never outlive its supervisor.
+ * namespace. It must never outlive its supervisor. With PROCESS_PID_1 it executes the task instead of forking it.
  */
 #define _GNU_SOURCE
 #include "init.h"
@@ -16,6 +16,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/ioctl.h>
@@ -121,6 +122,26 @@ static void enter_root(const struct plan *plan, struct init_pipes *pipes) {
   pipes->has_own_root = plan->root.place == NULL;
 }
 
+/*
+ * Images log to /proc/1/fd/1. Init must stay closed to the task, so its descriptors are covered with links to those of the task, which is its
+ * next child. On a kernel that refuses the mount, only that path is missing.
+ */
+static void link_task_streams(pid_t task) {
+  if (mount("fd", "/proc/1/fd", "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,nr_inodes=8,mode=755") < 0) return;
+  for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+    char path[32], target[48];
+    snprintf(path, sizeof path, "/proc/1/fd/%d", fd);
+    snprintf(target, sizeof target, "/proc/%d/fd/%d", task, fd);
+    if (symlink(target, path) < 0) return;
+  }
+}
+
+/* It is 2, unless a helper process has mounted the image. */
+static pid_t next_pid(void) {
+  char last[16];
+  return read_file_at(AT_FDCWD, "/proc/sys/kernel/ns_last_pid", last, sizeof last) > 0 ? atoi(last) + 1 : 2;
+}
+
 static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) {
   int setup = pipes->setup;
   if (plan->clone_flags & CLONE_NEWNS) {
@@ -132,6 +153,8 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
       if (mount_one(plan, &plan->mounts[i]) < 0 && !is_needless_mask(&plan->mounts[i]))
         fail(setup, STAGE_MOUNT, plan->mounts[i].target);
     if (plan->root.layer_count > 0) enter_root(plan, pipes);
+    bool keeps_init = plan->process_mode == PROCESS_SHELL || plan->process_mode == PROCESS_UNDER_INIT;
+    if (keeps_init && getpid() == 1) link_task_streams(next_pid());
   }
   if (plan->hostname != NULL && sethostname(plan->hostname, strlen(plan->hostname)) < 0)
     fail(setup, STAGE_HOSTNAME, plan->hostname);
@@ -226,6 +249,8 @@ static _Noreturn void run_task(const struct plan *plan, const struct init_pipes 
   if (privileges_limit(plan, pipes->has_own_root) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "capabilities");
   become_user(plan, pipes->setup);
   if (privileges_take(plan) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "capabilities");
+  /* A change of user has cleared it. */
+  if (plan->process_mode == PROCESS_PID_1) prctl(PR_SET_PDEATHSIG, SIGKILL);
   char byte;
   if (read(pipes->go, &byte, 1) != 1) _exit(1);
   reset_signals();
@@ -239,6 +264,7 @@ static _Noreturn void run_task(const struct plan *plan, const struct init_pipes 
 }
 
 struct watch {
+  const struct plan *plan;
   pid_t task;
   struct report report;
   bool task_ended, nobody_left, terminating;
@@ -274,7 +300,11 @@ static bool take_signals(struct watch *watch, int signals) {
   while (read(signals, &info, sizeof info) == sizeof info) {
     any = true;
     if (info.ssi_signo == SIGCHLD || !is_from_outside(&info)) continue;
-    if (info.ssi_signo == SIGTERM) watch->terminating = true;
+    if (watch->plan->process_mode == PROCESS_UNDER_INIT) {
+      if (!watch->task_ended) kill(watch->task, (int)info.ssi_signo);
+      continue;
+    }
+    if (info.ssi_signo == watch->plan->stop_signal) watch->terminating = true;
     if (getpid() == 1) kill(-1, (int)info.ssi_signo);
   }
   return any;
@@ -284,8 +314,8 @@ static bool take_signals(struct watch *watch, int signals) {
  * The end of the task is the end of the container, unless the agent has asked for it by SIGTERM: then whoever still
  * cleans up may do so, until the agent's patience ends. The task's own end is reported at once, as init may be killed.
  */
-static _Noreturn void serve_task(pid_t task, int signals, int report_pipe) {
-  struct watch watch = {.task = task};
+static _Noreturn void serve_task(const struct plan *plan, pid_t task, int signals, int report_pipe) {
+  struct watch watch = {.plan = plan, .task = task};
   for (bool told = false;;) {
     reap(&watch);
     /* After it: the SIGTERM that the task died of is here by now. */
@@ -326,6 +356,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   if (enter_directory(plan, pipes->has_own_root) < 0)
     fail(pipes->setup, STAGE_CHDIR, pipes->has_own_root ? plan->root.cwd : plan->cwd);
   if (pipes->users >= 0 || pipes->has_own_users) become_nobody(pipes);
+  if (plan->process_mode == PROCESS_PID_1) run_task(plan, pipes);
   sigset_t all;
   sigfillset(&all);
   int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -339,7 +370,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   close(pipes->stderr_end);
   close(pipes->stdin_end);
   close(pipes->terminal);
-  serve_task(task, signals, pipes->report);
+  serve_task(plan, task, signals, pipes->report);
 }
 
 /* CLONE_NEW* of the namespaces in which that process is and we are not. */

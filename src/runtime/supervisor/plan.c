@@ -8,6 +8,7 @@
 #include <linux/bpf.h>
 #include <linux/filter.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -136,6 +137,11 @@ static const char *read_numbers(struct plan *plan, uint8_t field, const uint8_t 
       plan->lasting = at[0] & STREAMS_LASTING;
       plan->rows = (uint16_t)(at[1] | at[2] << 8);
       plan->columns = (uint16_t)(at[3] | at[4] << 8);
+      return NULL;
+    case FIELD_PROCESS:
+      if (size != 2 || at[0] > PROCESS_PID_1) return "the process mode is malformed";
+      plan->process_mode = at[0];
+      plan->stop_signal = at[1];
       return NULL;
     case FIELD_ROOT_FLAGS:
       if (size != 8) return "the flags of the root have the wrong size";
@@ -290,7 +296,7 @@ static bool make_root_arrays(struct root_plan *root, const struct counts *counts
 
 const char *plan_parse(struct plan *plan, const uint8_t *bytes, size_t length) {
   struct counts counts = {0};
-  *plan = (struct plan){.lasting = true};
+  *plan = (struct plan){.lasting = true, .stop_signal = SIGTERM};
   const char *wrong = count_fields(bytes, length, &counts);
   if (wrong != NULL) return wrong;
   plan->argv = calloc(counts.args + 1, sizeof *plan->argv);

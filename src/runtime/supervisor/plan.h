@@ -80,6 +80,7 @@ struct plan {
   bool switch_user, gives_away, deny_setgroups, make_outer, expendable;
   bool streams, terminal, lasting; /* enum stream_flag; `lasting` also without streams */
   uint16_t rows, columns;
+  uint8_t process_mode, stop_signal; /* FIELD_PROCESS */
   uint64_t log_max_bytes;
   uint32_t log_old_files;
 };

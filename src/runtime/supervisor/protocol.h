@@ -8,7 +8,7 @@
 #ifndef MESOCTL_PROTOCOL_H
 #define MESOCTL_PROTOCOL_H
 
-#define PROTOCOL_VERSION 12
+#define PROTOCOL_VERSION 13
 /* Bounds a launch plan; the kernel itself takes at most about 2 MiB of arguments and environment. */
 #define MAX_FRAME_BYTES (4u << 20)
 #define FRAME_HEADER_BYTES 9
@@ -74,6 +74,16 @@ enum privilege_flag {
 
 /* A flag of a mount that no kernel has: the files below it have on the disk the ids that they have in the container, whatever its user namespace. */
 #define MOUNT_KEEPS_IDS (1ull << 32)
+/* Another flag of ours: if the volume is empty, it is filled from the directory of the image that it covers (populate.h). */
+#define MOUNT_POPULATES (1ull << 33)
+
+/* How the program of a container with Docker semantics runs. */
+enum process_mode {
+  PROCESS_DEFAULT = 0,    /* Mesos semantics: a child of init, which forwards signals to all processes */
+  PROCESS_SHELL = 1,      /* the same for a shell command with Docker semantics */
+  PROCESS_UNDER_INIT = 2, /* a child of init, which forwards signals to it alone */
+  PROCESS_PID_1 = 3,      /* it replaces init */
+};
 
 /* Fields of a launch plan: u8 field | u32 length | bytes. Strings end with NUL, which the length counts. */
 enum plan_field {
@@ -123,6 +133,7 @@ enum plan_field {
   FIELD_EXPENDABLE = 39, /* when the machine runs out of memory, it is the first to go */
   FIELD_DEVICES = 40, /* struct bpf_insn, one after the other: which devices it can use (devices.h); default: all */
   FIELD_OWNER = 41,   /* u32 uid, u32 gid: whose its files are on the machine; default: FIELD_USER, if it switches to that */
+  FIELD_PROCESS = 50, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
 };
 
 #endif

@@ -26,6 +26,8 @@
 
 #include "binds.h"
 #include "files.h"
+#include "populate.h"
+#include "protocol.h"
 
 /* Of a path in a root, while others mount and rename. */
 #define MAX_WALKS 10000
@@ -50,6 +52,7 @@ static bool set_option(int fs, const char *name, const char *value) {
 struct overlay {
   char layers[LIST_BYTES], upper[32], work[32];
   uint64_t flags;
+  bool is_rootless;
 };
 
 /*
@@ -60,15 +63,15 @@ struct overlay {
 static const char *const overlay_options[][2] = {{"volatile", NULL}, {"index", "off"}, {"metacopy", "off"},
                                                  {"redirect_dir", "nofollow"}, {"userxattr", NULL}};
 
-static size_t option_count(void) {
+static size_t option_count(const struct overlay *overlay) {
   /* The last one is for those who are not root. */
-  return sizeof overlay_options / sizeof *overlay_options - (geteuid() == 0);
+  return sizeof overlay_options / sizeof *overlay_options - !overlay->is_rootless;
 }
 
 static bool configure(int fs, const struct overlay *overlay) {
   bool good = set_option(fs, "source", "image") && set_option(fs, "lowerdir", overlay->layers) &&
               set_option(fs, "upperdir", overlay->upper) && set_option(fs, "workdir", overlay->work);
-  for (size_t i = 0; good && i < option_count(); i++) good = set_option(fs, overlay_options[i][0], overlay_options[i][1]);
+  for (size_t i = 0; good && i < option_count(overlay); i++) good = set_option(fs, overlay_options[i][0], overlay_options[i][1]);
   return good && syscall(SYS_fsconfig, fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0;
 }
 
@@ -92,7 +95,7 @@ static int make_overlay(const struct overlay *overlay, struct complaint wrong) {
 static int make_wide_overlay(const struct overlay *overlay, const char *place) {
   char data[LIST_BYTES + 256];
   int length = snprintf(data, sizeof data, "lowerdir=%s,upperdir=%s,workdir=%s", overlay->layers, overlay->upper, overlay->work);
-  for (size_t i = 0; i < option_count(); i++) {
+  for (size_t i = 0; i < option_count(overlay); i++) {
     const char *name = overlay_options[i][0], *value = overlay_options[i][1];
     length += snprintf(data + length, sizeof data - (size_t)length, value ? ",%s=%s" : ",%s", name, value);
   }
@@ -150,7 +153,8 @@ static size_t open_layers(const struct plan *plan, int users, int *opened, char 
 
 static int open_overlay(const struct plan *plan, int users, struct complaint wrong) {
   const struct root_plan *root = &plan->root;
-  struct overlay overlay = {.flags = root->flags};
+  /* The user of a rootless agent may be mapped to root. Only such an agent denies setgroups. */
+  struct overlay overlay = {.flags = root->flags, .is_rootless = geteuid() != 0 || plan->deny_setgroups};
   int opened[MOST_LAYERS], mount = -1, changes = open_changes(plan, users, wrong);
   if (changes < 0) return -1;
   snprintf(overlay.upper, sizeof overlay.upper, "%d/upper", changes);
@@ -215,13 +219,17 @@ int root_open_sys(bool locked) {
 }
 
 /* The kernel gives up on ".." in a link whenever anything on the machine is mounted or renamed meanwhile, and leaves it to us to ask again. */
-static int find_in(int root, const char *path) {
-  struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+static int resolve_in(int root, const char *path, uint64_t resolve) {
+  struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | resolve};
   for (int attempt = 1;; attempt++) {
     int found = (int)syscall(SYS_openat2, root, path, &how, sizeof how);
     if (found >= 0 || errno != EAGAIN || attempt == MAX_WALKS) return found;
     sched_yield();
   }
+}
+
+static int find_in(int root, const char *path) {
+  return resolve_in(root, path, 0);
 }
 
 /* In place of a link that leads nowhere. */
@@ -312,6 +320,19 @@ static int make_place_for(const struct plan *plan, int root, const struct mount_
   return place < 0 ? -1 : 0;
 }
 
+/* A target in another mount, such as /dev/shm, has nothing of the image to copy. */
+static int populate_from_image(const struct plan *plan, int root, const struct mount_step *step) {
+  int image = resolve_in(root, step->target, RESOLVE_NO_XDEV);
+  if (image < 0) return errno == EXDEV ? 0 : -1;
+  int source = bind_source(plan, step);
+  int volume = source < 0 ? -1 : bind_clone(source, step->flags);
+  int result = volume < 0 ? -1 : populate_volume(image, volume, plan->uid_map == NULL);
+  close_quietly(image);
+  close_quietly(source);
+  close_quietly(volume);
+  return result;
+}
+
 /* Volumes come last, and their places before the first of them: a link in the image must not have us make anything in there. */
 static int mount_all(const struct plan *plan, int root, bool volumes, const char **wrong) {
   const struct root_plan *own = &plan->root;
@@ -319,6 +340,7 @@ static int mount_all(const struct plan *plan, int root, bool volumes, const char
     if (own->mounts[i].inside == NULL) continue;
     *wrong = own->mounts[i].target;
     if (make_place_for(plan, root, &own->mounts[i]) < 0) return -1;
+    if ((own->mounts[i].flags & MOUNT_POPULATES) && populate_from_image(plan, root, &own->mounts[i]) < 0) return -1;
   }
   for (size_t i = 0; i < own->mount_count; i++) {
     const struct mount_step *step = &own->mounts[i];
