@@ -5,6 +5,7 @@ import { ALL_CAPABILITIES, CAPABILITIES_IN_ROOT, capabilitySet } from './capabil
 import type { Controller } from './cgroups/hierarchy.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from './containerizer.js';
 import { compileDeviceRules } from './devices/device-program.js';
+import type { ImageProcess } from './docker-semantics/docker-launches.js';
 import { CLONE_NEWUSER, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from './isolators/clone-flags.js';
 import type { LaunchContribution } from './isolators/isolator.js';
 import type { LaunchPlan, MountStep, OuterCgroup, Rlimit, RootPlan } from './launcher/launch-plan.js';
@@ -29,6 +30,8 @@ export interface PlanSettings {
   readonly agent: { readonly uid: number; readonly gid: number };
   /** undefined: as the agent. */
   readonly user?: UserIds | undefined;
+  /** Set for Docker semantics, where its user replaces `user`. */
+  readonly image?: ImageProcess | undefined;
   /** Of a user namespace, its own or that of the container it joins; undefined: there is none. */
   readonly userMap?: UserMap | undefined;
   /** Limits of every task; what an isolator says of the same resource counts more. */
@@ -72,6 +75,12 @@ export function variablesOf(contributions: readonly LaunchContribution[]): Launc
   return Object.assign({}, ...contributions.map(({ environment }) => environment));
 }
 
+/** The variables that Docker sets unless the image or the task does. */
+function imageDefaults({ streams }: ContainerSpec, image: ImageProcess | undefined): LaunchPlan['environment'] {
+  if (image === undefined) return {};
+  return { HOME: image.user.home, HOSTNAME: image.hostname, ...(streams?.terminal && { TERM: 'xterm' }) };
+}
+
 function deviceMount(path: string): MountStep {
   return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
 }
@@ -80,7 +89,7 @@ function deviceMount(path: string): MountStep {
 function rootOf(
   { root }: ContainerSpec,
   contributions: readonly LaunchContribution[],
-  isTaskRoot: boolean,
+  allowsSetuid: boolean,
 ): RootPlan | undefined {
   if (root === undefined) return undefined;
   const all = <T>(part: (one: LaunchContribution) => readonly T[] | undefined) =>
@@ -88,7 +97,7 @@ function rootOf(
   return {
     ...root,
     // An image can hold any device, and programs that make root of whoever runs them.
-    flags: isTaskRoot ? MS_NODEV : MS_NODEV | MS_NOSUID,
+    flags: allowsSetuid ? MS_NODEV : MS_NODEV | MS_NOSUID,
     mounts: [
       ...all(({ mounts }) => mounts),
       ...all(({ devices }) => devices?.map(deviceMount)),
@@ -114,9 +123,10 @@ export function buildPlan(
   contributions: readonly LaunchContribution[],
   settings: PlanSettings,
 ): LaunchPlan {
-  const { agent } = settings;
-  const user = userOf(settings.user, agent);
-  const root = rootOf(spec, contributions, (user ?? agent).uid === 0);
+  const { agent, image } = settings;
+  // A rootless agent is already the image's user, by its user map.
+  const user = image !== undefined && agent.uid === 0 ? image.user : userOf(settings.user, agent);
+  const root = rootOf(spec, contributions, image !== undefined || (user ?? agent).uid === 0);
   const cloneFlags = contributions.reduce((flags, { cloneFlags: more }) => flags | (more ?? 0), 0);
   return {
     containerId: spec.containerId,
@@ -126,7 +136,8 @@ export function buildPlan(
     topDir: settings.topDir,
     argv: spec.argv,
     program: spec.program,
-    environment: { ...spec.environment, ...variablesOf(contributions) },
+    process: spec.docker?.process,
+    environment: { ...imageDefaults(spec, image), ...spec.environment, ...variablesOf(contributions) },
     cgroup: settings.cgroup,
     cgroupWrites: hasControllers(spec) ? contributions.flatMap(({ cgroupWrites }) => cgroupWrites ?? []) : [],
     devices: deviceProgramOf(contributions),
@@ -146,11 +157,15 @@ export function buildPlan(
     ],
     root,
     inRoot: inRootOf(spec),
-    rlimits: [...settings.rlimits, ...contributions.flatMap(({ rlimits }) => rlimits ?? [])],
+    rlimits: [
+      ...settings.rlimits,
+      ...contributions.flatMap(({ rlimits }) => rlimits ?? []),
+      ...(spec.docker?.rlimits ?? []),
+    ],
     hostname: contributions.find(({ hostname }) => hostname !== undefined)?.hostname,
     maxLogSizeBytes: settings.maxLogSizeBytes,
     maxLogFiles: settings.maxLogFiles,
-    owner: settings.userMap && outsideOf(user ?? { ...agent, groups: [] }, settings.userMap),
+    owner: settings.userMap && outsideOf(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
     userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
     streams: spec.streams,
     isExpendable: spec.requests.lent?.includes('mem'),

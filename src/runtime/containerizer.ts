@@ -7,6 +7,7 @@ import type { Address } from '../net/address.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { ContainerizerName } from './containerizer-names.js';
 import type { ProjectCounts } from './disk/projects.js';
+import type { DockerSpec } from './docker-semantics/run-options.js';
 import type { ContainerStreams } from './streams/container-streams.js';
 import type { WindowSize } from './streams/frames.js';
 import type { UserIds } from './users.js';
@@ -92,6 +93,10 @@ export interface ContainerSpec {
   readonly workingDir?: string | undefined;
   /** User name or number; undefined: as the agent. */
   readonly user?: string | undefined;
+  /** With `joins`: the user that the client named in place of `user`. With Docker semantics it is looked up in the container. */
+  readonly execUser?: string | undefined;
+  /** Set for Docker semantics. `user` is then the host user, whose rights the container does not exceed. */
+  readonly docker?: DockerSpec | undefined;
   /** Requests: cores, MB, MB of the disk for its sandbox. */
   readonly requests: {
     readonly cpus: number;
@@ -248,6 +253,7 @@ export interface Containerizer {
    * Sends a signal to every process of the task. SIGTERM asks the container to end: from then on it lasts as long as any
    * of its processes, and `destroy` is to follow when that takes too long. Otherwise the end of its first process ends
    * it at once. Unknown containers are ignored. One without a process (`ContainerSpec.within`) stands for all that are in it.
+   * With Docker semantics, the stop signal replaces SIGTERM, and only a shell command's signals go to every process.
    */
   signal(containerId: string, signalNumber: number): Promise<void>;
   /**

@@ -11,6 +11,7 @@ import type { Cgroup } from './cgroups/cgroup.js';
 import type { Container } from './container.js';
 import type { MemoryPart } from './container-memory.js';
 import type { ContainerSpec } from './containerizer.js';
+import { DockerLaunches, type ImageIdentity, isDockerSpec } from './docker-semantics/docker-launches.js';
 import type { CgroupPlace, LaunchContribution } from './isolators/isolator.js';
 import type { LaunchPlan } from './launcher/launch-plan.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
@@ -37,6 +38,13 @@ interface Host {
   readonly topDir: string;
 }
 
+interface MappedUser {
+  readonly userMap: UserMap | undefined;
+  readonly owner: UserIds;
+  readonly seenAs: UserIds;
+  readonly hasOtherIds: boolean;
+}
+
 export class LaunchPreparation {
   readonly #options: LinuxContainerizerOptions;
   readonly #machine: Machine;
@@ -44,6 +52,7 @@ export class LaunchPreparation {
   readonly #users: Users;
   readonly #environments: MemoryPart<Readonly<Record<string, string>>>;
   readonly liveVolumes: LiveVolumes;
+  readonly docker: DockerLaunches;
 
   constructor(options: LinuxContainerizerOptions, machine: Machine, running: ReadonlyMap<string, Container>) {
     this.#options = options;
@@ -51,6 +60,7 @@ export class LaunchPreparation {
     this.#running = running;
     this.#users = new Users(options.clock);
     this.#environments = machine.memory.part('environment', parseVariables);
+    this.docker = new DockerLaunches(machine, options.supervisorPath ?? getSupervisorPath());
     this.liveVolumes = new LiveVolumes({
       memory: machine.memory,
       logger: options.logger,
@@ -62,10 +72,7 @@ export class LaunchPreparation {
 
   /** `signal`: the container is not wanted any more. Throws LAUNCH_FAILED. */
   async prepare(spec: ContainerSpec, signal: AbortSignal): Promise<LaunchPlan> {
-    const wanted = this.#options.switchUser ? spec.user : undefined;
-    const user = wanted === undefined ? undefined : await this.#users.resolve(wanted);
-    const kept = user && (await this.#options.findKept?.(user));
-    if (kept !== undefined) throw new MesoError('LAUNCH_FAILED', `the user ${wanted} keeps ${kept}`);
+    const user = await this.#findHostUser(spec);
     const host = await this.#findHost(spec);
     makeSandbox(spec.sandboxDir, host?.topDir);
     const settings = {
@@ -79,7 +86,6 @@ export class LaunchPreparation {
       rlimits: this.#machine.rlimits,
     };
     const cgroups = this.#findCgroups(spec, host);
-    const seenAs = userOf(user, this.#machine.agent) ?? { ...this.#machine.agent, groups: [] };
     if (spec.joins !== undefined && host !== undefined) {
       const joined = {
         join: host.init,
@@ -88,20 +94,22 @@ export class LaunchPreparation {
       };
       const environment = this.#environments.find(spec.joins);
       const userMap = this.#machine.agent.uid === 0 ? readUserMap(host.init.pid) : undefined;
-      return buildPlan(spec, [{ environment }], { ...settings, cgroup: cgroups?.own, joined, userMap });
+      const image = await this.docker.forExec(spec, host.init.pid);
+      return buildPlan(spec, [{ environment }], { ...settings, cgroup: cgroups?.own, joined, userMap, image });
     }
     const volumes = askedVolumes(spec);
-    const contributions: LaunchContribution[] = [];
-    const userMap = await this.#findUserMap(spec, seenAs);
-    const owner = userMap === undefined ? seenAs : outsideOf(seenAs, userMap);
+    const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
+    const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
+    const { userMap, ...ids } = await this.#mapUser(spec, user, identity);
+    const { owner } = ids;
     for (const isolator of this.#machine.isolators)
       contributions.push(await isolator.prepare(spec, cgroups, { owner, signal }));
     contributions.push(
       await bringVolumes(spec, volumes, contributions, {
         topDir: host?.topDir,
-        owner,
-        seenAs,
-        hasOtherIds: this.#machine.agent.uid === 0 && userMap !== undefined && userMap !== SAME_IDS,
+        ...ids,
+        hostUser: user,
+        imageDirs: this.#options.imageDirs ?? [],
         mounts: this.#machine.isolation.includes('namespaces/mnt'),
         isAgentRoot: this.#machine.agent.uid === 0,
         creationDirs: this.#options.volumeCreationDirs ?? [],
@@ -116,8 +124,44 @@ export class LaunchPreparation {
       outerCgroup: cgroups?.outer,
       controllers,
       userMap,
+      image: identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
     });
     return isSystemContainer(spec.containerInfo) ? prepareSystem(plan, contributions) : plan;
+  }
+
+  /** Returns undefined for the agent's own user. Throws LAUNCH_FAILED. */
+  async #findHostUser({ docker, execUser, joins, user: own }: ContainerSpec): Promise<UserIds | undefined> {
+    const wanted = execUser ?? own;
+    if (!this.#options.switchUser || wanted === undefined || (joins !== undefined && this.docker.has(joins)))
+      return undefined;
+    const user = await this.#users.resolve(wanted);
+    // The host user of an image is an upper limit, which a rootless agent stays below.
+    if (docker !== undefined && user.uid === 0) return undefined;
+    const kept = await this.#options.findKept?.(user);
+    if (kept !== undefined) throw new MesoError('LAUNCH_FAILED', `the user ${wanted} keeps ${kept}`);
+    return userOf(user, this.#machine.agent);
+  }
+
+  /** Returns the container's user map, and the ids of its user on the host (`owner`) and in persistent volumes (`seenAs`). */
+  async #mapUser(
+    spec: ContainerSpec,
+    hostUser: UserIds | undefined,
+    identity: ImageIdentity | undefined,
+  ): Promise<MappedUser> {
+    const { agent } = this.#machine;
+    const user = identity?.user ?? hostUser ?? { ...agent, groups: [] };
+    // The mode that a volume takes from an image may let any user in.
+    if (identity !== undefined) await closeVolumes(persistentDirectories(spec), () => this.#hasLinks());
+    const userMap = identity?.userMap ?? (await this.#findUserMap(spec, user));
+    const owner = userMap === undefined ? user : outsideOf(user, userMap);
+    // Through an idmapped mount, an ordinary host user could leave setuid programs of the real root on the disk.
+    if (identity?.userMap !== undefined) return { userMap, owner, seenAs: owner, hasOtherIds: false };
+    return {
+      userMap,
+      owner,
+      seenAs: user,
+      hasOtherIds: agent.uid === 0 && userMap !== undefined && userMap !== SAME_IDS,
+    };
   }
 
   /** As whom that one's files are known on the machine; undefined: the agent runs its tasks. */
@@ -130,12 +174,9 @@ export class LaunchPreparation {
   }
 
   /** Where its persistent volumes cannot show files with other ids than they have on the disk, it has the ids of the machine. */
-  async #findUserMap(
-    { containerId, volumes = [], within }: ContainerSpec,
-    user: UserIds,
-  ): Promise<UserMap | undefined> {
+  async #findUserMap(spec: ContainerSpec, user: UserIds): Promise<UserMap | undefined> {
     const userMap = this.#userMapOf(user);
-    const directories = [...volumes, ...(within?.volumes ?? [])].map(({ source }) => source);
+    const directories = persistentDirectories(spec);
     if (this.#machine.agent.uid !== 0 || directories.length === 0) return userMap;
     const mounts = this.#machine.isolation.includes('namespaces/mnt');
     if (!mounts) await openVolumes(directories);
@@ -145,7 +186,7 @@ export class LaunchPreparation {
     const reason = mounts ? await findIdsLack(directories, supervisorPath) : 'they are links without namespaces/mnt';
     if (reason === undefined) return userMap;
     logger.warn(
-      { containerId, reason },
+      { containerId: spec.containerId, reason },
       'for its persistent volumes, root in this container has the files of root on the machine, without its privileges',
     );
     return SAME_IDS;
@@ -176,7 +217,11 @@ export class LaunchPreparation {
 
   /** Deletes the records of a container that has terminated. */
   async forget(containerId: string): Promise<void> {
-    await Promise.all([this.#environments.drop(containerId), this.liveVolumes.forget(containerId)]);
+    await Promise.all([
+      this.#environments.drop(containerId),
+      this.liveVolumes.forget(containerId),
+      this.docker.forget(containerId),
+    ]);
   }
 
   /**
@@ -214,6 +259,10 @@ export class LaunchPreparation {
       within?.size === undefined && within !== undefined ? this.#running.get(within.containerId) : undefined;
     return around === undefined ? process.checkpoint.sandboxDir : this.#topOf(around);
   }
+}
+
+function persistentDirectories({ volumes = [], within }: ContainerSpec): readonly string[] {
+  return [...volumes, ...(within?.volumes ?? [])].map(({ source }) => source);
 }
 
 function parseVariables(kept: unknown): Readonly<Record<string, string>> | undefined {

@@ -63,6 +63,8 @@ export interface LinuxContainerizerOptions
   readonly networks?: Networks | undefined;
   /** Absolute directories in which what volumes name of the machine is made if it is missing (--host-path-volume-force-creation). */
   readonly volumeCreationDirs?: readonly string[] | undefined;
+  /** Where the files of images lie. They include setuid programs, so only a task of root may have a volume in there. */
+  readonly imageDirs?: readonly string[] | undefined;
   /** What tasks have that ask for none, and all that any can have; undefined: as ever. With linux/capabilities only. */
   readonly effectiveCapabilities?: readonly CapabilityName[] | undefined;
   readonly boundingCapabilities?: readonly CapabilityName[] | undefined;

@@ -45,7 +45,7 @@ import { hasOwnNetwork } from './network/port-connection.js';
 import { type OuterContainer, OuterContainers } from './outer-containers.js';
 import { isSameProcess } from './process-tree.js';
 import type { RecordStore } from './record-store.js';
-import { destroyOrphans, findEnded } from './recovery.js';
+import { destroyOrphans, findEnded, killInit } from './recovery.js';
 import { resizeAll } from './resize.js';
 import type { ContainerStreams } from './streams/container-streams.js';
 import { SupervisorStreams } from './streams/supervisor-streams.js';
@@ -185,7 +185,11 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   async signal(containerId: string, signalNumber: number): Promise<void> {
-    await Promise.all(this.#programsOf(containerId).map(async (id) => this.#running.get(id)?.signal(signalNumber)));
+    await Promise.all(
+      this.#programsOf(containerId).map(async (id) =>
+        this.#running.get(id)?.signal(this.#preparation.docker.translateSignal(id, signalNumber)),
+      ),
+    );
   }
 
   async destroy(containerId: string): Promise<void> {
@@ -457,6 +461,7 @@ class RunningContainerizer implements LinuxContainerizer {
   async #onGone(container: Container): Promise<void> {
     const { containerId } = container;
     const record = this.#records.findStatus(containerId);
+    if (record === undefined) await killInit(containerId, this.machine);
     // Seldom: a supervisor removes it before it leaves.
     const left = container.cgroup?.isThere() === true ? container.cgroup : undefined;
     if (record === undefined && left !== undefined) {

@@ -76,9 +76,10 @@ export async function findDescendants(rootPid: number): Promise<ReadonlyMap<numb
   return descendantsOf(rootPid, await lookAtAll());
 }
 
-/** The same for several at once, of which none descends from another. */
-export async function findAllDescendants(rootPids: readonly number[]): Promise<readonly ProcessStat[]> {
-  return (await Promise.all(rootPids.map(findDescendants))).flatMap((found) => [...found.values()]);
+/** Returns the processes with their descendants. None of them descends from another. */
+export async function findProcessTrees(rootPids: readonly number[]): Promise<readonly ProcessStat[]> {
+  const all = await lookAtAll();
+  return rootPids.flatMap((pid) => [all.get(pid) ?? [], ...descendantsOf(pid, all).values()].flat());
 }
 
 type Look = Promise<ReadonlyMap<number, ProcessStat>>;

@@ -38,8 +38,8 @@ export async function findEnded(
   return isThisBoot && hadRecord ? killedTermination(containerId, memory) : unknownTermination(containerId);
 }
 
-/** Init dies with its supervisor; this is for the moment in between. */
-async function killInit(containerId: string, machine: Machine): Promise<void> {
+/** Init dies with its supervisor; this is for the moment in between, and for an image's process 1 that has changed its user. */
+export async function killInit(containerId: string, machine: Machine): Promise<void> {
   const record = machine.records.findContainer(containerId);
   if (record === undefined || record.bootId !== machine.bootId) return;
   if (await isSameProcess(record.initPid, record.initStartTicks)) {

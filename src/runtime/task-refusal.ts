@@ -3,6 +3,7 @@ import { isRejection, type Rejection } from '../base/rejection.js';
 import { upgradeResource } from '../offers/resources/validation.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { findContainerFault } from './container-fault.js';
+import { validateRunOptions } from './docker-semantics/run-options.js';
 import { effectiveTask } from './effective-task.js';
 import { hasProgram, unsupportedByAll, unsupportedByExecutor } from './support.js';
 import { taskVolumeUses } from './volumes/task-volume-uses.js';
@@ -28,7 +29,10 @@ export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): s
   if (isRejection(volumes)) return volumes.message;
   const added = executor?.command === undefined ? [] : taskVolumeUses(executor, task);
   if (isRejection(added)) return added.message;
-  const ofTask = executor?.command === undefined ? findContainerFault(task.container, task.resources ?? []) : undefined;
+  const ofTask =
+    executor?.command === undefined
+      ? (findContainerFault(task.container, task.resources ?? []) ?? validateRunOptions(task))
+      : undefined;
   const fault = ofTask ?? executorFault({ ...order, executor });
   if (fault !== undefined) return fault.message;
   if (command === undefined) return 'the task has no command';

@@ -21,6 +21,8 @@ export const DEFAULT_FIRST_ID = 0x7000_0000;
 const SHIFT = 0x8000_0000;
 /** The last number is none. */
 const ALL_IDS = 0xffff_ffff;
+/** The number of ranges of `IDS` above `SHIFT` that host users get. It is prime, so that uids with a round offset do not collide. */
+const SUBORDINATE_RANGES = 32_749;
 /** A page, which is what the kernel reads. */
 const MOST_BYTES = 4000;
 
@@ -33,8 +35,7 @@ export const SAME_IDS: UserMap = {
 
 /** `user`: whom the task runs as. `firstId`: of those that are nobody's. Throws LAUNCH_FAILED. */
 export function userMapOf(user: UserIds, agent: Owner, firstId = DEFAULT_FIRST_ID): UserMap {
-  if (agent.uid !== 0)
-    return { uidMap: `${agent.uid} ${agent.uid} 1`, gidMap: `${agent.gid} ${agent.gid} 1`, denySetgroups: true };
+  if (agent.uid !== 0) return rootlessUserMap(agent, agent);
   const groups = user.uid === 0 ? [] : [user.gid, ...user.groups];
   const gidMap = mapAround(groups, firstId);
   return {
@@ -42,6 +43,26 @@ export function userMapOf(user: UserIds, agent: Owner, firstId = DEFAULT_FIRST_I
     gidMap: gidMap.length > MOST_BYTES ? SAME_IDS.gidMap : gidMap,
     denySetgroups: false,
   };
+}
+
+/** An agent without root can map only its own ids. */
+export function rootlessUserMap(inside: Owner, agent: Owner): UserMap {
+  return { uidMap: `${inside.uid} ${agent.uid} 1`, gidMap: `${inside.gid} ${agent.gid} 1`, denySetgroups: true };
+}
+
+/**
+ * Maps the container's root to an ordinary host user, and its other ids to a range that follows from that user's uid. Files in persistent volumes
+ * have the mapped ids, so this formula must never change. Throws LAUNCH_FAILED if `user` has an id outside the range.
+ */
+export function subordinateUserMap(user: UserIds, hostUser: Owner): UserMap {
+  const unmapped = [user.uid, ...user.groups].find((id) => id >= IDS);
+  if (unmapped !== undefined)
+    throw new MesoError(
+      'LAUNCH_FAILED',
+      `cannot use the id ${unmapped}: a task that may not run as root has a user namespace with the ids 0 to ${IDS - 1}. Choose another user`,
+    );
+  const others = lineOf({ start: 1, end: IDS }, SHIFT + (hostUser.uid % SUBORDINATE_RANGES) * IDS);
+  return { uidMap: `0 ${hostUser.uid} 1\n${others}`, gidMap: `0 ${hostUser.gid} 1\n${others}`, denySetgroups: false };
 }
 
 interface Range {

@@ -84,6 +84,7 @@ test('an image is pulled once, and its layers merge into one file system', async
   const images = await open();
   const provided = await images.provide(request('c1', 'app'), never);
   expect(provided.runtime).toEqual({
+    declarations: expect.any(Object),
     entrypoint: ['/app'],
     cmd: ['-v'],
     environment: { A: '1', B: 'x=y' },

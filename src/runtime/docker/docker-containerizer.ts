@@ -39,6 +39,7 @@ import { EngineAbsence, patienceOf } from './engine-absence.js';
 import { engineCheckpoint } from './engine-checkpoint.js';
 import { makeLaunchFiles } from './launch-files.js';
 import { networkInfosOf } from './network-infos.js';
+import { populateVolumes } from './populate-volumes.js';
 import { memoryInUseOf, statisticsOf } from './statistics.js';
 
 export interface DockerContainerizerOptions
@@ -221,7 +222,9 @@ export class DockerContainerizer implements OtherContainerizer {
     const { agentDir, enableCfs, pidsLimit } = this.#options;
     await this.#requireLimits(spec);
     const secretFiles = await makeLaunchFiles(spec, this.#secrets);
-    await container.create(containerConfig(spec, { runtimeDir: agentDir, enableCfs, pidsLimit, secretFiles }));
+    const config = containerConfig(spec, { runtimeDir: agentDir, enableCfs, pidsLimit, secretFiles });
+    if (spec.docker !== undefined) await populateVolumes(this.#options.engine, spec, config);
+    await container.create(config);
     container.throwIfKilled();
     if (spec.streams !== undefined) await this.#access.openStreams(container.name, spec.streams);
     await starting(engineCheckpoint(container));

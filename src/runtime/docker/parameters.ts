@@ -4,6 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { isRedundantParameter } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type Flag, type Flags, list, type Members, map, one, withFlag } from './flags.js';
 import {
@@ -111,9 +112,6 @@ const SYSTEM_PATHS = map('HostConfig', () => ({ MaskedPaths: [], ReadonlyPaths: 
 /** Looked at elsewhere (network-mode.ts, published-ports.ts). */
 const OF_NETWORK: ReadonlySet<string> = new Set(['net', 'network', PUBLISH_PARAMETER]);
 
-/** What is so in any case. */
-const GIVEN: Readonly<Record<string, string>> = { detach: 'true', pull: 'missing', restart: 'no', rm: 'true' };
-
 const SIZE = 'say it by resources and limits of the task';
 const STREAMS = "the agent has the container's streams";
 const FILE = 'there is no such file at the agent: give what is in it, one by one';
@@ -163,8 +161,8 @@ export function withParameters(config: Members, parameters: readonly mesos.Param
     }, config);
 }
 
-function isDone({ key, value }: mesos.Parameter): boolean {
-  return OF_NETWORK.has(key) || (Object.hasOwn(GIVEN, key) && GIVEN[key] === value);
+function isDone(parameter: mesos.Parameter): boolean {
+  return OF_NETWORK.has(parameter.key) || isRedundantParameter(parameter);
 }
 
 function flagOf(parameter: mesos.Parameter): Flag {

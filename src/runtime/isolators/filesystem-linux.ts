@@ -8,6 +8,7 @@ import type { MountStep, RootPlan } from '../launcher/launch-plan.js';
 import { isBelow } from '../path-below.js';
 import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from './clone-flags.js';
 import { type Isolator, isolator, type LaunchContribution } from './isolator.js';
+import { ownMemory } from './namespaces-ipc.js';
 
 const LOCKED = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 const DEVICES = ['null', 'zero', 'full', 'random', 'urandom', 'tty'].map((name) => `/dev/${name}`);
@@ -40,7 +41,7 @@ function surroundingsOf(spec: ContainerSpec, { hasIpc, isAgentRoot }: Surroundin
     mounts: [
       ...(isAgentRoot ? [] : FOREIGN_SYS),
       ...kernelMounts(isAgentRoot),
-      ...(hasIpc ? [] : [SHARED_MEMORY]),
+      ...(hasIpc ? [] : [ownMemory(spec, {})]),
       { ...bind(spec.sandboxDir, SANDBOX_IN_ROOT, MS_REC), inside: '' },
     ],
     devices: DEVICES,
@@ -60,14 +61,6 @@ function hide(target: string): MountStep {
 
 /** The supervisor of an agent that is root brings a new /sys. Nobody else may: there it is the machine's, without the cgroups. */
 const FOREIGN_SYS: readonly MountStep[] = [bind('/sys', '/sys', MS_REC | MS_RDONLY | LOCKED), hide('/sys/fs/cgroup')];
-
-const SHARED_MEMORY: MountStep = {
-  source: 'shm',
-  target: '/dev/shm',
-  type: 'tmpfs',
-  flags: LOCKED,
-  data: 'mode=1777',
-};
 
 function kernelMounts(isAgentRoot: boolean): readonly MountStep[] {
   const terminals = `newinstance,ptmxmode=0666,mode=0620${isAgentRoot ? ',gid=5' : ''}`;

@@ -20,6 +20,7 @@ const SHM = '/dev/shm';
 const FLAGS = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 const QUEUES: MountStep = { source: 'mqueue', target: '/dev/mqueue', type: 'mqueue', flags: FLAGS, data: '' };
 const MIB = 1024 ** 2;
+const DOCKER_SHM_BYTES = 64 * MIB;
 
 export function namespacesIpc(settings: IpcSettings): Isolator {
   const queues = existsSync(QUEUES.target) ? [QUEUES] : [];
@@ -37,12 +38,14 @@ export function namespacesIpc(settings: IpcSettings): Isolator {
   });
 }
 
-function ownMemory({ containerInfo }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
+/** Returns the mount of a private /dev/shm. */
+export function ownMemory({ containerInfo, docker }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
   const { ipc_mode: mode, shm_size: asked } = containerInfo?.linux_info ?? {};
   if (asked !== undefined && mode !== 'PRIVATE') throw refusal('linux_info.shm_size needs ipc_mode PRIVATE');
   // The kernel would take it for no limit.
   if (asked === 0) throw refusal('linux_info.shm_size must be above 0');
-  const bytes = asked === undefined ? defaultShmSizeBytes : asked * MIB;
+  const defaultBytes = docker?.shmSizeBytes ?? defaultShmSizeBytes ?? (docker && DOCKER_SHM_BYTES);
+  const bytes = asked === undefined ? defaultBytes : asked * MIB;
   const data = bytes === undefined ? 'mode=1777' : `mode=1777,size=${bytes}`;
   return { source: 'shm', target: SHM, type: 'tmpfs', flags: FLAGS, data };
 }

@@ -3,6 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Int64 } from '../../wire/int64.js';
+import type { Ulimit } from '../docker/container-ulimits.js';
 import type { Rlimit } from '../launcher/launch-plan.js';
 import { type Isolator, isolator } from './isolator.js';
 
@@ -46,6 +47,15 @@ function parseRlimit({ type, soft, hard }: mesos.RLimitInfo_RLimit): Rlimit {
   if ((soft === undefined) !== (hard === undefined))
     throw new MesoError('LAUNCH_FAILED', `the resource limit ${type} needs both soft and hard, or neither`);
   return { resource, soft: toBigint(soft), hard: toBigint(hard) };
+}
+
+/** Converts the Docker parameter `ulimit`, in which a negative number means no limit. Throws LAUNCH_FAILED. */
+export function parseUlimit({ Hard, Name, Soft }: Ulimit): Rlimit {
+  const resource = RESOURCE_OF_TYPE[`RLMT_${Name.toUpperCase()}` as mesos.RLimitInfo_RLimit_Type];
+  if (resource === undefined)
+    throw new MesoError('LAUNCH_FAILED', `unknown resource limit "${Name}" in the parameter ulimit`);
+  const limitOf = (value: number) => (value < 0 || value >= NO_LIMIT ? NO_LIMIT : BigInt(value));
+  return { resource, soft: limitOf(Soft), hard: limitOf(Hard) };
 }
 
 function toBigint(value: Int64 | undefined): bigint {

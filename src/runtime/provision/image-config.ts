@@ -1,9 +1,10 @@
 /** What the configuration of an image says of the programs in it. Anybody may have written it: what makes no sense there says nothing. Pure. */
 import { ImageFailure } from './image-source.js';
-import type { ImageRuntime } from './images.js';
+import type { ImageDeclarations, ImageHealthCheck, ImageRuntime } from './images.js';
 
 /** The kernel takes no more than that for the arguments and the environment of a program, by default. */
 const MAX_CHARS = 2 << 20;
+const NS_PER_SECOND = 1e9;
 
 export interface ImageConfig {
   readonly createdAtMs?: number | undefined;
@@ -20,12 +21,43 @@ export function readImageConfig(bytes: Buffer): ImageConfig {
     entrypoint: wordsOf(Entrypoint),
     cmd: wordsOf(Cmd),
     environment: environmentOf(wordsOf(Env) ?? []),
-    workingDir: typeof WorkingDir === 'string' && WorkingDir !== '' ? WorkingDir : undefined,
+    workingDir: textOf(WorkingDir),
+    declarations: readDeclarations(config),
   };
   if (JSON.stringify(runtime).length > MAX_CHARS)
     throw new ImageFailure('has a command or an environment that is too long');
   const createdAtMs = typeof created === 'string' ? Date.parse(created) : Number.NaN;
   return { createdAtMs: Number.isNaN(createdAtMs) ? undefined : createdAtMs, runtime };
+}
+
+/** Reads the `config` of an image. The Docker Engine API uses the same names for images and containers. */
+export function readDeclarations(config: unknown): ImageDeclarations {
+  const { Entrypoint, Healthcheck, Shell, StopSignal, User, Volumes } = fieldsOf(config);
+  return {
+    hasEntrypoint: wordsOf(Entrypoint) && true,
+    user: textOf(User),
+    stopSignal: textOf(StopSignal),
+    volumes: wordsOf(Object.keys(fieldsOf(Volumes))),
+    healthCheck: Healthcheck ? readHealthCheck(fieldsOf(Healthcheck)) : undefined,
+    shell: wordsOf(Shell),
+  };
+}
+
+function readHealthCheck({ Interval, Retries, StartInterval, StartPeriod, Test, Timeout }: Fields): ImageHealthCheck {
+  const positive = (value: unknown, unit: number) =>
+    typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? value / unit : undefined;
+  return {
+    test: wordsOf(Test),
+    intervalSeconds: positive(Interval, NS_PER_SECOND),
+    timeoutSeconds: positive(Timeout, NS_PER_SECOND),
+    startPeriodSeconds: positive(StartPeriod, NS_PER_SECOND),
+    startIntervalSeconds: positive(StartInterval, NS_PER_SECOND),
+    retries: positive(Retries, 1),
+  };
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
 function fieldsOf(value: unknown): Fields {
@@ -39,7 +71,7 @@ function wordsOf(value: unknown): readonly string[] | undefined {
 }
 
 /** Entries without `=` say nothing, as in Mesos. */
-function environmentOf(entries: readonly string[]): Readonly<Record<string, string>> {
+export function environmentOf(entries: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(
     entries.flatMap((entry) => {
       const equals = entry.indexOf('=');

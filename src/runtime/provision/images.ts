@@ -35,6 +35,8 @@ export interface ImageRequest {
   readonly dockerConfig?: string | undefined;
   /** False: ask again what the name means, though it is known here. */
   readonly cached: boolean;
+  /** Whether a stored image without `declarations` has to be pulled again. */
+  readonly needsDeclarations?: boolean | undefined;
   onProgress?(progress: PullProgress): void;
 }
 
@@ -60,6 +62,30 @@ export interface ImageRuntime {
   readonly cmd?: readonly string[] | undefined;
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDir?: string | undefined;
+  /** Undefined if an older agent pulled the image, which did not store them. */
+  readonly declarations?: ImageDeclarations | undefined;
+}
+
+/** The instructions of an image that only count with Docker semantics. */
+export interface ImageDeclarations {
+  readonly hasEntrypoint?: boolean | undefined;
+  readonly user?: string | undefined;
+  readonly stopSignal?: string | undefined;
+  readonly volumes?: readonly string[] | undefined;
+  readonly healthCheck?: ImageHealthCheck | undefined;
+  /** The command that runs a health check in shell form. */
+  readonly shell?: readonly string[] | undefined;
+}
+
+/** Undefined members take Docker's defaults. */
+export interface ImageHealthCheck {
+  /** Begins with NONE, CMD or CMD-SHELL. */
+  readonly test?: readonly string[] | undefined;
+  readonly intervalSeconds?: number | undefined;
+  readonly timeoutSeconds?: number | undefined;
+  readonly startPeriodSeconds?: number | undefined;
+  readonly startIntervalSeconds?: number | undefined;
+  readonly retries?: number | undefined;
 }
 
 export interface StoredImage {

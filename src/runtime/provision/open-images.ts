@@ -174,7 +174,8 @@ class LocalImages implements Images {
     hold: (image: ListedImage) => void,
     signal: AbortSignal,
   ): Promise<ListedImage> {
-    const known = request.cached ? this.#list.find(name) : undefined;
+    const stored = request.cached ? this.#list.find(name) : undefined;
+    const known = request.needsDeclarations === true && stored?.runtime.declarations === undefined ? undefined : stored;
     if (known !== undefined) hold(known);
     if (known !== undefined && (await this.#layers.hasAll(known.layers))) return known;
     await this.#makeDirectories();

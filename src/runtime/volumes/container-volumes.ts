@@ -2,12 +2,15 @@
  * All volumes of a container: once the isolators have said what they bring, finds each on this machine, makes the places at which it is seen, and
  * says how it is mounted there.
  */
+
+import { realpath } from 'node:fs/promises';
 import { MesoError } from '../../base/error.js';
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMask } from '../isolators/namespaces-mnt.js';
 import type { Owner } from '../sandbox/make-below.js';
 import { type AskedVolume, findInSandbox } from './asked-volumes.js';
+import { giveEmpty } from './drivers/give-empty.js';
 import { stageHostMounts } from './host-mount-points.js';
 import { findHostPath, hostPathOf } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
@@ -26,6 +29,10 @@ interface Surroundings {
   readonly isAgentRoot: boolean;
   /** Directories in which missing ones of the machine are made. */
   readonly creationDirs: readonly string[];
+  /** The user that the task was authorized as. Undefined if it is the agent's own. */
+  readonly hostUser: Owner | undefined;
+  /** See `LinuxContainerizerOptions.imageDirs`. */
+  readonly imageDirs: readonly string[];
 }
 
 /** `asked`: from `askedVolumes`. Throws MesoError LAUNCH_FAILED. */
@@ -33,13 +40,21 @@ export async function bringVolumes(
   spec: ContainerSpec,
   asked: readonly AskedVolume[],
   contributions: readonly LaunchContribution[],
-  { creationDirs, hasOtherIds, isAgentRoot, mounts, owner, seenAs, topDir }: Surroundings,
+  { creationDirs, hasOtherIds, hostUser, imageDirs, isAgentRoot, mounts, owner, seenAs, topDir }: Surroundings,
 ): Promise<LaunchContribution> {
   const { sandboxDir, volumes: persistent = [] } = spec;
   if (persistent.length + asked.length === 0) return {};
   const hiding = contributions.flatMap((one) => one.hiding ?? []);
   const masks = [...hiding, ...contributions.flatMap((one) => one.mounts ?? [])].filter(isMask);
-  const rules = { creationDirs, hiddenDirs: masks.map(({ target }) => target), devices: spec.root === undefined };
+  const rootOnly =
+    hostUser === undefined ? [] : await Promise.all(imageDirs.map((dir) => realpath(dir).catch(() => dir)));
+  const hiddenDirs = [...masks.map(({ target }) => target), ...rootOnly];
+  const rules = {
+    creationDirs,
+    hiddenDirs,
+    devices: spec.root === undefined,
+    createsMissing: spec.docker && { hostUser },
+  };
   const given = new Map(contributions.flatMap(({ volumeSources }) => [...(volumeSources ?? [])]));
   const secrets = new Map(contributions.flatMap(({ secretFiles }) => [...(secretFiles ?? [])]));
   const images = [...(spec.imageVolumes ?? [])];
@@ -55,7 +70,13 @@ export async function bringVolumes(
     if (secret !== undefined) return { source: secret, containerPath, readOnly, isSecret: true };
     const path = given.get(wanted) ?? hostPathOf(wanted);
     if (path !== undefined)
-      return { source: await findHostPath(path, rules), containerPath, readOnly, ofMachine: true };
+      return {
+        source: await findHostPath(path, rules),
+        containerPath,
+        readOnly,
+        ofMachine: true,
+        isOfDriver: given.has(wanted),
+      };
     return findInSandbox(spec, volume) ?? notFound(volume);
   };
   const found: FoundVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
@@ -63,6 +84,7 @@ export async function bringVolumes(
   for (const volume of asked) found.push(await find(volume));
   const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
   const volumes = staged?.volumes ?? found;
+  if (spec.docker !== undefined && isAgentRoot) await giveNewVolumes(volumes, seenAs);
   await placeVolumes({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: seenAs });
   if (!mounts) return {};
   const contribution = mountVolumes(spec, volumes, { hiding, isTaskRoot: owner.uid === 0, hasOtherIds });
@@ -71,6 +93,12 @@ export async function bringVolumes(
     mounts: [...(contribution.mounts ?? []), ...(staged?.mounts ?? [])],
     ...(staged?.replacesHostFiles === true && seenAs.uid !== 0 ? { privileges: { noNewPrivileges: true } } : {}),
   };
+}
+
+/** Makes a new volume writable even if it covers no directory of the image, from which it would take its owner. */
+async function giveNewVolumes(volumes: readonly FoundVolume[], owner: Owner): Promise<void> {
+  for (const { isPersistent, readOnly, source } of volumes)
+    if (isPersistent === true && !readOnly) await giveEmpty(`${source}/.`, owner);
 }
 
 function notFound({ containerPath }: AskedVolume): ContainerVolume {

@@ -2,13 +2,14 @@
  * Volumes that are files or directories of the machine. What a path means is settled once: its links are followed here, and the supervisor follows
  * none, so that nobody who may write on the way to it can lead it elsewhere.
  */
-import { constants } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { mkdir, open, realpath, stat } from 'node:fs/promises';
-import { relative } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isBelow } from '../path-below.js';
-import { makeBelow } from '../sandbox/make-below.js';
+import { makeBelow, type Owner } from '../sandbox/make-below.js';
+import { pathOfHandle } from '../sandbox/opened-node.js';
 
 /** What a volume names of the machine; undefined: it is of another kind. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
@@ -22,6 +23,8 @@ export interface HostPathRules {
   readonly hiddenDirs: readonly string[];
   /** Programs with an image have no devices but their own. */
   readonly devices: boolean;
+  /** Set for Docker semantics, which create a missing directory. A `hostUser` other than the agent's gets one only in a directory that it owns. */
+  readonly createsMissing?: { readonly hostUser: Owner | undefined } | undefined;
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
@@ -38,8 +41,13 @@ export async function findHostPath(given: string, rules: HostPathRules): Promise
   const found = await realpath(given).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw refuse(`cannot be used: ${messageOf(error)}`, error);
     const creationDir = rules.creationDirs.find((directory) => isBelow(given, directory));
-    if (creationDir === undefined) throw refuse('is not there, and not below --host-path-volume-force-creation');
-    return makeDirectory(given, creationDir).catch((cause) => {
+    if (creationDir === undefined && rules.createsMissing === undefined)
+      throw refuse('is not there, and not below --host-path-volume-force-creation');
+    const made =
+      creationDir === undefined
+        ? makeAsDocker(given, rules)
+        : makeDirectory(given, creationDir, rules.createsMissing?.hostUser);
+    return made.catch((cause) => {
       throw refuse(`is not there and cannot be made: ${messageOf(cause)}`, cause);
     });
   });
@@ -51,9 +59,30 @@ export async function findHostPath(given: string, rules: HostPathRules): Promise
 }
 
 /** With all above it in the directory that operators allow. A link on the way is not followed. */
-async function makeDirectory(path: string, creationDir: string): Promise<string> {
+async function makeDirectory(path: string, creationDir: string, owner: Owner | undefined): Promise<string> {
   await mkdir(creationDir, { recursive: true });
   const top = await open(creationDir, constants.O_RDONLY | constants.O_DIRECTORY);
-  await (await makeBelow(top, relative(creationDir, path).split('/'))).close();
+  await (await makeBelow(top, relative(creationDir, path).split('/'), owner)).close();
+  return realpath(path);
+}
+
+/** Creates the path below its nearest existing ancestor, which is checked after it is opened. */
+async function makeAsDocker(path: string, { createsMissing, hiddenDirs }: HostPathRules): Promise<string> {
+  const owner = createsMissing?.hostUser;
+  let ancestor = dirname(path);
+  while (!existsSync(ancestor)) ancestor = dirname(ancestor);
+  const top = await open(ancestor, constants.O_RDONLY | constants.O_DIRECTORY);
+  try {
+    const resolved = await realpath(pathOfHandle(top));
+    if (hiddenDirs.some((directory) => isBelow(resolved, directory)))
+      throw new Error(`${ancestor} is hidden from tasks`);
+    if (owner !== undefined && (await top.stat()).uid !== owner.uid)
+      throw new Error(
+        `the task may not run as root, and its user does not own ${ancestor}. Create the directory, or see --host-path-volume-force-creation`,
+      );
+    await (await makeBelow(top, relative(ancestor, path).split('/'), owner)).close();
+  } finally {
+    await top.close();
+  }
   return realpath(path);
 }

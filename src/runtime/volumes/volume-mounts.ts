@@ -13,6 +13,8 @@ export interface FoundVolume extends ContainerVolume {
   readonly ofMachine?: boolean | undefined;
   /** It is persistent: whoever has it later knows its files by the ids that they have for this container. */
   readonly isPersistent?: boolean | undefined;
+  /** Whether a volume driver has mounted it. */
+  readonly isOfDriver?: boolean | undefined;
   /** It is a file that tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;
   /** It shows an image, by this mount unless that is a copy. */
@@ -28,7 +30,7 @@ interface Surroundings {
 }
 
 export function mountVolumes(
-  { root, sandboxDir }: Pick<ContainerSpec, 'root' | 'sandboxDir'>,
+  { docker, root, sandboxDir }: Pick<ContainerSpec, 'docker' | 'root' | 'sandboxDir'>,
   volumes: readonly FoundVolume[],
   { hasOtherIds, hiding, isTaskRoot }: Surroundings,
 ): LaunchContribution {
@@ -54,7 +56,9 @@ export function mountVolumes(
       .map((volume) => {
         const step = mount(volume, volume.containerPath);
         // Before our directories are hidden, as it lies there.
-        return volume.isSecret === true ? step : { inside: '', ...step };
+        if (volume.isSecret === true) return step;
+        const populates = docker !== undefined && !volume.readOnly && (volume.isPersistent ?? volume.isOfDriver);
+        return { inside: '', ...step, ...(populates === true ? { populates } : {}) };
       }),
   };
 }

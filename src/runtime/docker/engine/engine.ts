@@ -116,6 +116,8 @@ export interface EngineContainer {
 export interface EngineImage {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
+  /** The `config` of the image, unvalidated. */
+  readonly Config?: unknown;
 }
 
 /** A name with a password, or one of the tokens. */

@@ -62,13 +62,13 @@ export class Exec {
 
   /** `starting`: before the program runs. Throws what the engine says, or what `starting` does; it never runs then. */
   async run(starting: () => Promise<void>): Promise<void> {
-    const { argv, environment, program, streams, user, workingDir } = this.spec;
+    const { argv, environment, execUser, program, streams, user, workingDir } = this.spec;
     const { clock, engine } = this.options;
     try {
       this.#id = await engine.createExec(this.container.id, {
         Cmd: program === undefined ? argv : [program, ...argv.slice(1)],
         Env: [...Object.entries(environment).map(([name, value]) => `${name}=${value}`), this.#mark],
-        User: user,
+        User: execUser ?? user,
         WorkingDir: workingDir,
         Tty: this.#hasTerminal,
       });

@@ -1,9 +1,12 @@
 /**
- * A layer in the store: `<hex of its diff id>/tree` is what an overlay takes, `facts.json` what no call of Node's tells of it. Only the
- * processes that pull and copy read the latter, which an image has a hand in.
+ * A layer in the store: `<hex of its diff id>/tree` is what an overlay takes, `facts.json` what no call of Node's tells of it. An image
+ * controls the size of the latter, so the agent's own process reads it only up to a limit.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+
+const MAX_BYTES_IN_AGENT = 32 << 20;
 
 export interface FileAttribute {
   readonly path: string;
@@ -45,6 +48,13 @@ export function treeOf(layersDir: string, diffId: string): string {
 
 export function readLayerFacts(layersDir: string, diffId: string): LayerFacts {
   return JSON.parse(readFileSync(join(layerDir(layersDir, diffId), 'facts.json'), 'utf8')) as LayerFacts;
+}
+
+/** Returns `LayerFacts.opaque` for the layer whose files are in `tree`. */
+export async function readOpaqueDirectories(tree: string): Promise<readonly string[]> {
+  const path = join(tree, '../facts.json');
+  if ((await stat(path)).size > MAX_BYTES_IN_AGENT) throw new Error('a layer has too much metadata');
+  return (JSON.parse(await readFile(path, 'utf8')) as LayerFacts).opaque;
 }
 
 export function writeLayerFacts(directory: string, facts: LayerFacts): void {

@@ -1,0 +1,137 @@
+/** Decides who a container with Docker semantics is, inside and on the host, and persists what exec processes and signals need later. See DESIGN.md. */
+import { hostname as machineName } from 'node:os';
+import { MesoError } from '../../base/error.js';
+import { findPasswdEntry } from '../account-files.js';
+import type { MemoryPart } from '../container-memory.js';
+import type { ContainerRoot, ContainerSpec } from '../containerizer.js';
+import { CLONE_NEWUSER } from '../isolators/clone-flags.js';
+import type { LaunchContribution } from '../isolators/isolator.js';
+import type { Machine } from '../machine.js';
+import { rootlessUserMap, subordinateUserMap, type UserMap } from '../user-map.js';
+import type { UserIds } from '../users.js';
+import { findIdsLack } from '../volumes/ids-in-volumes.js';
+import { readImageFile } from './image-file.js';
+import { type AccountFiles, type ImageUser, resolveImageUser } from './image-user.js';
+import type { DockerSpec } from './run-options.js';
+
+const SIGTERM = 15;
+
+/** What a process gets from its image, beyond the image's variables. */
+export interface ImageProcess {
+  readonly user: ImageUser;
+  readonly hostname: string;
+}
+
+/** Stored as JSON while the container runs. */
+interface DockerRecord extends ImageProcess {
+  readonly stopSignal: number;
+  readonly addedGroups: readonly string[];
+}
+
+export interface ImageIdentity {
+  readonly user: ImageUser;
+  /** Undefined if the host user is root: the agent's isolation decides then. */
+  readonly userMap?: UserMap | undefined;
+  readonly contribution: LaunchContribution;
+}
+
+export type DockerContainerSpec = ContainerSpec & { readonly docker: DockerSpec; readonly root: ContainerRoot };
+
+export function isDockerSpec(spec: ContainerSpec): spec is DockerContainerSpec {
+  return spec.docker !== undefined && spec.root !== undefined;
+}
+
+export class DockerLaunches {
+  readonly #agent: Machine['agent'];
+  readonly #records: MemoryPart<DockerRecord>;
+  readonly #supervisorPath: string;
+
+  constructor({ agent, memory }: Pick<Machine, 'agent' | 'memory'>, supervisorPath: string) {
+    this.#agent = agent;
+    this.#records = memory.part('docker-semantics', (stored) => stored as DockerRecord | undefined);
+    this.#supervisorPath = supervisorPath;
+  }
+
+  /** `hostUser` is undefined if it is the agent's own user. Throws LAUNCH_FAILED. */
+  async identify(
+    { docker, root, user: rootAlias }: DockerContainerSpec,
+    hostUser: UserIds | undefined,
+  ): Promise<ImageIdentity> {
+    const files = await readAccountFiles(root.layers);
+    const user = resolveImageUser({ ...docker, rootAlias }, files);
+    if (this.#agent.uid !== 0) return this.#rootless(docker.user === undefined ? undefined : user, user.home, files);
+    if (hostUser === undefined) return { user, contribution: {} };
+    const reason = await findIdsLack(
+      [...root.layers.slice(0, 1), ...(root.changesDir ? [root.changesDir] : [])],
+      this.#supervisorPath,
+    );
+    if (reason !== undefined)
+      throw new MesoError(
+        'LAUNCH_FAILED',
+        `the task may not run as root, so its image needs a user namespace, but ${reason}. Use Linux 5.19 or later with a work directory on ext4, XFS or Btrfs, or allow root`,
+      );
+    return { user, userMap: subordinateUserMap(user, hostUser), contribution: { cloneFlags: CLONE_NEWUSER } };
+  }
+
+  /**
+   * With a single mapped id, an entry point that runs as root fails when it drops privileges. Entry points skip that step for other users, so an
+   * image that names no user keeps the agent's uid. That uid gets a passwd entry, which programs such as initdb need.
+   */
+  #rootless(named: ImageUser | undefined, home: string, { passwd }: AccountFiles): ImageIdentity {
+    const user = named ?? { ...this.#agent, groups: [], home };
+    const needsEntry = named === undefined && findPasswdEntry(passwd, String(user.uid)) === undefined;
+    const extended = `${passwd.trimEnd()}\nmesoctl:x:${user.uid}:${user.gid}::${home}:/bin/sh\n`.trimStart();
+    const contribution: LaunchContribution = needsEntry ? { files: [['/etc/passwd', extended]] } : {};
+    return { user, userMap: rootlessUserMap(user, this.#agent), contribution };
+  }
+
+  /** Persists the container's settings. Call it before the container starts. */
+  async record(
+    { containerId, docker }: DockerContainerSpec,
+    user: ImageUser,
+    contributions: readonly LaunchContribution[],
+  ): Promise<ImageProcess> {
+    const hostname = contributions.find((one) => one.hostname !== undefined)?.hostname ?? machineName();
+    const record = { user, hostname, stopSignal: docker.process.stopSignal, addedGroups: docker.addedGroups };
+    await this.#records.keep(containerId, record);
+    return record;
+  }
+
+  has(containerId: string): boolean {
+    return this.#records.find(containerId) !== undefined;
+  }
+
+  /** Returns the settings of an exec process, or undefined if the container that it joins has Mesos semantics. Throws LAUNCH_FAILED. */
+  async forExec(
+    { execUser, joins = '', user: rootAlias }: ContainerSpec,
+    initPid: number,
+  ): Promise<ImageProcess | undefined> {
+    const record = this.#records.find(joins);
+    if (record === undefined || execUser === undefined) return record;
+    const files = await readAccountFiles([`/proc/${initPid}/root`]);
+    const user = resolveImageUser({ user: execUser, addedGroups: record.addedGroups, rootAlias }, files);
+    if (this.#agent.uid !== 0 && user.uid !== record.user.uid)
+      throw new MesoError(
+        'LAUNCH_FAILED',
+        `cannot run as "${execUser}": on an agent without root, a container has only the user of its task`,
+      );
+    return { ...record, user };
+  }
+
+  /** Replaces SIGTERM with the container's stop signal. */
+  translateSignal(containerId: string, signal: number): number {
+    return signal === SIGTERM ? (this.#records.find(containerId)?.stopSignal ?? signal) : signal;
+  }
+
+  forget(containerId: string): Promise<void> {
+    return this.#records.drop(containerId);
+  }
+}
+
+async function readAccountFiles(layers: readonly string[]): Promise<AccountFiles> {
+  const [passwd, group] = await Promise.all([
+    readImageFile(layers, '/etc/passwd'),
+    readImageFile(layers, '/etc/group'),
+  ]);
+  return { passwd, group };
+}

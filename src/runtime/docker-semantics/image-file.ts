@@ -1,0 +1,138 @@
+/**
+ * Reads a small file of an image as its container sees it, without mounting the layers. The image is not trusted, and a running container may
+ * change it. So each step is relative to an open directory, and symbolic links are resolved here, never above the image's root.
+ */
+import { constants, type Stats } from 'node:fs';
+import { type FileHandle, lstat, open, readlink } from 'node:fs/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import { readOpaqueDirectories } from '../provision/store/layer-facts.js';
+import { pathOfHandle } from '../sandbox/opened-node.js';
+
+/** Opens a file without the side effects of opening a device or a FIFO. Node has no constant for it. */
+const O_PATH = 0o10_000_000;
+const MAX_FILE_BYTES = 4 << 20;
+/** Limits the path components that are followed, and with them loops of links and open descriptors. */
+const MAX_STEPS = 64;
+
+/** One layer's part of a file or directory. */
+interface LayerNode {
+  readonly layer: string;
+  readonly handle: FileHandle;
+}
+
+/** The nodes that are merged into a directory, the topmost first. */
+interface Directory {
+  readonly path: readonly string[];
+  readonly nodes: readonly LayerNode[];
+  readonly parent?: Directory;
+}
+
+/** `layers` begins with the base. Returns '' if there is no regular file at `path`. Throws LAUNCH_FAILED. */
+export async function readImageFile(layers: readonly string[], path: string): Promise<string> {
+  const walk = new LayerWalk();
+  try {
+    return await walk.read(layers, path);
+  } catch (cause) {
+    throw new MesoError('LAUNCH_FAILED', `cannot read ${path} of the image: ${messageOf(cause)}`, { cause });
+  } finally {
+    await walk.close();
+  }
+}
+
+class LayerWalk {
+  readonly #handles: FileHandle[] = [];
+
+  async read(layers: readonly string[], path: string): Promise<string> {
+    const root = {
+      path: [],
+      nodes: await this.#merge(
+        layers.toReversed().map((layer) => ({ layer, at: `${layer}/.` })),
+        [],
+      ),
+    };
+    const pending = componentsOf(path);
+    let directory: Directory = root;
+    for (let step = 0; step < MAX_STEPS; step++) {
+      const name = pending.shift();
+      if (name === undefined) return '';
+      if (name === '..') {
+        directory = directory.parent ?? root;
+        continue;
+      }
+      const entries = await entriesOf(directory, name);
+      const [top] = entries;
+      if (top === undefined) return '';
+      if (top.stats.isSymbolicLink()) {
+        const target = await readlink(top.at);
+        pending.unshift(...componentsOf(target));
+        if (target.startsWith('/')) directory = root;
+      } else if (pending.length === 0) return readRegularFile(await this.#open(top.at));
+      else {
+        const inner: readonly string[] = [...directory.path, name];
+        directory = { path: inner, nodes: await this.#merge(entries, inner), parent: directory };
+      }
+    }
+    throw new Error('too many levels of symbolic links');
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#handles.map((handle) => handle.close()));
+  }
+
+  /** As in overlayfs, a whiteout, any other file or an opaque directory hides the layers below it. */
+  async #merge(entries: readonly Omit<Entry, 'stats'>[], path: readonly string[]): Promise<readonly LayerNode[]> {
+    const nodes: LayerNode[] = [];
+    for (const { at, layer } of entries) {
+      const handle = await this.#open(at);
+      if (!(await handle.stat()).isDirectory()) break;
+      nodes.push({ layer, handle });
+      const canHide = path.length > 0 && nodes.length < entries.length;
+      if (canHide && (await readOpaqueDirectories(layer)).includes(path.join('/'))) break;
+    }
+    return nodes;
+  }
+
+  async #open(path: string): Promise<FileHandle> {
+    const handle = await open(path, O_PATH | constants.O_NOFOLLOW);
+    this.#handles.push(handle);
+    return handle;
+  }
+}
+
+interface Entry {
+  readonly layer: string;
+  /** A path through the descriptor of its directory. */
+  readonly at: string;
+  readonly stats: Stats;
+}
+
+async function entriesOf({ nodes }: Directory, name: string): Promise<readonly Entry[]> {
+  const entries: Entry[] = [];
+  for (const { handle, layer } of nodes) {
+    const at = `${pathOfHandle(handle)}/${name}`;
+    try {
+      entries.push({ layer, at, stats: await lstat(at) });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return entries;
+}
+
+function componentsOf(path: string): string[] {
+  return path.split('/').filter((name) => name !== '' && name !== '.');
+}
+
+/** The files of /proc, some of which block, have the size 0. */
+async function readRegularFile(node: FileHandle): Promise<string> {
+  const stats = await node.stat();
+  if (!stats.isFile() || stats.size === 0) return '';
+  if (stats.size > MAX_FILE_BYTES) throw new Error(`it is larger than ${MAX_FILE_BYTES} bytes`);
+  const file = await open(pathOfHandle(node), constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(stats.size), 0, stats.size, 0);
+    return buffer.toString('utf8', 0, bytesRead);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,120 @@
+/** The options of `docker run` that a task with Docker semantics has set, read by the same table as for a Docker Engine. Pure. */
+import { MesoError } from '../../base/error.js';
+import { type Rejection, reject } from '../../base/rejection.js';
+import { needsDockerEngine } from '../../wire/docker-parameters.js';
+import { dockerSemanticsOf } from '../../wire/docker-semantics.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { bringsOwnImage } from '../containerizer-names.js';
+import type { Ulimit } from '../docker/container-ulimits.js';
+import { withParameters } from '../docker/parameters.js';
+import { signalNumberOf } from '../docker/signal-number.js';
+import { parseUlimit } from '../isolators/posix-rlimits.js';
+import type { ProcessPlan, Rlimit } from '../launcher/launch-plan.js';
+import { environmentOf, readDeclarations } from '../provision/image-config.js';
+import type { ImageDeclarations } from '../provision/images.js';
+
+const MAX_SIGNAL = 64;
+
+export interface RunOptions extends Pick<ImageDeclarations, 'healthCheck' | 'stopSignal' | 'user'> {
+  /** An empty list clears the image's ENTRYPOINT. */
+  readonly entrypoint: readonly string[] | undefined;
+  readonly workingDir: string | undefined;
+  readonly hostname: string | undefined;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly addedGroups: readonly string[];
+  readonly shmSizeBytes: number | undefined;
+  readonly rlimits: readonly Rlimit[];
+  readonly hasInit: boolean;
+}
+
+/** What a containerizer needs for Docker semantics. A Docker Engine finds these values itself. */
+export interface DockerSpec extends Pick<RunOptions, 'addedGroups' | 'rlimits' | 'shmSizeBytes'> {
+  /** `USER[:GROUP]` in the image, by name or number. Undefined means root. */
+  readonly user: string | undefined;
+  readonly process: ProcessPlan;
+}
+
+/** The members that `withParameters` sets for the parameters that need no engine. */
+interface CreateBody {
+  readonly Entrypoint?: readonly string[];
+  readonly Env?: readonly string[];
+  readonly Hostname?: string;
+  readonly WorkingDir?: string;
+  readonly HostConfig?: {
+    readonly GroupAdd?: readonly string[];
+    readonly Init?: boolean;
+    readonly ShmSize?: number;
+    readonly Ulimits?: readonly Ulimit[];
+  };
+}
+
+interface Launch {
+  readonly task: Pick<mesos.TaskInfo, 'container' | 'labels'>;
+  /** The custom executor whose container is launched. It has Mesos semantics, whatever its task asks for. */
+  readonly executor?: mesos.ExecutorInfo | undefined;
+}
+
+export function hasDockerSemantics({ executor, task }: Launch): boolean {
+  return executor === undefined && dockerSemanticsOf(task) !== undefined;
+}
+
+/** Returns undefined for Mesos semantics. Throws LAUNCH_FAILED for an invalid parameter. */
+export function runOptionsOf({ executor, task }: Launch): RunOptions | undefined {
+  const semantics = executor === undefined ? dockerSemanticsOf(task) : undefined;
+  if (semantics === undefined) return undefined;
+  const body: CreateBody = withParameters({}, semantics.parameters);
+  const unsupported = bringsOwnImage(task.container) ? undefined : semantics.parameters.find(needsDockerEngine);
+  if (unsupported !== undefined)
+    throw new MesoError(
+      'LAUNCH_FAILED',
+      `the Docker parameter "${unsupported.key}" needs a Docker Engine: use a container of type DOCKER`,
+    );
+  const { Entrypoint, Env = [], HostConfig: host = {}, Hostname, WorkingDir } = body;
+  if (WorkingDir && !WorkingDir.startsWith('/'))
+    throw new MesoError('LAUNCH_FAILED', `the working directory "${WorkingDir}" is invalid: use an absolute path`);
+  const { healthCheck, stopSignal, user } = readDeclarations(body);
+  return {
+    healthCheck,
+    stopSignal,
+    user,
+    entrypoint: Entrypoint?.filter((word) => word !== ''),
+    workingDir: WorkingDir || undefined,
+    hostname: Hostname || undefined,
+    environment: environmentOf(Env),
+    addedGroups: host.GroupAdd ?? [],
+    shmSizeBytes: host.ShmSize || undefined,
+    rlimits: (host.Ulimits ?? []).map(parseUlimit),
+    hasInit: host.Init === true,
+  };
+}
+
+/** Finds an invalid parameter before the image is pulled. */
+export function validateRunOptions(task: mesos.TaskInfo): Rejection | undefined {
+  try {
+    const options = runOptionsOf({ task });
+    if (options !== undefined) dockerSpecOf(task, options);
+    return undefined;
+  } catch (error) {
+    if (error instanceof MesoError) return reject('invalid', error.message);
+    throw error;
+  }
+}
+
+/** Merges the task's options over the image's declarations. Throws LAUNCH_FAILED for an unknown stop signal. */
+export function dockerSpecOf(
+  { command, container }: mesos.TaskInfo,
+  options: RunOptions,
+  image: ImageDeclarations = {},
+): DockerSpec {
+  const { addedGroups, hasInit, rlimits, shmSizeBytes } = options;
+  const isShell = command?.shell !== false;
+  // STOPSIGNAL is meant for the image's own program, which a shell command replaces.
+  const signal = options.stopSignal ?? (isShell ? undefined : image.stopSignal) ?? 'SIGTERM';
+  const stopSignal = signalNumberOf(signal) ?? 0;
+  if (stopSignal < 1 || stopSignal > MAX_SIGNAL)
+    throw new MesoError('LAUNCH_FAILED', `the stop signal "${signal}" is unknown: set one such as SIGQUIT`);
+  const ownMode = hasInit ? 'under-init' : 'pid-1';
+  // In the host's pid namespace there is no process 1 to become.
+  const mode = isShell || container?.linux_info?.share_pid_namespace === true ? 'shell' : ownMode;
+  return { user: options.user ?? image.user, process: { mode, stopSignal }, addedGroups, rlimits, shmSizeBytes };
+}

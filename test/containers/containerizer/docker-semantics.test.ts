@@ -1,0 +1,180 @@
+/** Images with Docker semantics in real containers: users, process 1, stop signals and volumes, for root and for an ordinary host user. */
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
+import type { DockerSpec } from '../../../src/runtime/docker-semantics/run-options.js';
+import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
+import { makeLayers, rootOf } from './image-layers.js';
+
+const [SIGUSR1, SIGTERM] = [10, 15];
+const [APP, NOBODY] = [1234, 65_534];
+const IDLE = 'while :; do sleep 1000 & wait; done';
+const WHO = 'echo $(id -u) $(id -G) $HOME $HOSTNAME $PWD';
+
+let agent: Agent;
+let dir: string;
+let layer: string;
+const agentOptions = () => ({ isolation: [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'], imageDirs: [layer] });
+
+beforeAll(async () => {
+  dir = mkdtempSync('/var/tmp/mesoctl-image-');
+  [layer] = makeLayers(dir);
+  writeFileSync(join(layer, 'etc/passwd'), `root:x:0:0::/root:/bin/sh\napp:x:${APP}:50::/home/app:/bin/sh\n`);
+  writeFileSync(join(layer, 'etc/group'), 'root:x:0:\nstaff:x:50:\nssl:x:60:app\n');
+  mkdirSync(join(layer, 'data/sub'), { recursive: true });
+  writeFileSync(join(layer, 'data/sub/seed'), 'from the image\n');
+  symlinkSync('sub/seed', join(layer, 'data/link'));
+  for (const path of ['data', 'data/sub', 'data/sub/seed']) chownSync(join(layer, path), APP, 50);
+  chmodSync(join(layer, 'data'), 0o710);
+  agent = await Agent.open(agentOptions());
+});
+afterAll(async () => {
+  await agent?.dispose();
+  rmSync(dir, { recursive: true, force: true });
+});
+
+function imageSpec(user: string, docker: Partial<DockerSpec> = {}): Partial<ContainerSpec> {
+  const defaults = { user: undefined, addedGroups: [], rlimits: [], shmSizeBytes: undefined };
+  return {
+    user,
+    root: rootOf(dir, [layer]),
+    workingDir: '/',
+    hostname: 'box',
+    docker: { ...defaults, process: { mode: 'pid-1', stopSignal: SIGTERM }, ...docker },
+  };
+}
+
+function newVolume(containerPath = '/data') {
+  const source = mkdtempSync(join(dir, 'volume-'));
+  return { source, volumes: [{ source, containerPath, readOnly: false }] };
+}
+
+function hostVolume(host_path: string): Partial<ContainerSpec> {
+  return { containerInfo: { type: 'MESOS', volumes: [{ host_path, container_path: '/host', mode: 'RW' }] } };
+}
+
+async function outputOf(script: string, spec: Partial<ContainerSpec>): Promise<string> {
+  const { stderr, stdout } = await agent.run(script, spec);
+  return stdout + stderr;
+}
+
+describe.each(['root', 'nobody'])('an image with Docker semantics and the host user %s', (hostUser) => {
+  const spec = (docker?: Partial<DockerSpec>) => imageSpec(hostUser, docker);
+
+  it('runs as root with limited capabilities, or as a user of the image', async () => {
+    expect(await outputOf(`${WHO}; grep CapEff /proc/self/status`, spec())).toBe(
+      '0 0 /root box /\nCapEff:\t00000000a00425fb\n',
+    );
+    expect(await outputOf(WHO, spec({ user: 'app' }))).toBe('1234 50 60 /home/app box /\n');
+    await expect(agent.run('', spec({ user: 'daemon' }))).rejects.toThrow('"daemon" does not exist in the image');
+  });
+
+  it('is process 1 and reports its exit status', async () => {
+    const { stdout, termination } = await agent.run('echo $$; exit 7', spec());
+    expect([stdout, termination.waitStatus]).toEqual(['1\n', 7 << 8]);
+  });
+
+  it.each(['pid-1', 'under-init', 'shell'] as const)(
+    'logs to /proc/1/fd/1 after dropping privileges (%s)',
+    async (mode) => {
+      const script = 'exec busybox su app -c "id -u > /proc/1/fd/1; echo two > /dev/stdout"';
+      expect(await outputOf(script, spec({ process: { mode, stopSignal: SIGTERM } }))).toBe('1234\ntwo\n');
+    },
+  );
+
+  it.each(['pid-1', 'under-init'] as const)('gets its stop signal in the first process only (%s)', async (mode) => {
+    // The worker's status shows which signal ended it.
+    const script = `sleep 1000 & w=$!; trap 'kill -9 $w; wait $w; exit $?' USR1; echo ready; ${IDLE}`;
+    const task = await agent.shell(script, spec({ process: { mode, stopSignal: SIGUSR1 } }));
+    await agent.printed(task, 'ready');
+    await agent.containerizer.signal(task.containerId, SIGTERM);
+    expect((await agent.ended(task.containerId)).waitStatus).toBe((128 + 9) << 8);
+  });
+
+  it('keeps its user for exec, and its stop signal, over a restart of the agent', async () => {
+    const task = await agent.shell(
+      `trap 'exit 3' USR1; echo ready; ${IDLE}`,
+      spec({ user: 'app', process: { mode: 'pid-1', stopSignal: SIGUSR1 } }),
+    );
+    await agent.printed(task, 'ready');
+    await agent.containerizer.close();
+    await agent.reopen(agentOptions());
+    await agent.containerizer.recover([task.checkpoint]);
+    const exec = { joins: task.containerId, user: hostUser, workingDir: '/' };
+    expect(await outputOf(WHO, exec)).toBe('1234 50 60 /home/app box /\n');
+    expect(await outputOf(`${WHO}; touch /mnt/mesos/sandbox/made`, { ...exec, execUser: 'root' })).toBe(
+      '0 0 /root box /\n',
+    );
+    expect(statSync(join(task.checkpoint.sandboxDir, 'made')).uid).toBe(hostUser === 'root' ? 0 : NOBODY);
+    await agent.containerizer.signal(task.containerId, SIGTERM);
+    expect((await agent.ended(task.containerId)).waitStatus).toBe(3 << 8);
+  });
+
+  it('fills a new volume from the image, and leaves a used one alone', async () => {
+    const { volumes } = newVolume();
+    const script =
+      'stat -c %u:%g:%a /data; ls -A /data; cat /data/link; echo changed > /data/link; busybox chown 7 /data';
+    expect(await outputOf(script, { ...spec(), volumes })).toBe('1234:50:710\nlink\nsub\nfrom the image\n');
+    expect(await outputOf(script, { ...spec(), volumes })).toBe('7:50:710\nlink\nsub\nchanged\n');
+  });
+
+  it("gives a new volume in the sandbox to the image's user", async () => {
+    const { volumes } = newVolume('data');
+    expect(await outputOf('stat -c %u /mnt/mesos/sandbox/data', { ...spec({ user: 'app' }), volumes })).toBe('1234\n');
+  });
+});
+
+describe('an image with Docker semantics', () => {
+  it('completes a volume whose filling was interrupted', async () => {
+    const { source, volumes } = newVolume();
+    mkdirSync(join(source, 'sub'));
+    for (const name of ['.mesoctl-populating', 'sub/seed']) writeFileSync(join(source, name), '');
+    await agent.run('', { ...imageSpec('root'), volumes });
+    expect([readdirSync(source), readFileSync(join(source, 'link'), 'utf8')]).toEqual([
+      ['link', 'sub'],
+      'from the image\n',
+    ]);
+  });
+
+  it('has 64 MB in /dev/shm unless it sets a size', async () => {
+    expect(await outputOf('grep /dev/shm /proc/mounts', imageSpec('root'))).toContain('size=65536k');
+    expect(await outputOf('grep /dev/shm /proc/mounts', imageSpec('root', { shmSizeBytes: 1 << 20 }))).toContain(
+      'size=1024k',
+    );
+  });
+
+  it('creates a missing host path only where its host user could', async () => {
+    const parent = mkdtempSync(join(dir, 'host-'));
+    const run = (user: string) =>
+      agent.run('touch /host/made', { ...imageSpec(user), ...hostVolume(join(parent, user, 'new')) });
+    await run('root');
+    await expect(run('nobody')).rejects.toThrow('its user does not own');
+    chownSync(parent, NOBODY, NOBODY);
+    await run('nobody');
+    expect(['root', 'nobody'].map((user) => statSync(join(parent, user, 'new/made')).uid)).toEqual([0, NOBODY]);
+  });
+
+  it('has no more rights on the host than an ordinary host user', async () => {
+    const { source, volumes } = newVolume();
+    const closed = mkdtempSync(join(dir, 'host-'));
+    await agent.run('touch /host/made /data/made', { ...imageSpec('nobody'), ...hostVolume(closed), volumes });
+    expect(existsSync(join(closed, 'made'))).toBe(false);
+    expect([statSync(join(source, 'made')).uid, statSync(source).uid]).toEqual([NOBODY, 0x8024_0000 + APP]);
+    await expect(agent.run('', { ...imageSpec('nobody'), ...hostVolume(join(layer, 'bin')) })).rejects.toThrow(
+      'is hidden from tasks',
+    );
+  });
+});
