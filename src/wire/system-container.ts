@@ -13,6 +13,11 @@ export function isSystemContainer(container: mesos.ContainerInfo | undefined): b
   return container.docker?.parameters?.some(({ key, value }) => key === 'runtime' && value === SYSTEM_RUNTIME) === true;
 }
 
+/** Whether a Docker Engine runs the container. */
+export function isEngineContainer(container: mesos.ContainerInfo | undefined): boolean {
+  return container?.type === 'DOCKER' && !isSystemContainer(container);
+}
+
 /** `named`: those of its `network_infos` that have a name. */
 export function networksOfSystem(
   { docker }: mesos.ContainerInfo,

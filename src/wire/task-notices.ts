@@ -3,6 +3,7 @@ import type * as mesos from './gen/mesos.js';
 
 const KILLED_LABEL = 'mesoctl.killed-after-grace-seconds';
 const HEALTH_CHECK_LABEL = 'mesoctl.image-health-check';
+const ENTRYPOINT_LABEL = 'mesoctl.bypassed-entrypoint';
 const VOLUME_LABEL = 'mesoctl.unbacked-volume';
 
 export interface TaskNotices {
@@ -10,6 +11,8 @@ export interface TaskNotices {
   readonly killedAfterGraceSeconds?: number | undefined;
   /** Whether the agent runs the image's HEALTHCHECK, and so will report `healthy`. */
   readonly usesImageHealthCheck: boolean;
+  /** Whether the image has an ENTRYPOINT that the task's command replaced. */
+  readonly bypassedEntrypoint: boolean;
   /** The image's VOLUME paths that no volume covers. Their data is lost when the task terminates. */
   readonly unbackedVolumes: readonly string[];
 }
@@ -19,6 +22,7 @@ export function noticeLabels(notices: Partial<TaskNotices>): mesos.Label[] {
   return [
     ...(seconds === undefined ? [] : [{ key: KILLED_LABEL, value: String(seconds) }]),
     ...(usesImageHealthCheck ? [{ key: HEALTH_CHECK_LABEL, value: 'true' }] : []),
+    ...(notices.bypassedEntrypoint === true ? [{ key: ENTRYPOINT_LABEL, value: 'true' }] : []),
     ...unbackedVolumes.map((value) => ({ key: VOLUME_LABEL, value })),
   ];
 }
@@ -29,6 +33,7 @@ export function noticesIn(labels: mesos.Labels | undefined): TaskNotices {
   return {
     killedAfterGraceSeconds: valuesOf(KILLED_LABEL).map(Number).find(Number.isFinite),
     usesImageHealthCheck: valuesOf(HEALTH_CHECK_LABEL).length > 0,
+    bypassedEntrypoint: valuesOf(ENTRYPOINT_LABEL).length > 0,
     unbackedVolumes: valuesOf(VOLUME_LABEL),
   };
 }

@@ -61,6 +61,7 @@ export function containerizerOptions(
     maskedDirs: [checkpointDirectory(config.workDir), ...ownKeyDirectories(config.workDir)],
     findForeignMaskedDirs: masterDirectoryFinder(config.workDir, systemClock),
     volumeCreationDirs: config.volumeCreationDirs,
+    imageDirs: [absolute(config.dockerStoreDir ?? join(config.workDir, 'images')), join(config.workDir, 'provisioner')],
     // One in the work directory is locked with that.
     ownDirs: config.dockerStoreDir === undefined ? [] : [absolute(config.dockerStoreDir)],
     memoryDir: join(checkpointDirectory(config.workDir), 'containers'),

@@ -109,6 +109,8 @@ export interface Task {
   resize?: TaskResize | undefined;
   /** by the clock of an old driver: up to then it may have spoken of earlier tasks with this id */
   namesakes_until?: number | undefined;
+  /** set for Docker semantics, once the image is there */
+  image?: TaskImage | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -127,6 +129,25 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 14, name: "kill_call", label: 'optional', kind: 'message', message: KillCall },
   { no: 15, name: "resize", label: 'optional', kind: 'message', message: TaskResize },
   { no: 16, name: "namesakes_until", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
+]);
+
+/** What the instructions of its image mean for a task. */
+export interface TaskImage {
+  /** the HEALTHCHECK, if it is in use */
+  health_check?: mesos.HealthCheck | undefined;
+  /** its interval during the grace period, until it first passes */
+  start_interval_seconds?: number | undefined;
+  /** VOLUME paths that no volume covers */
+  unbacked_volumes?: string[] | undefined;
+  /** the task's command replaces the image's ENTRYPOINT */
+  bypassed_entrypoint?: boolean | undefined;
+}
+export const TaskImage: MessageType<TaskImage> = messageType('mesoctl.checkpoint.v1.TaskImage', () => [
+  { no: 1, name: "health_check", label: 'optional', kind: 'message', message: mesos.HealthCheck },
+  { no: 2, name: "start_interval_seconds", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 3, name: "unbacked_volumes", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "bypassed_entrypoint", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The task is being given other resources. Nobody knows how far that came when the agent died: the next one begins it again. */
@@ -179,6 +200,8 @@ export interface KillIntent {
   signalled?: boolean | undefined;
   /** what schedulers are told, where the cause does not say it all */
   message?: string | undefined;
+  /** the container was destroyed because it outlived its grace period */
+  grace_expired?: boolean | undefined;
 }
 export const KillIntent: MessageType<KillIntent> = messageType('mesoctl.checkpoint.v1.KillIntent', () => [
   { no: 1, name: "cause", label: 'required', kind: 'enum', enum: KillIntent_Cause },
@@ -186,6 +209,7 @@ export const KillIntent: MessageType<KillIntent> = messageType('mesoctl.checkpoi
   { no: 3, name: "deadline_at_ms", label: 'required', kind: 'scalar', scalar: 'sint64' },
   { no: 4, name: "signalled", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 5, name: "message", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "grace_expired", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type KillIntent_Cause = 'UNKNOWN' | 'SCHEDULER' | 'FRAMEWORK_REMOVED' | 'AGENT_SHUTDOWN' | 'LIMITATION_MEMORY' | 'MAX_COMPLETION_TIME' | 'AGENT_DRAINING' | 'EXECUTOR_SILENT' | 'EXECUTOR_AWAY' | 'RESIZE_FAILED' | 'PREEMPTED';

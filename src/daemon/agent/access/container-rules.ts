@@ -9,6 +9,7 @@ import type { Action } from '../../../security/rules/actions.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { isEngineContainer } from '../../../wire/system-container.js';
 import { rootPowerOf } from '../../../wire/validation/root-power.js';
 import { outermost } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
@@ -27,6 +28,11 @@ const ACTIONS: Readonly<Record<Deed, { readonly inTask: Action; readonly standal
 const ROOT_FORBIDDEN = reject(
   'forbidden',
   'Cannot launch a container as root: the masters have --no-root-submissions. Name another user',
+);
+
+const ENGINE_FORBIDDEN = reject(
+  'forbidden',
+  'Cannot launch a container of a Docker Engine, whose image may run as root: the masters have --no-root-submissions. Use type MESOS',
 );
 
 export function refuseDeed(asked: Asked, view: AgentView, deed: Deed, id: mesos.ContainerID): Rejection | undefined {
@@ -74,6 +80,7 @@ export function refuseLaunch(
   if (rootPowerOf(container) !== undefined && !mayBeRoot(asked, object?.value)) return FORBIDDEN;
   const user = command?.user || object?.value;
   if (view.forbidsRoot === true && isRootUser(user ?? accountName())) return ROOT_FORBIDDEN;
+  if (view.forbidsRoot === true && isEngineContainer(container)) return ENGINE_FORBIDDEN;
   if (object === undefined)
     return asked.approves('launch_standalone_containers', user === undefined ? undefined : { value: user })
       ? undefined

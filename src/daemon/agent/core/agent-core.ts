@@ -11,7 +11,7 @@ import { Resources } from '../../../offers/resources/resources.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
 import { onCheckDue } from './checks/run-checks.js';
 import { handleExecutorCall } from './executors/calls.js';
-import { onLaunched, onLaunchFailed, onStarting, onTerminated } from './executors/containers.js';
+import { onImageInspected, onLaunched, onLaunchFailed, onStarting, onTerminated } from './executors/containers.js';
 import { onResized } from './executors/deliver.js';
 import { handleDriverCall, onDriverAway, onDriverLost, recallDriver } from './executors/drivers.js';
 import { endBuiltIn } from './executors/end.js';
@@ -115,6 +115,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'download-progress':
         onDownloadProgress(context, event.containerId, event.message);
+        break;
+      case 'image-inspected':
+        onImageInspected(context, event.containerId, event.image);
         break;
       case 'container-starting':
         onStarting(context, event.checkpoint, event.networks);

@@ -126,6 +126,8 @@ export type AgentEvent =
       readonly checkpoint: ContainerCheckpoint;
       readonly networks?: readonly mesos.NetworkInfo[] | undefined;
     }
+  /** Sent before the container of a task with Docker semantics starts. */
+  | { readonly kind: 'image-inspected'; readonly containerId: string; readonly image: checkpoint.TaskImage }
   /** `networks`: where it has got them only now. */
   | ({ readonly kind: 'container-launched'; readonly containerId: string } & Pick<
       ContainerProcess,

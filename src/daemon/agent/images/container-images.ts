@@ -12,7 +12,14 @@ import { decodeText } from '../../../base/text/decode-text.js';
 import { timerDelay } from '../../../base/timer-delay.js';
 import type { ContainerRoot } from '../../../runtime/containerizer.js';
 import { bringsOwnImage, requireContainerizer } from '../../../runtime/containerizer-names.js';
-import type { Images, ProvidedImage, PullProgress, StoredImage } from '../../../runtime/provision/images.js';
+import type {
+  ImageDeclarations,
+  ImageRequest,
+  Images,
+  ProvidedImage,
+  PullProgress,
+  StoredImage,
+} from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { imageOfContainer, isSystemContainer } from '../../../wire/system-container.js';
 import type { Histogram } from '../../metrics/histogram.js';
@@ -26,7 +33,7 @@ export interface ImageProgress extends PullProgress {
 
 export interface ContainerImagesOptions {
   readonly images: Images;
-  readonly engineImages: Pick<EngineImages, 'provide'>;
+  readonly engineImages: Pick<EngineImages, 'declarationsOf' | 'provide'>;
   /** Who may make new containers: nobody waits for an image that no container can have. */
   readonly containerizers: readonly string[];
   readonly logger: Logger;
@@ -81,7 +88,7 @@ export class ContainerImages {
     containerId: string,
     container: mesos.ContainerInfo | undefined,
     signal: AbortSignal,
-    sandboxDir?: string,
+    { needsDeclarations, sandboxDir }: Pick<ImageRequest, 'needsDeclarations'> & { readonly sandboxDir?: string } = {},
   ): Promise<ProvidedImage | undefined> {
     requireContainerizer(container, this.#containerizers);
     if (container !== undefined && bringsOwnImage(container)) {
@@ -98,7 +105,10 @@ export class ContainerImages {
       const dockerConfig = textOf(image?.docker?.config?.value?.data);
       const cached = image?.cached !== false;
       return this.#measure({ key: containerId, name, signal }, (onProgress) =>
-        this.#images.provide({ containerId, isSystem, isVolume, name, dockerConfig, cached, onProgress }, signal),
+        this.#images.provide(
+          { containerId, isSystem, isVolume, name, dockerConfig, cached, needsDeclarations, onProgress },
+          signal,
+        ),
       );
     };
     const root = await provide(imageOfContainer(container), false);
@@ -130,6 +140,12 @@ export class ContainerImages {
   /** What a container has; undefined: it sees the file system of the machine. */
   find(containerId: string): ProvidedImage | undefined {
     return this.#images.find(containerId);
+  }
+
+  /** Returns what the image declares that was provided for the container. */
+  async declarationsOf(containerId: string, container: mesos.ContainerInfo | undefined): Promise<ImageDeclarations> {
+    if (bringsOwnImage(container)) return this.#engineImages.declarationsOf(container?.docker?.image ?? '');
+    return this.find(containerId)?.runtime.declarations ?? {};
   }
 
   /** What those of its volumes show that are images, in their order. */

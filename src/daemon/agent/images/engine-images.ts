@@ -3,6 +3,8 @@ import { isRejection } from '../../../base/rejection.js';
 import { readTextFile } from '../../../base/system/read-text.js';
 import type { Engine } from '../../../runtime/docker/engine/engine.js';
 import { type EngineImageWish, provideEngineImage } from '../../../runtime/docker/engine-images.js';
+import { readDeclarations } from '../../../runtime/provision/image-config.js';
+import type { ImageDeclarations } from '../../../runtime/provision/images.js';
 import { openBelow, pathOfHandle } from '../../../runtime/sandbox/opened-node.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
@@ -20,6 +22,10 @@ export class EngineImages {
 
   constructor(options: EngineImagesOptions) {
     this.#options = options;
+  }
+
+  async declarationsOf(image: string): Promise<ImageDeclarations> {
+    return readDeclarations((await this.#options.engine.findImage(image))?.Config);
   }
 
   /** `sandboxDir`: with the files that the task has asked for; undefined: it has none. Throws as `provideEngineImage` does. */

@@ -15,31 +15,31 @@ export function needsImages(container: mesos.ContainerInfo | undefined): boolean
 
 /**
  * Of a command that is no shell's and names no program. The image's entry point takes the arguments of the command in place of its own; without
- * an entry point they are given to the first word of what the image runs by default. The exception is a command
- * that begins with its own program, as in `docker run alpine echo hi`. Throws LAUNCH_FAILED.
+ * an entry point they are given to the first word of what the image runs by default. Throws LAUNCH_FAILED.
  */
 export function programOfImage(
   given: readonly string[],
   { cmd = [], entrypoint = [] }: ImageRuntime,
 ): Pick<ContainerSpec, 'argv'> {
   const [program] = entrypoint.length > 0 ? entrypoint : cmd;
-  if (entrypoint.length === 0 && isWholeCommand(given, program)) return { argv: [...given] };
-  if (program === undefined)
-    throw new MesoError('LAUNCH_FAILED', 'the image names no program: the command has to', {
-      suggestions: ['mesoctl task launch --image NAME -- COMMAND'],
-    });
+  if (program === undefined) throw missingProgram();
   if (given.length === 0) return { argv: [...entrypoint, ...cmd] };
   return { argv: [...(entrypoint.length > 0 ? entrypoint : [program]), ...given] };
 }
 
-const SHELL = /^(a|ba|da|z)?sh$/;
-/** A name without an extension, or a file in a standard program directory. */
-const PROGRAM = /^(\w[\w+-]*|(\/usr(\/local)?)?\/s?bin\/[^/]+)$/;
+/** Docker's rule: arguments replace CMD, and another entry point discards CMD. Throws LAUNCH_FAILED. */
+export function dockerProgramOfImage(
+  given: readonly string[],
+  { cmd = [], entrypoint = [] }: ImageRuntime,
+  override: readonly string[] | undefined,
+): Pick<ContainerSpec, 'argv'> {
+  const argv = [...(override ?? entrypoint), ...(given.length > 0 || override !== undefined ? given : cmd)];
+  if (argv.length === 0) throw missingProgram();
+  return { argv };
+}
 
-/** True where Mesos' rule could only fail: the image has no program, the words repeat it, or a shell would read a program as its script. */
-function isWholeCommand([first]: readonly string[], program: string | undefined): boolean {
-  if (first === undefined || first.startsWith('-')) return false;
-  if (program === undefined) return true;
-  const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
-  return nameOf(first) === nameOf(program) || (SHELL.test(nameOf(program)) && PROGRAM.test(first));
+function missingProgram(): MesoError {
+  return new MesoError('LAUNCH_FAILED', 'the image names no program: the command has to', {
+    suggestions: ['mesoctl task launch --image NAME -- COMMAND'],
+  });
 }

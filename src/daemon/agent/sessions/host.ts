@@ -5,7 +5,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { containerIdOf } from '../core/model/container-run.js';
 import { isBuiltIn } from '../core/model/executor-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
-import { seenUserOf, streamsOf } from '../shell/container-spec.js';
+import { seenUserOf, streamsOf, workingDirOf } from '../shell/container-spec.js';
 import type { GuestHost } from '../shell/guests.js';
 import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-environment.js';
 import { attachedVolumesIn, volumesIn } from '../shell/task-volumes.js';
@@ -58,7 +58,7 @@ function describeHost(
     environment: taskEnvironment({ agentId, config, endpoint, framework, sandboxDir, task, executor, within, image }),
     sandboxDir,
     user: seenUserOf({ executor, framework, task }),
-    workingDir: image?.workingDir,
+    workingDir: workingDirOf({ executor, task }, image),
     streams: streamsOf(executor ?? task),
     volumes: [...volumesIn(workDir, executor ?? task), ...(isTask ? [] : attachedVolumesIn(workDir, run))],
   };

@@ -17,6 +17,7 @@ import { hostAndPort } from '../../../net/address.js';
 import type { Trust } from '../../../net/trust.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
+import { hasDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import { findJoiningCheck, findUnsupportedImage } from '../../../runtime/support.js';
 import { type UserIds, Users } from '../../../runtime/users.js';
@@ -45,6 +46,7 @@ import { machineIpOf } from '../drivers/machine-ip.js';
 import type { AgentDrivers } from '../drivers/open-drivers.js';
 import type { ContainerImages } from '../images/container-images.js';
 import { needsImages } from '../images/image-program.js';
+import { imageReportOf } from '../images/image-report.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { Gauges } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
@@ -53,7 +55,7 @@ import { allOrNone } from './all-or-none.js';
 import { Checks } from './checks/checks.js';
 import { CommandChecks } from './checks/command-checks.js';
 import { networkOf } from './checks/task-network.js';
-import { containerSpec, refuseUnreachable, seenUserOf, userOf } from './container-spec.js';
+import { containerSpec, refuseUnreachable, seenUserOf, userOf, workingDirOf } from './container-spec.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
 import { ExecutorStreams } from './executor-streams.js';
 import { Launches } from './launches.js';
@@ -420,13 +422,18 @@ export class AgentShell {
     if (unsupported !== undefined) return Promise.reject(unsupportedHere(unsupported));
     const uris = command?.uris ?? [];
     if (uris.length === 0) fetcher.countNothing();
+    const needsDeclarations = hasDockerSemantics(request);
     const fetchFiles = (signal: AbortSignal) => this.#fetchFiles(request, uris, signal);
     // Credentials for an engine may be among the files.
     if (bringsOwnImage(container) && uris.length > 0)
-      return fetchFiles(signal).then((sandboxDir) => images.provide(containerId, container, signal, sandboxDir));
+      return fetchFiles(signal).then((sandboxDir) =>
+        images.provide(containerId, container, signal, { needsDeclarations, sandboxDir }),
+      );
     const works = [
       ...(uris.length === 0 ? [] : [fetchFiles]),
-      ...(needsImages(container) ? [(signal: AbortSignal) => images.provide(containerId, container, signal)] : []),
+      ...(needsImages(container)
+        ? [(signal: AbortSignal) => images.provide(containerId, container, signal, { needsDeclarations })]
+        : []),
     ];
     return works.length === 0 ? undefined : allOrNone(works, signal);
   }
@@ -461,8 +468,14 @@ export class AgentShell {
     const { environment } = this.#surroundings(request, await this.#tokenFor(request));
     const image = this.#options.images.find(request.containerId);
     const imageVolumes = this.#options.images.findVolumes(request.containerId);
+    if (hasDockerSemantics(request)) await this.#reportImage(request, isCheckable);
     const seen = { volumes, outerVolumes, imageVolumes, image };
     return containerSpec(request, { ...seen, environment, sandboxDir, switchUser: config.switchUser });
+  }
+
+  async #reportImage({ containerId, task }: LaunchRequest, canExec: boolean): Promise<void> {
+    const declarations = await this.#options.images.declarationsOf(containerId, task.container);
+    this.#driver.post({ kind: 'image-inspected', containerId, image: imageReportOf(task, declarations, canExec) });
   }
 
   /** `owner` undefined: the agent. */
@@ -506,7 +519,7 @@ export class AgentShell {
     return {
       environment: taskEnvironment({ ...request, ...ofExecutor, config, endpoint, sandboxDir, image, token }),
       user: seenUserOf(request),
-      workingDir: image?.workingDir,
+      workingDir: workingDirOf(request, image),
     };
   }
 

@@ -4,6 +4,7 @@ import { MesoError } from '../../../base/error.js';
 import { isLoopback } from '../../../net/ip.js';
 import type { ContainerSpec, ContainerVolume, StreamsSpec } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
+import { dockerSpecOf, type RunOptions, runOptionsOf } from '../../../runtime/docker-semantics/run-options.js';
 import { ownNetworks } from '../../../runtime/own-networks.js';
 import type { ImageRuntime, ProvidedImage } from '../../../runtime/provision/images.js';
 import type { WindowSize } from '../../../runtime/streams/frames.js';
@@ -12,7 +13,7 @@ import { takesInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
-import { programOfImage } from '../images/image-program.js';
+import { dockerProgramOfImage, programOfImage } from '../images/image-program.js';
 
 export interface ContainerSurroundings {
   readonly environment: Readonly<Record<string, string>>;
@@ -32,6 +33,7 @@ export function containerSpec(request: LaunchRequest, surroundings: ContainerSur
   const { executor, outerSize, task, within } = request;
   const { environment, image, sandboxDir, volumes } = surroundings;
   const { command, container } = executor ?? task;
+  const options = runOptionsOf(request);
   return {
     containerId: request.containerId,
     within: within && {
@@ -40,15 +42,17 @@ export function containerSpec(request: LaunchRequest, surroundings: ContainerSur
       networkInfos: within.networks,
       volumes: surroundings.outerVolumes,
     },
-    ...launchedProgram(present(command, 'whatever is launched has a command'), container, image?.runtime),
+    ...launchedProgram(present(command, 'whatever is launched has a command'), container, image?.runtime, options),
     environment,
     sandboxDir,
-    ...rootOf(image),
+    root: image?.root,
+    workingDir: workingDirOf(request, image?.runtime),
+    docker: options && dockerSpecOf(task, options, image?.runtime.declarations),
     volumes,
     imageVolumes: surroundings.imageVolumes,
     user: surroundings.switchUser ? seenUserOf(request) : undefined,
     ...containerSize(executor, [task]),
-    hostname: hostnameOf(container, within),
+    hostname: (image && options?.hostname) ?? hostnameOf(container, within),
     names: namesOf(request),
     containerInfo: container,
     streams: streamsOf(executor ?? task),
@@ -106,14 +110,29 @@ export function rootOf(image: ProvidedImage | undefined): Pick<ContainerSpec, 'r
   return image === undefined ? {} : { root: image.root, workingDir: image.runtime.workingDir };
 }
 
+/** Returns where the task and its exec processes start. Undefined means the sandbox, or what a Docker Engine chooses. */
+export function workingDirOf(
+  request: Pick<LaunchRequest, 'executor' | 'task'>,
+  image: ImageRuntime | undefined,
+): string | undefined {
+  const options = image && runOptionsOf(request);
+  return options === undefined ? image?.workingDir : (options.workingDir ?? image?.workingDir ?? '/');
+}
+
 /** What a container begins with. Throws as `programOf` does. */
 export function launchedProgram(
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
   image: ImageRuntime | undefined,
+  options?: RunOptions,
 ): Pick<ContainerSpec, 'argv' | 'program'> {
-  if (!bringsOwnImage(container)) return programOf(command, image);
   const { arguments: given = [], shell, value } = command;
+  if (options !== undefined && image !== undefined) {
+    if (shell === false && !value) return dockerProgramOfImage(given, image, options.entrypoint);
+    // As with a Docker Engine, the parameter replaces the shell.
+    if (shell !== false && options.entrypoint?.length) return { argv: [...options.entrypoint, '-c', value ?? ''] };
+  }
+  if (!bringsOwnImage(container)) return programOf(command, image);
   if (shell !== false)
     return { program: '/bin/sh', argv: ['-c', present(value, 'commands without value are refused')] };
   return { argv: [...(value ? [value] : []), ...given] };

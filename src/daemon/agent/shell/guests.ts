@@ -60,7 +60,8 @@ export class Guests {
       containerId,
       joins: host.containerId,
       environment: { ...host.environment, ...environment },
-      user: user === undefined || user === '' ? host.user : user,
+      user: host.user,
+      execUser: user || undefined,
       sandboxDir: host.sandboxDir,
       workingDir: host.workingDir,
     };

@@ -7,6 +7,7 @@ import { formatDuration } from '../../../base/text/duration.js';
 import { splitAddress } from '../../../net/address.js';
 import { SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
+import { hasDockerSemantics, runOptionsOf } from '../../../runtime/docker-semantics/run-options.js';
 import { isVariableName } from '../../../runtime/effective-task.js';
 import { hasMachineNetwork } from '../../../runtime/own-networks.js';
 import type { ImageRuntime } from '../../../runtime/provision/images.js';
@@ -54,6 +55,7 @@ export function taskEnvironment(options: TaskEnvironmentOptions): Record<string,
     ...common(options),
     ...(within === undefined ? promised(options) : promisedToMember(options)),
     ...ownVariables((executor ?? task).command),
+    ...runOptionsOf(options)?.environment,
     ...(within === undefined ? {} : { MESOS_CONTAINER_IP: splitAddress(options.endpoint)?.host ?? '' }),
     // An executor may have tasks of several roles.
     ...(executor === undefined ? { MESOS_ALLOCATION_ROLE: allocationRole(framework, task) } : {}),
@@ -65,7 +67,9 @@ function common(options: TaskEnvironmentOptions): Record<string, string> {
   const { config, executor, image, task } = options;
   const forAll = { ...forDrivers(options), ...config.executorEnvironmentVariables };
   if (bringsOwnImage((executor ?? task).container)) return executor === undefined ? {} : { ...forAll };
-  return { PATH: DEFAULT_PATH, HOME: seenSandbox(options), ...forAll, ...image?.environment };
+  // With Docker semantics the containerizer takes HOME from the image's user.
+  const home = hasDockerSemantics(options) ? undefined : { HOME: seenSandbox(options) };
+  return { PATH: DEFAULT_PATH, ...home, ...forAll, ...image?.environment };
 }
 
 /** Without an address libprocess takes that of the host name, which is right in a network of one's own only. No path of the machine is in an image. */

@@ -7,6 +7,7 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import { upgradeResource } from '../../../offers/resources/validation.js';
 import type { Containerizer, ContainerVolume } from '../../../runtime/containerizer.js';
+import { hasDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Owner } from '../../../runtime/sandbox/make-below.js';
 import { taskVolumeUses } from '../../../runtime/volumes/task-volume-uses.js';
 import { type VolumeUse, volumeDirectory, volumeKey, volumeUsesOf } from '../../../runtime/volumes/volume.js';
@@ -37,7 +38,12 @@ export class TaskVolumes {
     { containerId, executor, task }: LaunchRequest,
     owner: Owner | undefined,
   ): Promise<readonly ContainerVolume[]> {
-    const own = await this.#give(usesOf(executor ?? task), containerId, owner);
+    // With Docker semantics a new volume takes its owner from the image, and keeps it.
+    const own = await this.#give(
+      usesOf(executor ?? task),
+      containerId,
+      hasDockerSemantics({ executor, task }) ? undefined : owner,
+    );
     if (executor === undefined) return own;
     // As in Mesos, an executor finds the volumes of its first task when it starts.
     const ofTask = await this.#give(accepted(taskVolumeUses(executor, task)), containerId, owner);
@@ -120,7 +126,7 @@ export class TaskVolumes {
   }
 }
 
-/** Whose a volume is that their executor has at `path`: the first that mounts it, writers before readers. Root needs no owning. */
+/** Whose a volume is that their executor has at `path`: the first that mounts it, writers before readers. Root needs no owning. Undefined if an image decides. */
 export function outerUserOf(
   path: string,
   tasks: readonly mesos.TaskInfo[],
@@ -130,6 +136,7 @@ export function outerUserOf(
     source?.sandbox_path?.type === 'PARENT' && posix.join(source.sandbox_path.path, '/').startsWith(`${path}/`);
   const mounting = (mode: mesos.Volume['mode']) =>
     tasks.filter(({ container }) => container?.volumes?.some((volume) => volume.mode === mode && isIt(volume)));
+  if (mounting('RW').some((task) => hasDockerSemantics({ task }))) return undefined;
   const users = [...mounting('RW'), ...mounting('RO')].map((task) => userOf({ framework, task }));
   return users.find((user) => user !== 'root') ?? framework.user;
 }

@@ -3,7 +3,7 @@
  * follows the other; a task that is being killed is checked no more. See docs/protocol.md#checks-of-tasks.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { MAX_PENDING_CHECK_UPDATES } from '../limits.js';
+import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import { newChecks } from '../model/task-checks.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { CheckFinding, CheckKind } from '../protocol.js';
@@ -19,7 +19,7 @@ const KINDS: readonly CheckKind[] = ['check', 'health'];
 
 /** The task runs, for the first time or still after a restart of the agent. */
 export function beginChecks(context: TaskContext, task: TaskRun): void {
-  if (KINDS.every((kind) => timingOf(task.info, kind) === undefined)) return;
+  if (KINDS.every((kind) => timingOf(checksOf(task), kind) === undefined)) return;
   const { now, options, out } = context;
   const isBack = task.checks !== undefined;
   task.checks ??= newChecks(now.unixMs);
@@ -27,7 +27,7 @@ export function beginChecks(context: TaskContext, task: TaskRun): void {
   const elapsedMs = Math.max(0, now.unixMs - task.checks.sinceMs);
   task.checkedSinceMs = now.monotonicMs - elapsedMs;
   for (const kind of KINDS) {
-    const timing = timingOf(task.info, kind);
+    const timing = timingOf(checksOf(task), kind);
     if (timing === undefined) continue;
     // Not all tasks of an agent that comes back at the same moment.
     const spreadMs = isBack ? options.random.next() * timing.intervalMs : 0;
@@ -41,14 +41,16 @@ export function endChecks({ timers }: TaskContext, task: TaskRun): void {
 
 export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind): void {
   const { out, state } = context;
-  const timing = timingOf(task.info, kind);
+  const timing = timingOf(checksOf(task), kind);
   const framework = state.frameworks.get(task.frameworkId);
   if (timing === undefined || framework === undefined || !isChecked(task)) return;
+  const place = placeOf(context, framework, task);
   out.emit({
     type: 'now',
     kind: 'check',
     check: {
-      ...placeOf(context, framework, task),
+      ...place,
+      task: { ...place.task, ...checksOf(task) },
       kind,
       timeoutMs: timing.timeoutMs,
     },
@@ -57,9 +59,10 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
 
 /** Returns whether the task is to be killed for it. What comes too late for its task changes nothing. */
 export function takeFinding(context: TaskContext, task: TaskRun, kind: CheckKind, finding: CheckFinding): boolean {
-  const timing = timingOf(task.info, kind);
+  const timing = timingOf(checksOf(task), kind);
   if (timing === undefined || !isChecked(task)) return false;
-  arm(context, task, kind, timing.intervalMs);
+  const isFailingHealth = kind === 'health' && (finding.kind === 'unavailable' || !isHealthy(finding));
+  arm(context, task, kind, (isFailingHealth ? startIntervalMs(context, task) : undefined) ?? timing.intervalMs);
   if (finding.kind === 'unavailable') {
     context.out.log('info', 'a check could not run', { taskId: task.taskId, kind, reason: finding.message });
     return false;
@@ -67,6 +70,18 @@ export function takeFinding(context: TaskContext, task: TaskRun, kind: CheckKind
   if (kind === 'health') return judgeHealth(context, task, finding);
   tellCheck(context, task, finding);
   return false;
+}
+
+/** Returns the task's checks, including the HEALTHCHECK of its image. */
+function checksOf({ image, info }: TaskRun): Pick<mesos.TaskInfo, 'check' | 'health_check'> {
+  return { check: info.check, health_check: info.health_check ?? image?.health_check };
+}
+
+/** Returns the shorter interval of an image's HEALTHCHECK while the task starts, and otherwise undefined. */
+function startIntervalMs({ now }: TaskContext, { checkedSinceMs, checks, image }: TaskRun): number | undefined {
+  if (image?.health_check === undefined || checks?.hasBeenHealthy === true) return undefined;
+  const isStarting = now.monotonicMs - checkedSinceMs <= healthTermsOf(image.health_check).graceMs;
+  return isStarting ? Math.max(MIN_CHECK_INTERVAL_MS, 1000 * (image.start_interval_seconds ?? 0)) : undefined;
 }
 
 function isChecked({ container }: TaskRun): boolean {
@@ -83,7 +98,8 @@ function tellCheck(context: TaskContext, task: TaskRun, finding: CheckFinding): 
 }
 
 function judgeHealth(context: TaskContext, task: TaskRun, finding: CheckFinding): boolean {
-  const { checks, info } = task;
+  const { checks } = task;
+  const info = checksOf(task);
   if (checks === undefined || info.health_check === undefined) return false;
   const terms = healthTermsOf(info.health_check);
   const { kill, ...verdict } = isHealthy(finding)

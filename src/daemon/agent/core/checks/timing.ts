@@ -18,7 +18,10 @@ export interface HealthTerms {
 }
 
 /** undefined: the task has no such check. */
-export function timingOf(task: mesos.TaskInfo, kind: CheckKind): CheckTiming | undefined {
+export function timingOf(
+  task: Pick<mesos.TaskInfo, 'check' | 'health_check'>,
+  kind: CheckKind,
+): CheckTiming | undefined {
   const check = kind === 'check' ? task.check : task.health_check;
   if (check === undefined) return undefined;
   const timeoutMs = 1000 * (check.timeout_seconds ?? 20);

@@ -9,6 +9,7 @@ import type { TaskRun } from '../model/task-run.js';
 import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import {
+  expiredGraceSeconds,
   neverBegan,
   type Outcome,
   outcomeOfExecutorEnd,
@@ -28,6 +29,15 @@ import { launchAgain } from './launch.js';
 type FoundProcess = Pick<ContainerProcess, 'pid' | 'networks' | 'description'>;
 
 const RUNNING: Outcome = { state: 'TASK_RUNNING', source: 'SOURCE_EXECUTOR' };
+
+export function onImageInspected({ out, state }: TaskContext, containerId: string, image: TaskRun['image']): void {
+  const container = state.liveContainers.get(containerId);
+  if (container?.phase !== 'launching') return;
+  for (const task of tasksIn(state, container)) {
+    task.image = image;
+    out.saveTask(task, 'process');
+  }
+}
 
 /** Lets its program begin once the container can be found again after a crash; not when it is unwanted by now. */
 export function onStarting(
@@ -116,7 +126,10 @@ export function endTerminated(
   const ofTask = container.parentId === undefined ? outcomeOfTermination : outcomeOfMember;
   const outcome =
     programIn(context.state, container) === undefined
-      ? (outcomeOfPreemption(termination, kill, isAware) ?? ofTask(termination, kill, what))
+      ? (outcomeOfPreemption(termination, kill, isAware) ?? {
+          ...ofTask(termination, kill, what),
+          killedAfterGraceSeconds: expiredGraceSeconds(termination, kill),
+        })
       : outcomeOfExecutorEnd(termination, kill, isAware);
   endContainer(context, container, outcome, termination.waitStatus);
 }

@@ -104,6 +104,11 @@ export function onSignalled(context: TaskContext, containerId: string): void {
 export function onKillDeadline(context: TaskContext, container: ContainerRun): void {
   if (container.phase !== 'running' || awaitsSignal(container)) return;
   const { now, out, timers } = context;
+  const { kill } = container;
+  if (kill !== undefined && kill.deadlineAtMs > kill.startedAtMs && kill.graceExpired !== true) {
+    container.kill = { ...kill, graceExpired: true };
+    saveKill(context, container);
+  }
   logDestruction(context, container, 'destroying the container of an executor or task');
   out.emit({ type: 'afterPersist', kind: 'destroy-container', containerId: container.id });
   container.killTimer = timers.arm(now.monotonicMs + DESTROY_RETRY_MS, { kind: 'kill-deadline', container });

@@ -17,6 +17,8 @@ export interface KillIntent {
   readonly signalled?: boolean | undefined;
   /** What schedulers are told, where the cause does not say it all. */
   readonly message?: string | undefined;
+  /** Whether the container was destroyed because it outlived its grace period. */
+  readonly graceExpired?: boolean | undefined;
 }
 
 export interface ContainerRun extends ContainerView {
@@ -69,6 +71,7 @@ export function toCheckpointKill(intent: KillIntent): checkpoint.KillIntent {
     deadline_at_ms: Math.round(deadlineAtMs),
     signalled,
     ...(message === undefined ? {} : { message }),
+    ...(intent.graceExpired === true ? { grace_expired: true } : {}),
   };
 }
 
@@ -79,5 +82,6 @@ export function fromCheckpointKill(intent: checkpoint.KillIntent): KillIntent {
     deadlineAtMs: Number(intent.deadline_at_ms),
     signalled: intent.signalled,
     message: intent.message,
+    graceExpired: intent.grace_expired,
   };
 }

@@ -31,6 +31,8 @@ export interface TaskRun extends TaskView {
   receivedUuids: readonly Uint8Array[];
   /** By the clock of an old driver: up to then it may have spoken of earlier tasks with this id. */
   namesakesUntil: number | undefined;
+  /** Set for Docker semantics, once the image is there. */
+  image: checkpoint.TaskImage | undefined;
   /** Once it runs, if it has any. */
   checks: TaskChecks | undefined;
   readonly checkTimers: CheckTimers;
@@ -64,6 +66,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
     killCall: undefined,
     receivedUuids: [],
     namesakesUntil: undefined,
+    image: undefined,
     checks: undefined,
     checkTimers: {},
     checkedSinceMs: 0,
@@ -89,6 +92,7 @@ export function toCheckpointTask(task: TaskRun): checkpoint.Task {
     ...(task.checks === undefined ? {} : { checks: toCheckpointChecks(task.checks) }),
     ...(task.killCall === undefined ? {} : { kill_call: task.killCall }),
     ...(task.resize === undefined ? {} : { resize: task.resize }),
+    ...(task.image === undefined ? {} : { image: task.image }),
   };
 }
 
@@ -108,6 +112,7 @@ export function fromCheckpointTask(row: checkpoint.Task, container: ContainerRun
   task.receivedUuids = row.received_uuids ?? [];
   task.namesakesUntil = row.namesakes_until;
   if (row.checks !== undefined) task.checks = fromCheckpointChecks(row.checks);
+  task.image = row.image;
   task.killCall = row.kill_call;
   if (!isTerminal(row.state)) task.resize = row.resize;
   return task;

@@ -1,8 +1,10 @@
 /** Whether rules let a framework run a task as the user that it asks for. The master has asked its own rules; here are those of this agent. */
 import { ALLOWS_EVERYTHING } from '../../../../security/rules/approver.js';
 import { isRootUser } from '../../../../security/rules/root-user.js';
+import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isEngineContainer } from '../../../../wire/system-container.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { Context } from '../step/context.js';
@@ -20,6 +22,8 @@ export function findForbidden(
   const caller = { proof: 'none', principal: principal === '' ? undefined : principal } as const;
   const belonging = { owner: principal ?? '', roles: rolesOfFramework(framework) };
   const users = [...usersOfTask({ ...task, executor }, framework)];
+  // A Docker Engine has no user namespace that would hold an image to the rights of its host user.
+  if (isEngineContainer(task.container) && dockerSemanticsOf(task) !== undefined) users.push('root');
   // A task without a user would inherit the agent's, which is usually root.
   const forbidden = users.find(
     (value) =>

@@ -37,6 +37,7 @@ export function describeAgent({ options, state, streams }: TaskContext): AgentDe
     ip: state.ip,
     tells_executor_ends: true,
     resizes_tasks: true,
+    docker_semantics: true,
     ...(options.instance === undefined ? {} : { instance: options.instance }),
     ...(options.mesoctlVersion === undefined ? {} : { mesoctl_version: options.mesoctlVersion }),
     ...(options.config.containerizers === undefined ? {} : { containerizers: [...options.config.containerizers] }),

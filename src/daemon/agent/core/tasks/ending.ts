@@ -15,6 +15,24 @@ export interface Outcome {
   readonly message?: string | undefined;
   readonly limitation?: mesos.TaskResourceLimitation | undefined;
   readonly data?: Uint8Array | undefined;
+  /** See `TaskNotices`. */
+  readonly killedAfterGraceSeconds?: number | undefined;
+}
+
+/** The wall clock of the deadline and the monotonic clock of its timer can differ by this much. */
+const CLOCK_SKEW_MS = 100;
+
+/**
+ * Returns the grace period after which the container was killed, or undefined if it stopped in time, even if that was reported late. The wait status
+ * cannot tell: a shell dies of SIGTERM at once, and leaves its children running.
+ */
+export function expiredGraceSeconds(
+  { finishedAtMs }: Pick<ContainerTermination, 'finishedAtMs'>,
+  kill: KillIntent | undefined,
+): number | undefined {
+  if (kill?.graceExpired !== true) return undefined;
+  const wasInTime = finishedAtMs !== undefined && finishedAtMs < kill.deadlineAtMs - CLOCK_SKEW_MS;
+  return wasInTime ? undefined : Math.round(kill.deadlineAtMs - kill.startedAtMs) / 1000;
 }
 
 /** A container that ran and ended. A limit that was hit comes first, even when the task was being killed as well. */

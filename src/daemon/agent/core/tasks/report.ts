@@ -8,6 +8,7 @@ import { bringsOwnImage } from '../../../../runtime/containerizer-names.js';
 import { ownNetworks } from '../../../../runtime/own-networks.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withIgnoredFields } from '../../../../wire/ignored-fields.js';
+import { noticeLabels } from '../../../../wire/task-notices.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { type ContainerRun, containerIdOf } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
@@ -21,7 +22,15 @@ import type { Outcome } from './ending.js';
 
 /** Records and sends. The status is durable before it leaves. */
 export function report(context: TaskContext, task: TaskRun, happened: Outcome): void {
-  record(context, task, statusOf(context, task, asDrained(context, task, happened)));
+  const status = statusOf(context, task, asDrained(context, task, happened));
+  const labels = noticeLabels({
+    killedAfterGraceSeconds: happened.killedAfterGraceSeconds,
+    usesImageHealthCheck: task.image?.health_check !== undefined,
+    bypassedEntrypoint: task.image?.bypassed_entrypoint === true,
+    unbackedVolumes: task.image?.unbacked_volumes ?? [],
+  });
+  if (labels.length > 0) status.labels = { labels };
+  record(context, task, status);
 }
 
 /**

@@ -1,0 +1,75 @@
+/** What the HEALTHCHECK, VOLUME and ENTRYPOINT instructions of an image mean for a task with Docker semantics. Pure. */
+import { posix } from 'node:path';
+import { SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
+import { runOptionsOf } from '../../../runtime/docker-semantics/run-options.js';
+import { isBelow } from '../../../runtime/path-below.js';
+import type { ImageDeclarations, ImageHealthCheck } from '../../../runtime/provision/images.js';
+import { dockerSemanticsOf } from '../../../wire/docker-semantics.js';
+import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+
+const DOCKER_DEFAULTS = {
+  intervalSeconds: 30,
+  timeoutSeconds: 30,
+  startPeriodSeconds: 0,
+  startIntervalSeconds: 5,
+  retries: 3,
+};
+const FIRST_CHECK_SECONDS = 1;
+const MAX_RETRIES = 0xffff_ffff;
+/** Every status of the task repeats the paths, and an image can declare any number. */
+const MAX_REPORTED_VOLUMES = 16;
+const MAX_PATH_CHARS = 256;
+
+/** `canExec` says whether a check can run in the task's container. */
+export function imageReportOf(task: mesos.TaskInfo, image: ImageDeclarations, canExec: boolean): checkpoint.TaskImage {
+  const usesCheck = canExec && task.health_check === undefined && dockerSemanticsOf(task)?.usesImageHealthCheck;
+  return {
+    ...(usesCheck === true ? healthCheckOf(image, runOptionsOf({ task })?.healthCheck) : {}),
+    unbacked_volumes: unbackedVolumes(task, image),
+    bypassed_entrypoint: image.hasEntrypoint === true && namesOwnProgram(task),
+  };
+}
+
+/** Docker first checks after one interval. Checking earlier makes a task ready sooner, and failures before then do not count. */
+function healthCheckOf(
+  { healthCheck, shell = ['/bin/sh', '-c'] }: ImageDeclarations,
+  override: ImageHealthCheck | undefined,
+): checkpoint.TaskImage {
+  const [form, ...words] = override?.test ?? healthCheck?.test ?? [];
+  if ((form !== 'CMD' && form !== 'CMD-SHELL') || words.length === 0) return {};
+  const setting = (name: keyof typeof DOCKER_DEFAULTS) =>
+    override?.[name] ?? healthCheck?.[name] ?? DOCKER_DEFAULTS[name];
+  const argv = form === 'CMD' ? words : [...shell, ...words];
+  const interval = setting('intervalSeconds');
+  return {
+    health_check: {
+      type: 'COMMAND',
+      command: { shell: false, value: argv[0], arguments: argv },
+      delay_seconds: Math.min(FIRST_CHECK_SECONDS, interval),
+      interval_seconds: interval,
+      timeout_seconds: setting('timeoutSeconds'),
+      grace_period_seconds: Math.max(setting('startPeriodSeconds'), interval),
+      consecutive_failures: Math.min(setting('retries'), MAX_RETRIES),
+    },
+    start_interval_seconds: Math.min(setting('startIntervalSeconds'), interval),
+  };
+}
+
+/** For a Docker Engine, `value` without a shell is only the first argument. */
+function namesOwnProgram({ command, container }: mesos.TaskInfo): boolean {
+  return command?.shell !== false || (container?.type === 'MESOS' && Boolean(command.value));
+}
+
+function unbackedVolumes(task: mesos.TaskInfo, { volumes = [] }: ImageDeclarations): string[] {
+  const mounted = [
+    ...(task.container?.volumes ?? []),
+    ...(task.resources ?? []).flatMap(({ disk }) => disk?.volume ?? []),
+  ];
+  const targets = mounted.map(({ container_path: path }) => posix.resolve(SANDBOX_IN_ROOT, path));
+  return volumes
+    .map((path) => posix.resolve('/', path))
+    .filter((path) => !targets.some((target) => isBelow(path, target)))
+    .slice(0, MAX_REPORTED_VOLUMES)
+    .map((path) => path.slice(0, MAX_PATH_CHARS));
+}
