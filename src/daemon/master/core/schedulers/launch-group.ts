@@ -3,6 +3,7 @@ import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import { tellAgent } from '../tell/agent.js';
+import { validateAgentSupport } from '../validation/docker-semantics.js';
 import { groupComplaint } from '../validation/group.js';
 import { type PreparedTask, preparedExecutor } from '../validation/preparation.js';
 import { rightsComplaint } from '../validation/rights.js';
@@ -43,7 +44,8 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
     refuseAll(forbidden, 'REASON_TASK_GROUP_UNAUTHORIZED');
     return;
   }
-  const complaint = groupComplaint(scope, tasks, executor);
+  const complaint =
+    groupComplaint(scope, tasks, executor) ?? tasks.map((task) => validateAgentSupport(scope, task.info)).find(Boolean);
   if (complaint !== undefined) {
     refuseAll(complaint);
     return;

@@ -15,6 +15,7 @@ import { addExecutor, enterTask } from '../tasks/tasks.js';
 import { tellAgent } from '../tell/agent.js';
 import { tellUpdate } from '../tell/framework.js';
 import { tell } from '../tell/tell.js';
+import { validateAgentSupport, withDefaultHostUser } from '../validation/docker-semantics.js';
 import type { PreparedTask } from '../validation/preparation.js';
 import { rightsComplaint } from '../validation/rights.js';
 import { launchComplaint } from '../validation/task.js';
@@ -26,7 +27,7 @@ export function launchTasks(scope: AcceptScope, operation: mesos.Offer_Operation
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', 'operation ids are not for LAUNCH');
     return;
   }
-  const prepared = tasks.map((task) => scope.preparation.prepare(task));
+  const prepared = tasks.map((task) => scope.preparation.prepare(withDefaultHostUser(scope, task)));
   const invalid = prepared.find(isRejection);
   if (invalid !== undefined) {
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', invalid.message);
@@ -43,7 +44,7 @@ function launchTask(scope: AcceptScope, prepared: PreparedTask): void {
     refuseTask(scope, task, 'REASON_TASK_UNAUTHORIZED', forbidden);
     return;
   }
-  const complaint = launchComplaint(scope, prepared);
+  const complaint = launchComplaint(scope, prepared) ?? validateAgentSupport(scope, task);
   if (complaint !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_INVALID', complaint);
     return;

@@ -2,11 +2,12 @@
  * What whoever asks may do, in terms of frameworks, tasks and operations: which actions and objects each comes to is Mesos' choice
  * (src/master/authorization.cpp there). What follows from a no is said where these are asked. See docs/security.md.
  */
-import type { Caller } from '../../../../security/caller.js';
+import { type Caller, isServices } from '../../../../security/caller.js';
 import { type MesosActionName, SEEING_EVERYTHING } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isEngineContainer } from '../../../../wire/system-container.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
 import { rootPowerOf } from '../../../../wire/validation/root-power.js';
@@ -90,10 +91,17 @@ export function rightsComplaint(
   for (const value of usersOfTask(task, info))
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
       return `${nameOf(caller)} is not authorized to run tasks as user '${value}'`;
-  const power = mayActAsRoot(caller)
+  // The services check an app when it is submitted, and those that an earlier release stored must keep running.
+  const needsRoot = !isServices(caller) && [task.container, task.executor?.container].some(isEngineContainer);
+  const power = (needsRoot ? mayRunAsRoot(approver, caller, info, role) : mayActAsRoot(caller))
     ? undefined
     : (rootPowerOf(task.container) ?? rootPowerOf(task.executor?.container));
   return power === undefined ? undefined : `${nameOf(caller)} may not run tasks as root, and ${power}`;
+}
+
+/** Considers --run-as, --acls and --no-root-submissions. */
+export function mayRunAsRoot(approver: Approver, caller: Caller, info: mesos.FrameworkInfo, role: string): boolean {
+  return approver.approves(caller, 'run_tasks', { value: 'root', owner: info.principal, roles: [role] });
 }
 
 /** Of a prepared operation: its resources are in the format with a stack of reservations. */
