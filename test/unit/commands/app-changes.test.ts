@@ -93,12 +93,13 @@ describe('app import', () => {
   const appWith = (container: object, more = {}) => ({ apps: [{ id: '/web', cmd: 'true', container, ...more }] });
   const docker = { image: 'nginx' };
 
-  test('says that an image does not run as root', () => {
+  test('says that an image with Mesos semantics does not run as root', () => {
     const remedy = 'if its image needs root, give it "user: root"';
     expect(notesOf(appWith({ type: 'MESOS', docker }))).toEqual([`runs as nobody: ${remedy}`]);
     const byEither = [`runs as nobody on agents without a Docker engine: ${remedy}`];
-    expect(notesOf(appWith({ type: 'DOCKER', docker }))).toEqual(byEither);
-    expect(notesOf([{ id: 'report', run: { cmd: 'true', docker } }])).toEqual(byEither);
+    expect(notesOf(appWith({ type: 'DOCKER', docker }, { imageSemantics: 'mesos' }))).toEqual(byEither);
+    expect(notesOf(appWith({ type: 'DOCKER', docker }))).toEqual([]);
+    expect(notesOf([{ id: 'report', run: { cmd: 'true', docker } }])).toEqual([]);
   });
 
   test('but not where it does, or the app or the engine has a user', () => {

@@ -115,7 +115,8 @@ it('an agent is chosen that makes such containers; where there is none, one that
 
 it('gets time to end, a whole system more', () => {
   const graceOf = (input: Partial<TaskRequestInput>) => request(input).killPolicy?.grace_period?.nanoseconds;
-  expect(graceOf({})).toBeUndefined();
+  expect(graceOf({ image: undefined, words: ['true'] })).toBeUndefined();
+  expect(graceOf({})).toBe(10e9);
   expect(graceOf({ runtime: 'docker', grace: '1.5mins' })).toBe(90e9);
   expect(graceOf({ runtime: 'lxc' })).toBe(30e9);
   expect(graceOf({ runtime: 'lxc', words: ['sleep', '9'] })).toBeUndefined();

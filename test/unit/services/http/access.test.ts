@@ -63,7 +63,13 @@ it('keeps an account within its roles and users', async () => {
   expect((await port.ask('DELETE', '/v2/apps/web', undefined, as)).status).toBe(404);
   expect((await port.ask('PUT', '/v2/apps/web', { cmd: 'false' }, as)).status).toBe(403);
   expect((await port.ask('PUT', '/v2/apps/build/x', { instances: 2 }, as)).status).toBe(200);
-  const refused = [{ user: 'root' }, { role: '*' }, { container: { type: 'DOCKER', docker: { image: 'busybox' } } }];
+  const container = { type: 'DOCKER', docker: { image: 'busybox' } };
+  const refused = [
+    { user: 'root' },
+    { role: '*' },
+    { container, imageSemantics: 'mesos' },
+    { container, hostUser: 'root' },
+  ];
   for (const change of refused)
     expect([change, (await port.ask('PUT', '/v2/apps/build/x', change, as)).status]).toEqual([change, 403]);
   expect((await port.ask('GET', '/mesoctl/v1/names', undefined, as)).status).toBe(403);

@@ -374,3 +374,58 @@ it('hides the runs that a job started in its earlier role', async () => {
   }
   expect(await as('ann')('GET', `${job}/runs/${run?.id}`)).toBe(404);
 });
+
+describe('the host user of an image', () => {
+  const docker = { image: 'postgres' };
+  const APP = { id: '/db', role: 'a', container: { type: 'DOCKER', docker } };
+
+  it.each([
+    ['an unbound account', undefined, false, 'postgres', 'root'],
+    ['an account with one user', ['team-a'], false, undefined, 'team-a'],
+    ['an account with one user that asks for root', ['team-a'], false, 'root', 'team-a'],
+    ['an account that names one of its users', ['team-a', 'team-b'], false, 'team-b', 'team-b'],
+    ['an account with two users that names neither', ['team-a', 'team-b'], false, '0:0', 'team-a'],
+    ['any account under --no-root-submissions', undefined, true, 'postgres', 'nobody'],
+  ])(
+    'is a permitted user for %s, on every route and after an update',
+    async (_, runAs, forbidsRoot, user, hostUser) => {
+      const { accounts, as, services } = await start({ forbidsRoot });
+      accounts.set('ann', { level: 'operate', runAs });
+      const ann = as('ann');
+      expect([
+        await ann('POST', '/v2/apps', { ...APP, user }),
+        await ann('POST', '/v2/groups', { id: '/team', apps: [{ ...APP, id: 'db', user }] }),
+        await ann('POST', '/v1/jobs', { id: 'dump', run: { docker, user } }),
+        await as('ops')('PUT', '/v2/apps/db?partialUpdate=false', { ...APP, user, mem: 512 }),
+      ]).toEqual([201, 201, 201, 200]);
+      const specs = [
+        ...Array.from(services.apps.values(), ({ spec }) => spec),
+        services.jobs.jobs.get('dump')?.spec.run,
+      ];
+      expect(specs.map((spec) => [spec?.user, spec?.hostUser])).toEqual(Array(3).fill([user, hostUser]));
+    },
+  );
+
+  it.each([
+    ['--run-as', ['nobody'], false],
+    ['--no-root-submissions', undefined, true],
+  ])('cannot become root or reach a Docker engine under %s', async (_, runAs, forbidsRoot) => {
+    const { accounts, as } = await start({ forbidsRoot });
+    accounts.set('ann', { level: 'operate', runAs });
+    expect(await as('ann')('POST', '/v2/apps', APP)).toBe(201);
+    for (const change of [
+      { hostUser: 'root' },
+      { imageSemantics: 'mesos' },
+      { container: { docker: { ...docker, privileged: true } } },
+      { container: { docker: { ...docker, parameters: [{ key: 'cap-add', value: 'NET_ADMIN' }] } } },
+    ])
+      expect([change, await as('ann')('PUT', '/v2/apps/db', change)]).toEqual([change, 403]);
+  });
+
+  it('keeps a bound account from changing an app whose host user is root', async () => {
+    const { accounts, as } = await start();
+    accounts.set('ann', { level: 'operate', runAs: ['team-a'] });
+    expect(await as('ops')('POST', '/v2/apps', { ...APP, user: 'team-a' })).toBe(201);
+    expect(await as('ann')('PUT', '/v2/apps/db', { cmd: 'id' })).toBe(403);
+  });
+});

@@ -1,0 +1,209 @@
+/** From flags, files and Marathon's JSON to the task that an agent gets for an image. */
+import { describe, expect, test } from 'vitest';
+import { present } from '../../../src/base/assert.js';
+import { seededRandom } from '../../../src/base/random.js';
+import { parseEdit } from '../../../src/cli/app/app-edit.js';
+import { type AppInput, appOf } from '../../../src/cli/app/app-request.js';
+import { readDefinitions } from '../../../src/cli/app/definition-files.js';
+import { runOf, runWith } from '../../../src/cli/job/job-request.js';
+import { parseTaskRequest } from '../../../src/cli/launch/task-request.js';
+import { needsNewTasks } from '../../../src/services/core/configuration.js';
+import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
+import { newRun } from '../../../src/services/jobs/run.js';
+import { demandOf } from '../../../src/services/jobs/run-demand.js';
+import type { ContainerSupport } from '../../../src/services/placement/engine-needs.js';
+import { mayRunOn, shapeOf } from '../../../src/services/placement/shape.js';
+import { taskInfo } from '../../../src/services/placement/task-info.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readApp } from '../../../src/services/spec/read-app.js';
+import { readJob } from '../../../src/services/spec/read-job.js';
+import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
+import { writeApp } from '../../../src/services/spec/write-app.js';
+import { writeJob } from '../../../src/services/spec/write-job.js';
+import { dockerSemanticsOf } from '../../../src/wire/docker-semantics.js';
+import { VERSION } from './fixtures.js';
+
+const defaults = { chooseHostUser: () => 'root' };
+const INPUT = { words: [], env: [], role: '*', image: 'db:1' };
+const DOCKER = { type: 'DOCKER', docker: { image: 'db:1' } };
+const FLAGS = {
+  user: '70:70',
+  entrypoint: '/init',
+  workdir: '/srv',
+  stopSignal: 'INT',
+  shmSize: '1G',
+  hostname: 'db',
+  grace: '1m',
+};
+const KEYS =
+  'image: "db:1", user: "70:70", entrypoint: /init, workdir: /srv, stop_signal: INT, shm_size: 1G, hostname: db, grace: 1m';
+const PARAMETERS = [
+  'user=70:70',
+  'entrypoint=/init',
+  'workdir=/srv',
+  'stop-signal=INT',
+  'shm-size=1024m',
+  'hostname=db',
+];
+const ORDER = { place: { agentId: 'S1', host: 'a1', ports: [31_000] }, resources: [], random: seededRandom(1) };
+
+function valid<Spec extends AppSpec | JobSpec>(spec: Spec | SpecErrors): Spec {
+  if (isSpecErrors(spec)) throw new Error(spec.faults.map(({ why }) => why).join());
+  return spec;
+}
+
+const sent = (json: object): unknown => JSON.parse(JSON.stringify({ id: 'db', ...json }));
+const app = (json: object, existing?: AppSpec, isPartial = false) =>
+  valid(readApp(sent(json), { existing, isPartial, defaults }));
+const job = (json: object, existing?: JobSpec) => valid(readJob(sent(json), defaults, existing?.run));
+const file = (keys: string) => present(readDefinitions(`{id: db, ${keys}}`, 'db.yaml')[0], 'it has one').json;
+const run = (input: Partial<AppInput> = {}) => app(appOf('/db', { ...INPUT, ...input }, {}));
+const set = (spec: AppSpec, input: Partial<AppInput>) => app(parseEdit({ words: [], ...input }, {})(spec), spec, true);
+const schedule = (spec: JobSpec, input: Partial<AppInput>) =>
+  job(
+    { run: runWith(writeJob(spec).run as Record<string, unknown>, { ...INPUT, image: undefined, ...input }, {}) },
+    spec,
+  );
+const fits = (spec: AppSpec, agent: ContainerSupport) =>
+  mayRunOn(shapeOf(spec), { host: 'a1', attributes: [] }, agent, undefined);
+
+function launch(spec: AppSpec | JobSpec, agent: ContainerSupport = {}) {
+  const demand =
+    'run' in spec
+      ? demandOf(newRun({ id: 'db.1', spec, dueAt: 0, startBy: 0 }), VERSION, [])
+      : { spec, version: VERSION, waiting: [] };
+  const task = taskInfo({ ...ORDER, ...agent, demand, waiting: demand.waiting[0] ?? { taskId: 'db.1' } });
+  const semantics = dockerSemanticsOf(task);
+  return {
+    type: task.container?.type,
+    hostUser: task.command?.user,
+    program: task.command?.value,
+    args: task.command?.arguments,
+    grace: task.kill_policy && Number(task.kill_policy.grace_period?.nanoseconds) / 1e9,
+    parameters: semantics?.parameters.filter(({ key }) => key !== 'label').map(({ key, value }) => `${key}=${value}`),
+    hasImageCheck: semantics?.usesImageHealthCheck,
+  };
+}
+
+describe('a new definition', () => {
+  const args = ['echo', 'hi'];
+
+  test.each([
+    ['app run', () => run({ words: args })],
+    ['app run --runtime docker', () => run({ words: args, runtime: 'docker' })],
+    ['an app file', () => app(file('image: db, args: [echo, hi]'))],
+    ["Marathon's type DOCKER", () => app({ container: DOCKER, args })],
+    ['job run', () => job({ run: runOf({ ...INPUT, words: args }, {}) })],
+    ["Metronome's docker", () => job({ run: { docker: DOCKER.docker, args } })],
+  ])('of %s has Docker semantics with either containerizer, and its words replace CMD', (_, define) => {
+    for (const hasEngine of [false, true])
+      expect(launch(define(), { hasEngine })).toMatchObject({
+        hostUser: 'root',
+        parameters: [],
+        grace: 10,
+        program: undefined,
+        args,
+      });
+  });
+
+  test.each([
+    ['app run', () => run(FLAGS)],
+    ['app run --runtime docker', () => run({ ...FLAGS, runtime: 'docker' })],
+    ['app set', () => set(run(), FLAGS)],
+    ['an app file', () => app(file(KEYS))],
+    ["a round trip through Marathon's API", () => app(writeApp(run(FLAGS)), run(FLAGS))],
+    ['job run', () => job({ run: runOf({ ...INPUT, ...FLAGS }, {}) })],
+    ['job schedule', () => schedule(job(file('run: {image: db}')), FLAGS)],
+    ['a job file whose image is then changed', () => schedule(job(file(`run: {${KEYS}}`)), { image: 'db:2' })],
+  ])('passes on the options of %s', (_, define) => {
+    expect(launch(define(), { hasEngine: true })).toMatchObject({ parameters: PARAMETERS, grace: 60 });
+  });
+
+  test("asks for the image's HEALTHCHECK only for an app without a check", () => {
+    const specs = [run(), run({ health: { cmd: 'true' } }), job(file('run: {image: db}'))];
+    expect(specs.map((spec) => launch(spec).hasImageCheck)).toEqual([true, false, false]);
+  });
+
+  test('gets a persistent volume and a grace period of 30 s from -v NAME:PATH', () => {
+    const spec = run({ volumes: ['pgdata:/var/lib/pg'], volumeSize: '2G' });
+    expect(spec.container?.volumes).toMatchObject([
+      { containerPath: 'pgdata', persistent: { size: 2048 } },
+      { containerPath: '/var/lib/pg', hostPath: 'pgdata' },
+    ]);
+    expect(launch(spec).grace).toBe(30);
+    expect(set(spec, { volumes: ['pgdata:/var/lib/pg'] })).toEqual(spec);
+  });
+
+  test('waits for a Docker engine only for parameters that need one', () => {
+    const specs = ['label=a=b', 'shm-size=1g', 'cap-add=NET_ADMIN'].map((one) =>
+      run({ runtime: 'docker', dockerParams: [one] }),
+    );
+    expect(specs.map((spec) => fits(spec, {}))).toEqual([true, true, false]);
+  });
+
+  test('never runs in a Docker engine unless its host user is root', () => {
+    const spec = app({ container: DOCKER, hostUser: 'team-a' });
+    for (const lacksDockerSemantics of [false, true])
+      expect(launch(spec, { hasEngine: true, lacksDockerSemantics })).toMatchObject({
+        type: 'MESOS',
+        hostUser: 'team-a',
+      });
+  });
+
+  test('runs as before on an agent of an earlier release, and avoids one that would lose an option', () => {
+    const agent = { lacksDockerSemantics: true };
+    expect(launch(run(), agent)).toMatchObject({ hostUser: undefined, parameters: undefined });
+    expect([run(), run({ workdir: '/srv' }), run({ user: '70:70' })].map((spec) => fits(spec, agent))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  test.each([
+    ['--workdir: "srv" is not an absolute path', () => run({ workdir: 'srv' })],
+    ['--stop-signal: "QUIET" is not a signal', () => run({ stopSignal: 'QUIET' })],
+    ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
+    ['--volume-size', () => run({ volumeSize: '1G' })],
+    ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
+    ['a job cannot have a persistent volume', () => runOf({ ...INPUT, volumes: ['data:/data'] }, {})],
+  ])('is refused with: %s', (message, define) => {
+    expect(define).toThrow(message);
+  });
+});
+
+describe('a definition with Mesos semantics', () => {
+  const UNCHANGED = { hostUser: undefined, parameters: undefined, grace: undefined };
+  const stored = app({ container: { ...DOCKER, type: 'MESOS' } });
+
+  test('keeps them through every kind of update', () => {
+    expect(needsNewTasks(stored, app(file('image: "db:1"'), stored))).toBe(false);
+    const storedJob = job({ run: { ucr: { image: { id: 'db:1' } } } });
+    for (const spec of [
+      set(stored, { image: 'db:2' }),
+      app({ container: DOCKER }, stored),
+      job(file('run: {image: db}'), storedJob),
+      schedule(storedJob, { image: 'db:2' }),
+    ])
+      expect(launch(spec)).toMatchObject(UNCHANGED);
+  });
+
+  test('is switched by imageSemantics, which an option of docker run asks for', () => {
+    expect(() => set(stored, { workdir: '/srv' })).toThrow('set imageSemantics (--image-semantics) to docker');
+    const switched = app(file('image: "db:1", imageSemantics: docker'), stored);
+    expect(needsNewTasks(stored, switched)).toBe(true);
+    expect(launch(switched)).toMatchObject({ hostUser: 'root', parameters: [] });
+    expect(set(switched, { imageSemantics: 'mesos' })).toEqual(stored);
+  });
+});
+
+test('task launch bypasses the ENTRYPOINT, unless it has --args or --entrypoint', () => {
+  const request = (input: Partial<AppInput>) =>
+    parseTaskRequest({ ...INPUT, words: ['ls', '-l'], ...input }, { userName: 'me', env: {} });
+  const requests = [{}, { areWordsArguments: true }, FLAGS].map(request);
+  expect(requests.map(({ command }) => command.value)).toEqual(['ls', undefined, undefined]);
+  expect(
+    requests.map(({ dockerSemantics }) => dockerSemantics?.parameters.map(({ key, value }) => `${key}=${value}`)),
+  ).toEqual([['init=true'], [], PARAMETERS.slice(0, -1)]);
+  expect(request({ imageSemantics: 'mesos' }).dockerSemantics).toBeUndefined();
+});
