@@ -23,12 +23,27 @@ export interface ByteRange {
   readonly length: number;
 }
 
+export interface RetainedRead extends FileRead {
+  /** The offset of the first byte of `data`. It is greater than the requested offset if rotation has deleted the bytes between them. */
+  readonly offset: number;
+}
+
 /** Returns undefined if `name` is not a regular file and has never been rotated. */
 export async function readContinuousLog(
   sandbox: FileHandle,
   name: string,
   range: ByteRange,
 ): Promise<FileRead | undefined> {
+  const read = await readRetainedLog(sandbox, name, range);
+  return read && { sizeBytes: read.sizeBytes, data: Buffer.concat([filler(range, read.offset), read.data]) };
+}
+
+/** Like `readContinuousLog`, but skips deleted bytes instead of returning filler. */
+export async function readRetainedLog(
+  sandbox: FileHandle,
+  name: string,
+  range: ByteRange,
+): Promise<RetainedRead | undefined> {
   let record = await readOffsetRecord(sandbox, name);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const read = await new LogRead(sandbox, name, record, range).run();
@@ -37,7 +52,7 @@ export async function readContinuousLog(
     if (record?.start === before?.start && record?.next === before?.next) return read;
   }
   // The log rotates faster than it can be read. A tailer gets no data now and repeats the request.
-  return { sizeBytes: record?.next ?? 0, data: Buffer.alloc(0) };
+  return { sizeBytes: record?.next ?? 0, offset: range.offset, data: Buffer.alloc(0) };
 }
 
 /** One pass from the live file to older ones. Its result is valid only if no further rotation began meanwhile. */
@@ -56,16 +71,16 @@ class LogRead {
     private readonly range: ByteRange,
   ) {}
 
-  async run(): Promise<FileRead | undefined> {
+  async run(): Promise<RetainedRead | undefined> {
     const { range, record } = this;
     const sizeBytes = await this.#readLive();
     if (sizeBytes === undefined) return undefined;
-    if (range.length === 0) return { sizeBytes, data: Buffer.alloc(0) };
+    if (range.length === 0) return { sizeBytes, offset: range.offset, data: Buffer.alloc(0) };
     // While the old files are being renamed, one number is unused.
     let gaps = record !== undefined && this.#seen.has(record.inode) ? 1 : 0;
     for (let age = 1; age <= MAX_AGE && gaps >= 0 && this.#start > range.offset; age++)
       if (!(await this.#readRotated(age))) gaps -= 1;
-    return { sizeBytes, data: Buffer.concat([filler(range, this.#start), ...this.#parts]) };
+    return { sizeBytes, offset: Math.max(range.offset, this.#start), data: Buffer.concat(this.#parts) };
   }
 
   /** Returns the size of the whole output. */

@@ -3,7 +3,7 @@
  * endpoints (docs/protocol.md#agent-calls). Decides which host file a virtual path means.
  *
  * Never shows anything outside of an attached directory, never follows a link out of one, never opens what is not a
- * regular file (opening a fifo would block, a device would act), holds at most sixteen pages of a file at a time.
+ * regular file (opening a fifo would block, a device would act), holds at most 1 MiB of a file at a time.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, open, readlink, realpath } from 'node:fs/promises';
@@ -13,12 +13,14 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { pageBytes } from '../../base/system/page-size.js';
 import { FORBIDDEN } from '../../security/rules/approver.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type ByteRange, LOG_NAMES, readContinuousLog } from './continuous-log.js';
+import { type ByteRange, LOG_NAMES, type RetainedRead, readContinuousLog, readRetainedLog } from './continuous-log.js';
 import { listDirectory, type SandboxLocation } from './listing.js';
 import { type FileRead, openBelow, pathOfHandle, readFully, rejectionOfSystemError } from './opened-node.js';
+import { advanceCursor, readCursor, removeCursor } from './output-cursor.js';
 
 /** Most bytes of one read: sixteen pages. */
 export const MAX_READ_BYTES = 16 * pageBytes();
+const MAX_OUTPUT_READ_BYTES = 1024 * 1024;
 const MAX_PATH_CHARS = 4096;
 
 /** A file on its way out. Whoever takes it consumes or destroys `stream`, which closes the file. */
@@ -41,6 +43,14 @@ export interface FileAccess {
    * an error. mesoctl's own clients depend on this view.
    */
   readonly physical?: boolean | undefined;
+}
+
+export interface OutputRequest {
+  /** The client has received everything before this offset. */
+  readonly offset: number;
+  readonly length?: number | undefined;
+  /** Ends the attachment, so that the task no longer waits for the client. */
+  readonly detach?: boolean | undefined;
 }
 
 interface Attachment {
@@ -125,6 +135,31 @@ export class SandboxFiles {
       return log ?? (await readPlainFile(target, range, access.allows));
     } catch (error) {
       return rejectionOfSystemError(error);
+    }
+  }
+
+  /** Reads `stdout` or `stderr` for the attached client, and moves that client's cursor. */
+  async readOutput(
+    virtualPath: string,
+    { detach = false, length = MAX_OUTPUT_READ_BYTES, offset }: OutputRequest,
+    allows?: FileJudge,
+  ): Promise<(RetainedRead & { readonly hasLoss: boolean }) | Rejection> {
+    const target = this.#find(virtualPath);
+    if (isRejection(target)) return target;
+    const name = target.components.at(-1) ?? '';
+    if (!LOG_NAMES.includes(name)) return reject('invalid', 'The path must end with /stdout or /stderr');
+    if (!Number.isSafeInteger(offset)) return reject('invalid', 'The offset is too large');
+    const sandbox = await openTarget({ ...target, components: target.components.slice(0, -1) }, allows);
+    if (isRejection(sandbox)) return sandbox;
+    try {
+      await (detach ? removeCursor(sandbox, name) : advanceCursor(sandbox, name, offset));
+      const read = await readRetainedLog(sandbox, name, { offset, length: Math.min(length, MAX_OUTPUT_READ_BYTES) });
+      const hasLoss = (await readCursor(sandbox, name))?.hasLoss === true;
+      return { sizeBytes: 0, offset, data: Buffer.alloc(0), ...read, hasLoss };
+    } catch (error) {
+      return rejectionOfSystemError(error);
+    } finally {
+      await sandbox.close();
     }
   }
 

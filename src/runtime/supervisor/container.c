@@ -42,6 +42,7 @@
 #include "users.h"
 
 #define KILL_POLL_MS 20
+#define CURSOR_POLL_MS 20
 #define REMOVE_ATTEMPTS 50
 #define STATUS_ATTEMPTS 120
 #define STATUS_RETRY_MS 500
@@ -157,6 +158,7 @@ static void open_log(struct container *c, struct log_pump *log, const char *name
   const struct plan *plan = c->plan;
   *log = (struct log_pump){.name = name,
                            .pipe = -1,
+                           .cursor = -1,
                            .sandbox = c->sandbox,
                            .max_bytes = plan->log_max_bytes,
                            .old_files = plan->log_old_files,
@@ -411,6 +413,17 @@ static bool is_deserted(const struct container *c) {
   return c->went && !c->plan->lasting && c->streams.agent < 0;
 }
 
+/* Stops polling each output whose attached client is behind. Returns the timeout for poll(2). */
+static int apply_backpressure(const struct container *c, struct pollfd polls[SOURCES]) {
+  int timeout_ms = -1;
+  for (int i = 0; i < 2; i++) {
+    if (!log_is_blocked(&c->logs[i])) continue;
+    polls[STDOUT + i].fd = polls[STREAMS + STREAM_FIRST_OUTPUT + i].fd = -1;
+    timeout_ms = CURSOR_POLL_MS;
+  }
+  return timeout_ms;
+}
+
 /* Until init is dead and the fate of the program's start is known. */
 static void run(struct container *c) {
   bool has_ports = c->plan->network != NULL;
@@ -424,7 +437,8 @@ static void run(struct container *c) {
     };
     streams_ask(&c->streams, polls + STREAMS);
     if (has_ports) ports_ask(polls + PORTS);
-    if (poll(polls, has_ports ? SOURCES : PORTS, -1) < 0) continue;
+    int timeout_ms = apply_backpressure(c, polls);
+    if (poll(polls, has_ports ? SOURCES : PORTS, timeout_ms) < 0) continue;
     if (polls[SETUP].revents) on_setup(c);
     if (polls[CONTROL].revents) on_control(c);
     if (polls[MEMORY].revents) cgroup_look_at_memory(&c->memory);

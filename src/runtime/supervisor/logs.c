@@ -1,7 +1,7 @@
 /*
  * Pumps a task's output and rotates it. The sandbox belongs to the task, so nothing in it is trusted: files are made by
  * directory descriptor with O_NOFOLLOW and must be regular, and a rotation that the task obstructs truncates instead.
- * A full disk loses output, it never blocks the task.
+ * A full disk loses output, it never blocks the task. Only an attached client does: see sandbox/output-cursor.ts.
  */
 #define _GNU_SOURCE
 #include "logs.h"
@@ -14,9 +14,47 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "files.h"
+
 #define CHUNK_BYTES 65536
 #define NAME_BYTES 32
 #define RECORD_BYTES 64
+#define CURSOR_BYTES 34
+#define CURSOR_LOSS_AT 32
+
+static bool read_cursor(int fd, uint64_t *offset, int64_t *expires_ms) {
+  char text[RECORD_BYTES] = {0};
+  return fd >= 0 && pread(fd, text, sizeof text - 1, 0) == CURSOR_BYTES &&
+         sscanf(text, "%15" SCNu64 " %15" SCNd64, offset, expires_ms) == 2;
+}
+
+static int open_cursor(const struct log_pump *log) {
+  char name[NAME_BYTES];
+  struct stat info;
+  uint64_t offset;
+  int64_t expires_ms;
+  snprintf(name, sizeof name, ".%s.cursor", log->name);
+  int fd = openat(log->sandbox, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+  if (fd < 0) return -1;
+  if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1 && read_cursor(fd, &offset, &expires_ms)) return fd;
+  close(fd);
+  return -1;
+}
+
+/* Reports to the attached client a loss that the offsets do not show. */
+static void flag_cursor(const struct log_pump *log) {
+  if (log->cursor >= 0) (void)!pwrite(log->cursor, "1", 1, CURSOR_LOSS_AT);
+}
+
+static bool is_rotation_deferred(const struct log_pump *log) {
+  uint64_t offset, needed = log->old_files > 0 ? log->start : log->start + log->size;
+  int64_t expires_ms;
+  return read_cursor(log->cursor, &offset, &expires_ms) && offset < needed && wall_clock_ms() < expires_ms;
+}
+
+bool log_is_blocked(const struct log_pump *log) {
+  return log->size >= log->max_bytes && is_rotation_deferred(log);
+}
 
 static int open_file(const struct log_pump *log, int extra_flags) {
   int flags = O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | extra_flags;
@@ -48,18 +86,20 @@ static uint64_t read_start(const struct log_pump *log, uint64_t live_inode) {
 }
 
 /* Replaces the offset record atomically. If that fails, as on a full disk, readers catch up at the next rotation. */
-static void write_offsets(const struct log_pump *log, uint64_t inode, uint64_t start, uint64_t next) {
+static bool write_offsets(const struct log_pump *log, uint64_t inode, uint64_t start, uint64_t next) {
   char name[NAME_BYTES], temporary[NAME_BYTES], text[RECORD_BYTES];
   snprintf(name, sizeof name, ".%s.offset", log->name);
   snprintf(temporary, sizeof temporary, ".%s.offset.new", log->name);
   int length = snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", inode, start, next);
   unlinkat(log->sandbox, temporary, 0);
   int fd = openat(log->sandbox, temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
-  if (fd < 0) return;
+  if (fd < 0) return false;
   if (log->give_away) (void)!fchown(fd, log->uid, log->gid);
   bool written = write(fd, text, (size_t)length) == length;
   close(fd);
-  if (!written || renameat(log->sandbox, temporary, log->sandbox, name) < 0) unlinkat(log->sandbox, temporary, 0);
+  if (written && renameat(log->sandbox, temporary, log->sandbox, name) == 0) return true;
+  unlinkat(log->sandbox, temporary, 0);
+  return false;
 }
 
 int log_open(struct log_pump *log) {
@@ -68,6 +108,7 @@ int log_open(struct log_pump *log) {
   if (log->file < 0 || fstat(log->file, &facts) < 0) return -1;
   log->size = (uint64_t)facts.st_size;
   log->start = read_start(log, facts.st_ino);
+  log->cursor = open_cursor(log);
   return 0;
 }
 
@@ -103,7 +144,7 @@ static void rotate(struct log_pump *log) {
   struct stat full = {.st_size = (off_t)log->size};
   (void)fstat(log->file, &full);
   uint64_t next = log->start + (uint64_t)full.st_size;
-  write_offsets(log, full.st_ino, log->start, next);
+  if (!write_offsets(log, full.st_ino, log->start, next)) flag_cursor(log);
   if (log->old_files > 0) {
     rename_old(log);
   } else {
@@ -116,6 +157,7 @@ static void rotate(struct log_pump *log) {
     log->file = fresh;
   } else {
     mark_loss(log);
+    flag_cursor(log);
     (void)!ftruncate(log->file, 0);
     write_offsets(log, full.st_ino, next, next);
   }
@@ -133,15 +175,24 @@ static size_t portion(const struct log_pump *log, const char *chunk, size_t leng
 }
 
 void log_append(struct log_pump *log, const char *chunk, size_t length) {
+  struct stat live;
+  /* The task may have deleted or truncated its log. */
+  if (log->cursor >= 0 && fstat(log->file, &live) == 0 && (live.st_nlink == 0 || (uint64_t)live.st_size < log->size))
+    flag_cursor(log);
   while (length > 0) {
     size_t part = portion(log, chunk, length);
+    /* The file exceeds its limit by this chunk, and by what is in the pipe if the task exits now. */
+    if (part == 0 && is_rotation_deferred(log)) part = length;
     if (part == 0) {
       rotate(log);
       continue;
     }
     ssize_t written = write(log->file, chunk, part);
     if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return;
+    if (written <= 0) {
+      flag_cursor(log);
+      return;
+    }
     log->size += (uint64_t)written;
     chunk += written;
     length -= (size_t)written;

@@ -11,6 +11,7 @@ struct log_pump {
   int pipe;         /* read end, not blocking; -1 at its end */
   int sandbox;      /* directory descriptor, not owned */
   int file;
+  int cursor;       /* the cursor file of an attached client; -1 if there is none */
   uint64_t size, max_bytes;
   uint64_t start;     /* offset of the live file's first byte in the whole output */
   uint32_t old_files; /* name.1 (newest) to name.N */
@@ -23,6 +24,8 @@ struct log_pump {
 int log_open(struct log_pump *log);
 /* Adds to the file, which begins anew when it is full. */
 void log_append(struct log_pump *log, const char *chunk, size_t length);
+/* Whether the file is full and an attached client has yet to read what a rotation would delete. The caller then stops reading the task's output. */
+bool log_is_blocked(const struct log_pump *log);
 /* Moves one chunk. Returns its size; 0: the pipe has ended and is closed; -1: nothing there now. */
 ssize_t log_pump(struct log_pump *log);
 

@@ -3,6 +3,7 @@ import {
   closeSync,
   existsSync,
   fstatSync,
+  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -13,6 +14,7 @@ import {
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
+import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 import { accepted } from '../../unit/sandbox/scratch.js';
 import { Agent, until } from './fixture.js';
 
@@ -78,6 +80,23 @@ describe('output of tasks', () => {
     expect(statSync(join(process.checkpoint.sandboxDir, 'stdout')).size).toBe(200_004);
   });
 
+  it('blocks a task whose attached client does not read, until the lease expires', async () => {
+    const spec = agent.spec(['head', '-c', '500000', '/dev/zero']);
+    const path = (name: string) => join(spec.sandboxDir, name);
+    mkdirSync(spec.sandboxDir, { recursive: true });
+    await createCursors(spec.sandboxDir);
+    await agent.containerizer.launch(spec, () => Promise.resolve());
+    await until('the log is full', () => (statSync(path('stdout'), { throwIfNoEntry: false })?.size ?? 0) > 1000);
+    await agent.run('true');
+    expect(statSync(path('stdout')).size).toBeLessThanOrEqual(1000 + 65_536);
+    expect([existsSync(path('stdout.truncated')), agent.ends.has(spec.containerId)]).toEqual([false, false]);
+    writeFileSync(path('.stdout.cursor'), `${'0'.repeat(15)} ${String(Date.now()).padStart(15, '0')}`, { flag: 'r+' });
+    expect((await agent.ended(spec.containerId)).waitStatus).toBe(0);
+    const files = new SandboxFiles();
+    await files.attach('/s', spec.sandboxDir);
+    expect(accepted(await files.readOutput('/s/stdout', { offset: 0 })).offset).toBeGreaterThanOrEqual(497_000);
+  });
+
   it('bounds lines longer than a file', async () => {
     const { process } = await agent.run('head -c 5500 /dev/zero | tr "\\0" z; echo end');
     const [last, ...old] = ['stdout', 'stdout.1', 'stdout.2'].map((name) =>
@@ -123,7 +142,6 @@ describe('output of tasks', () => {
 
   it('fails the launch when the logs cannot be opened', async () => {
     const spec = agent.spec(['true']);
-    const { mkdirSync } = await import('node:fs');
     mkdirSync(join(spec.sandboxDir, 'stdout'), { recursive: true });
     await expect(agent.containerizer.launch(spec, () => Promise.resolve())).rejects.toMatchObject({
       code: 'LAUNCH_FAILED',
