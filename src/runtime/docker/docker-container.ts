@@ -24,7 +24,9 @@ import {
   recallFirstProcess,
 } from './first-process.js';
 import { ContainerOutput } from './output/container-output.js';
+import { flagIncompleteOutput, hasAttachedClient } from './output/streamed-output.js';
 import { signalNumberOf } from './signal-number.js';
+import { ProgramConnection } from './streams/program-connection.js';
 import { terminationOf } from './termination.js';
 
 export interface DockerContainerSurroundings {
@@ -81,6 +83,7 @@ export class DockerContainer {
   #process: FirstProcess | undefined;
   #goneAtMs: number | undefined;
   #isElsewhere = false;
+  #isLaunching = false;
 
   constructor(
     { containerId, containerInfo, sandboxDir }: Known,
@@ -103,11 +106,15 @@ export class DockerContainer {
 
   async create(config: EngineContainerConfig): Promise<void> {
     const { engine, logger, warnings } = this.#surroundings;
+    this.#isLaunching = true;
     const { Warnings } = await engine.create(this.name, config);
     for (const warning of Warnings) {
       if (!warnings.has(warning)) logger.warn({ containerId: this.containerId, warning }, 'the Docker engine warns');
       warnings.add(warning);
     }
+    if (!(await hasAttachedClient(this.sandboxDir))) return;
+    const socket = await engine.attach(this.name, { hasInput: false });
+    await this.#beginOutput(new ProgramConnection(socket, config.Tty === true));
   }
 
   /** Where the answer to a start was lost, it is looked at: it may have run and ended already. */
@@ -155,6 +162,7 @@ export class DockerContainer {
   /** Settles when it has ended and all that it wrote is in its sandbox, or takes too long to get there. Rejects when the agent ends. */
   async end(): Promise<ContainerTermination> {
     const { clock, closing } = this.#surroundings;
+    this.#isLaunching = false;
     await this.#beginOutput();
     const wasSeen = await this.#awaitEnd();
     if (wasSeen) await this.#awaitOutput();
@@ -177,7 +185,8 @@ export class DockerContainer {
 
   /** Nothing is left of it, once all that it wrote is in its sandbox and the engine answers. */
   async remove(): Promise<void> {
-    await this.#output?.finished;
+    // After a failed launch, an attach connection stays open until the container is removed.
+    await (this.#isLaunching ? this.#output?.close() : this.#output?.finished);
     await removeContainer(this.#reference, this.#surroundings);
     await Promise.all([this.#recordPath, this.#processPath].map((path) => rm(path, { force: true })));
   }
@@ -217,10 +226,13 @@ export class DockerContainer {
   async #awaitOutput(): Promise<void> {
     const { closing } = this.#surroundings;
     const killed = this.#killing.signal;
+    this.#output?.onExited();
+    const finished = this.#output?.finished.then(() => true);
     const wait = (ms: number, signal: AbortSignal) =>
-      Promise.race([this.#output?.finished, delay(ms, undefined, { signal, ref: false }).catch(() => undefined)]);
-    await wait(OUTPUT_PATIENCE_MS, AbortSignal.any([closing, killed]));
-    if (killed.aborted) await wait(KILLED_OUTPUT_PATIENCE_MS, closing);
+      Promise.race([finished, delay(ms, false, { signal, ref: false }).catch(() => false)]);
+    let isComplete = await wait(OUTPUT_PATIENCE_MS, AbortSignal.any([closing, killed]));
+    if (killed.aborted) isComplete = await wait(KILLED_OUTPUT_PATIENCE_MS, closing);
+    if (isComplete === false && !closing.aborted) await flagIncompleteOutput(this.sandboxDir);
   }
 
   /** Throws ENGINE_AWAY where the engine is another than the one that has it: what that made goes on. */
@@ -244,10 +256,10 @@ export class DockerContainer {
     await keepFirstProcess(this.#processPath, process);
   }
 
-  async #beginOutput(): Promise<void> {
-    const { closing, engine, logger, maxLogFiles, maxLogSizeBytes } = this.#surroundings;
+  async #beginOutput(connection?: ProgramConnection): Promise<void> {
+    const { bootId, closing, engine, logger, maxLogFiles, maxLogSizeBytes } = this.#surroundings;
     const owner = await stat(this.sandboxDir).catch(() => undefined);
-    if (closing.aborted) return;
+    if (closing.aborted) return connection?.close();
     this.#output ??= new ContainerOutput({
       engine,
       container: this.#reference,
@@ -257,6 +269,9 @@ export class DockerContainer {
       oldFiles: maxLogFiles,
       recordPath: this.#recordPath,
       logger,
+      connection,
+      // Docker discards the output that it has not passed on two seconds after the container's exit.
+      mustDrain: async () => this.#process === undefined || !(await isRunning(this.#process, bootId)),
     });
   }
 
@@ -295,6 +310,9 @@ export class DockerContainer {
     const timer = setInterval(() => void look(), LOOK_INTERVAL_MS).unref();
     try {
       await engine.waitForEnd(this.#reference, AbortSignal.any([this.#surroundings.closing, silence.signal]));
+    } catch (error) {
+      if (!silence.signal.aborted) this.#output?.onDisconnected();
+      throw error;
     } finally {
       clearInterval(timer);
     }

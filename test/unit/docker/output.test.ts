@@ -6,6 +6,7 @@ import { MesoError } from '../../../src/base/error.js';
 import type { Logger } from '../../../src/base/system/logger.js';
 import type { Engine, EngineContainer, EngineLogEntry } from '../../../src/runtime/docker/engine/engine.js';
 import { ContainerOutput } from '../../../src/runtime/docker/output/container-output.js';
+import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 
 type LogEngine = Pick<Engine, 'findContainer' | 'logs'>;
 
@@ -57,6 +58,20 @@ describe('the output of a Docker container', () => {
     expect(await outputOf(engine)).toBe('one\ntwo\nthree\n');
     expect(engine.starts[0]).toBeUndefined();
   });
+
+  it.each([
+    ['text', 'two\n', '0'],
+    ['binary data', 'tw\ufffd\n', '1'],
+  ])(
+    'continues from the log when the attach connection breaks, and flags only inexact output: %s',
+    async (_, text, flag) => {
+      await createCursors(sandboxDir);
+      const log = [entry(1, 'one\n'), entry(2, text)];
+      const connection = { read: () => [entry(1, 'one\nt')], close() {} };
+      expect(await outputOf(engineWith([log, log]), { connection })).toBe(`one\n${text}`);
+      expect((await readFile(join(sandboxDir, '.stdout.cursor'), 'utf8')).at(-2)).toBe(flag);
+    },
+  );
 
   it('does not lead out of the sandbox where the task has put a link', async () => {
     const victim = join(sandboxDir, 'victim');

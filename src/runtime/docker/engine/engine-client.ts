@@ -151,8 +151,8 @@ export class EngineClient implements Engine {
     yield* (hasTerminal ? readTerminalLog : readFramedLog)(conversation.read());
   }
 
-  attach(container: string): Promise<Duplex> {
-    const query = { stream: 'true', stdin: 'true', stdout: 'true', stderr: 'true' };
+  attach(container: string, { hasInput } = { hasInput: true }): Promise<Duplex> {
+    const query = { stream: 'true', stdin: String(hasInput), stdout: 'true', stderr: 'true' };
     return this.#takeOver({ method: 'POST', path: pathOf(container, '/attach'), query });
   }
 

@@ -204,7 +204,7 @@ export interface Engine {
    * Its standard streams. With a terminal all bytes are as the program wrote them; without they are frames, which `readFrames` of this folder cuts.
    * Ending the writable side is the end of the program's input.
    */
-  attach(container: string): Promise<Duplex>;
+  attach(container: string, options?: { readonly hasInput: boolean }): Promise<Duplex>;
   resize(container: string, rows: number, columns: number): Promise<void>;
 
   /** Returns the id for the calls below. */

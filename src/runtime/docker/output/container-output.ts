@@ -5,14 +5,19 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { deferred } from '../../deferred.js';
 import type { Engine } from '../engine/engine.js';
+import type { ProgramConnection } from '../streams/program-connection.js';
 import { OutputFiles, type OutputFilesOptions } from './output-files.js';
+import { flagIncompleteOutput, streamOutput } from './streamed-output.js';
 
 export interface ContainerOutputOptions extends OutputFilesOptions {
   readonly engine: Pick<Engine, 'findContainer' | 'logs'>;
   /** As the engine names it. */
   readonly container: string;
   readonly logger: Logger;
+  /** An attach connection that was opened before the container started. Docker's log is then read only if the connection breaks. */
+  readonly connection?: ProgramConnection | undefined;
 }
 
 const FIRST_PAUSE_MS = 50;
@@ -25,28 +30,53 @@ export class ContainerOutput {
   readonly finished: Promise<void>;
   readonly #options: ContainerOutputOptions;
   readonly #leaving = new AbortController();
+  readonly #exited = deferred<void>();
+  #wasDisconnected = false;
 
   constructor(options: ContainerOutputOptions) {
     const { container, logger } = options;
-    this.#options = options;
+    this.#options = { ...options, signal: this.#leaving.signal };
     this.finished = this.#run().catch((error: unknown) => {
       logger.warn({ container, reason: messageOf(error) }, 'the output of a container cannot be written');
+      return flagIncompleteOutput(options.sandboxDir);
     });
+  }
+
+  /** Must be called when Docker reports that the container has exited. */
+  onExited(): void {
+    this.#exited.resolve();
+  }
+
+  /** Must be called when a connection to Docker breaks. The attach connection may then close before the end of the output. */
+  onDisconnected(): void {
+    this.#wasDisconnected = true;
   }
 
   /** The container goes on, and so does the next agent with its output. */
   async close(): Promise<void> {
     this.#leaving.abort();
+    this.#options.connection?.close();
     await this.finished;
   }
 
   async #run(): Promise<void> {
+    const { connection } = this.#options;
+    if (connection !== undefined && (await this.#stream(connection))) return;
     const files = await OutputFiles.open(this.#options);
     try {
       await this.#follow(files);
     } finally {
       await files.close();
     }
+  }
+
+  /** Returns false if the connection closed before the container exited, as it does when Docker restarts. */
+  async #stream(connection: ProgramConnection): Promise<boolean> {
+    const { container, engine } = this.#options;
+    const { signal } = this.#leaving;
+    await streamOutput(connection, this.#exited.promise, this.#options).finally(() => connection.close());
+    const found = await engine.findContainer(container, signal).catch(() => undefined);
+    return signal.aborted || (!this.#wasDisconnected && found?.State.Status === 'exited');
   }
 
   async #follow(files: OutputFiles): Promise<void> {

@@ -5,13 +5,18 @@
  */
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { liveStart, readOffsetRecord, writeOffsetRecord } from '../../sandbox/log-offsets.js';
 import { pathOfHandle } from '../../sandbox/opened-node.js';
+import { flagCursor, readCursor } from '../../sandbox/output-cursor.js';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const APPEND = O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK;
 const MODE = 0o644;
 const NEWLINE = 0x0a;
+const CURSOR_POLL_MS = 20;
+/** By how much a file may exceed its limit to take in what Docker still buffers for a container that has exited. */
+const MAX_EXCESS_BYTES = 8 * 1024 * 1024;
 
 export interface LogFileOptions {
   readonly maxBytes: number;
@@ -19,6 +24,10 @@ export interface LogFileOptions {
   readonly oldFiles: number;
   /** undefined: they stay the agent's. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
+  /** Returns true if `append` should exceed the size limit instead of waiting for an attached client. */
+  readonly mustDrain?: (() => Promise<boolean>) | undefined;
+  /** Stops any wait for an attached client. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** How far a log had come. */
@@ -37,12 +46,29 @@ export class LogFile {
   #size = 0;
   /** Offset of the live file's first byte in the whole output. */
   #start = 0;
+  #isOverfull = false;
 
   constructor(
     private readonly sandbox: FileHandle,
     private readonly name: string,
     private readonly options: LogFileOptions,
   ) {}
+
+  /** True while `append` waits although it should drain. */
+  get isOverfull(): boolean {
+    return this.#isOverfull;
+  }
+
+  /** Returns the size of the whole output, including deleted files. */
+  async totalBytes(): Promise<number> {
+    await this.mark();
+    return this.#start + this.#size;
+  }
+
+  /** Reports to the attached client, if there is one, that output may be missing. */
+  flagCursor(): Promise<void> {
+    return flagCursor(this.sandbox, this.name);
+  }
 
   /** Returns whether it began anew meanwhile. One call at a time. Never rejects. */
   async append(data: Buffer): Promise<boolean> {
@@ -51,17 +77,18 @@ export class LogFile {
       for (let at = 0; at < data.length; ) {
         const file = this.#file ?? (await this.#open());
         const length = this.#portion(data.subarray(at));
-        if (length === 0) {
+        if (length === 0 && (await this.#mayRotate())) {
           await this.#rotate(file);
           hasRotated = true;
           continue;
         }
-        const { bytesWritten } = await file.write(data, at, length);
+        const { bytesWritten } = await file.write(data, at, length || data.length - at);
         this.#size += bytesWritten;
         at += bytesWritten;
       }
     } catch {
       // A full disk, or a sandbox that is gone.
+      await this.flagCursor();
     }
     return hasRotated;
   }
@@ -100,6 +127,8 @@ export class LogFile {
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
+    // The task may have deleted its log.
+    if ((await file?.stat())?.nlink === 0) await this.flagCursor();
     await file?.close();
   }
 
@@ -149,12 +178,32 @@ export class LogFile {
     return file;
   }
 
+  /** Waits until the attached client has read what a rotation would delete. Returns false if the file must exceed its limit instead. */
+  async #mayRotate(): Promise<boolean> {
+    const { maxBytes, mustDrain, oldFiles, signal } = this.options;
+    const needed = oldFiles > 0 ? this.#start : this.#start + this.#size;
+    try {
+      for (; ; await delay(CURSOR_POLL_MS)) {
+        const cursor = await readCursor(this.sandbox, this.name);
+        if (cursor === undefined || cursor.offset >= needed || cursor.expiresAtMs <= Date.now()) return true;
+        if (signal?.aborted === true) return false;
+        if ((await mustDrain?.()) !== true) continue;
+        if (this.#size < maxBytes + MAX_EXCESS_BYTES) return false;
+        this.#isOverfull = true;
+      }
+    } finally {
+      this.#isOverfull = false;
+    }
+  }
+
   async #rotate(full: FileHandle): Promise<void> {
     const { ino: inode, size } = await full.stat({ bigint: true });
     const next = this.#start + Number(size);
     // The rotation must continue when the disk is full. Readers then catch up at the next one.
     const record = (start: number) =>
-      writeOffsetRecord(this.sandbox, this.name, { inode, start, next }, this.options.owner).catch(() => undefined);
+      writeOffsetRecord(this.sandbox, this.name, { inode, start, next }, this.options.owner).catch(() =>
+        this.flagCursor(),
+      );
     await record(this.#start);
     try {
       this.#file = await this.#replace();
@@ -162,6 +211,7 @@ export class LogFile {
     } catch {
       // The task keeps us from it: there is one file, and it is cut.
       await this.markLoss();
+      await this.flagCursor();
       await full.truncate();
       await record(next);
     }

@@ -19,12 +19,23 @@ export interface OutputFilesOptions extends LogFileOptions {
 /** While a disk is slow nothing more is taken. */
 const MAX_WAITING_BYTES = 256 * 1024;
 const RECORD_INTERVAL_MS = 2_000;
+/** Docker's log has this character in place of bytes that are not UTF-8. */
+const REPLACEMENT = Buffer.from('\ufffd');
+/** Docker retains at least this much of its log (`LOG_CONFIG`), so a smaller log is complete. */
+const RETAINED_LOG_BYTES = 64_000_000;
+/** Upper limits for the size of an entry in that log, which is JSON. */
+const ENTRY_OVERHEAD_BYTES = 100;
+const ESCAPED_BYTES = 6;
 
 export class OutputFiles {
   readonly #sandbox: FileHandle;
   readonly #streams: Readonly<Record<EngineLogEntry['name'], OutputStream>>;
   readonly #recordPath: string;
   #waitingBytes = 0;
+  /** An upper limit for the size of the log entries that have been read. */
+  #logBytes = 0;
+  /** Set once an attached client has been warned that the log may differ from the output. */
+  #flagging: Promise<unknown> | undefined;
   #writing: Promise<void> | undefined;
   #recordedAtMs = performance.now();
 
@@ -55,6 +66,9 @@ export class OutputFiles {
 
   /** undefined: more is welcome at once. */
   add({ data, name, time }: EngineLogEntry): Promise<void> | undefined {
+    this.#logBytes += ENTRY_OVERHEAD_BYTES + ESCAPED_BYTES * data.length;
+    if (this.#flagging === undefined && (this.#logBytes >= RETAINED_LOG_BYTES || data.includes(REPLACEMENT)))
+      this.#flagging = Promise.all(Object.values(this.#streams).map(({ file }) => file.flagCursor()));
     this.#waitingBytes += this.#streams[name].add(data, time);
     if (this.#waitingBytes > 0) this.#writing ??= this.#write();
     return this.#waitingBytes < MAX_WAITING_BYTES ? undefined : this.#writing;
@@ -62,7 +76,7 @@ export class OutputFiles {
 
   /** Settles when all that was added is in the files. */
   async settle(): Promise<void> {
-    await this.#writing;
+    await Promise.all([this.#writing, this.#flagging]);
   }
 
   async close(): Promise<void> {
@@ -101,6 +115,8 @@ class OutputStream {
   #waiting: Buffer[] = [];
   /** What the file has beyond the record of an earlier agent: bytes that come again. */
   #surplus = 0;
+  /** Entries after this time (Unix ms) are new whatever the surplus is, because Docker may have deleted the start of its log. */
+  #streamedUntilMs = Number.POSITIVE_INFINITY;
   /** That record, until an entry ends where the file does. */
   #inherited: StreamRecord | undefined;
 
@@ -114,6 +130,10 @@ class OutputStream {
     this.#written = record.position;
     this.#reader = new LogReader(record.position, undefined);
     if (record.mark !== undefined) this.#surplus = await this.file.writtenSince(record.mark);
+    if (record.isStreamed === true) {
+      this.#surplus = await this.file.totalBytes();
+      this.#streamedUntilMs = Date.now();
+    }
     if (this.#surplus > 0) this.#inherited = record;
   }
 
@@ -124,6 +144,7 @@ class OutputStream {
   /** Returns how much of it waits to be written. */
   add(data: Buffer, time: string): number {
     if (!this.#reader.take(time)) return 0;
+    if (this.#surplus > 0 && Date.parse(time) > this.#streamedUntilMs) this.#surplus = 0;
     const fresh = data.subarray(this.#surplus);
     this.#surplus -= data.length - fresh.length;
     if (fresh.length > 0) this.#waiting.push(fresh);
@@ -136,7 +157,7 @@ class OutputStream {
     const { position } = this;
     const data = Buffer.concat(this.#waiting);
     this.#waiting = [];
-    if (this.#reader.takeGap()) await this.file.markLoss();
+    if (this.#reader.takeGap()) await Promise.all([this.file.markLoss(), this.file.flagCursor()]);
     if (data.length === 0) return false;
     const hasRotated = await this.file.append(data);
     this.#settle(position);

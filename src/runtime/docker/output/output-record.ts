@@ -8,6 +8,8 @@ export interface StreamRecord {
   readonly position?: LogPosition | undefined;
   /** When the file had all up to there. */
   readonly mark?: LogMark | undefined;
+  /** The file was written from an attach connection, so only its size gives the position in Docker's log. */
+  readonly isStreamed?: boolean | undefined;
 }
 
 export type OutputRecord = Readonly<Record<'stdout' | 'stderr', StreamRecord>>;
