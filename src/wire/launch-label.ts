@@ -14,3 +14,10 @@ export const INPUT_LABEL: mesos.Label = { key: 'mesoctl.standard-input', value: 
 export function takesInput(labels: mesos.Labels | undefined): boolean {
   return (labels?.labels ?? []).some(({ key, value }) => key === INPUT_LABEL.key && value === INPUT_LABEL.value);
 }
+
+/** Marks a task whose output a client reads with READ_OUTPUT. The task waits for that client instead of losing output to log rotation. */
+export const OUTPUT_LABEL = { key: 'mesoctl.standard-output', value: 'attached' } as const;
+
+export function hasAttachedOutput(labels: mesos.Labels | undefined): boolean {
+  return (labels?.labels ?? []).some(({ key, value }) => key === OUTPUT_LABEL.key && value === OUTPUT_LABEL.value);
+}

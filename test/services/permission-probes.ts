@@ -172,6 +172,7 @@ const agentCalls: Payloads = (target) => {
     MARK_RESOURCE_PROVIDER_GONE: { resource_provider_id: NONE },
     // The agent refuses this name before it contacts a registry.
     PULL_IMAGE: { name: 'Not A Name' },
+    READ_OUTPUT: { path: `${sandboxOf(target)}/stdout`, offset: 0 },
     CONTAINER_USAGE: { container_id: { value: target.containerId } },
   };
 };

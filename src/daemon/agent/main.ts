@@ -346,7 +346,8 @@ class RunningAgent implements AgentHandle {
         return hostAndPort(agent.#address.ip, agent.#address.port);
       },
       files: this.#files,
-      judgeFiles: (exchange) => fileJudge(exchange, { view: this.#core?.view, workDir: this.#config.workDir }),
+      judgeFiles: (exchange, actions) =>
+        fileJudge(exchange, { view: this.#core?.view, workDir: this.#config.workDir }, actions),
       verbosity: new Verbosity(this.#logger, this.#config.logLevel),
       findView: () => this.#findView(),
       findExecutors: () => (this.#core?.view.recovered === true ? this.#shell?.executors : undefined),

@@ -8,16 +8,18 @@ export interface Call {
   pull_image?: Call_PullImage | undefined;
   prune_images?: Call_PruneImages | undefined;
   container_usage?: Call_ContainerUsage | undefined;
+  read_output?: Call_ReadOutput | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.agent.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
   { no: 2, name: "pull_image", label: 'optional', kind: 'message', message: Call_PullImage },
   { no: 3, name: "prune_images", label: 'optional', kind: 'message', message: Call_PruneImages },
   { no: 4, name: "container_usage", label: 'optional', kind: 'message', message: Call_ContainerUsage },
+  { no: 5, name: "read_output", label: 'optional', kind: 'message', message: Call_ReadOutput },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'LIST_IMAGES' | 'PULL_IMAGE' | 'PRUNE_IMAGES' | 'LIST_NETWORKS' | 'CONTAINER_USAGE';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.agent.v1.Call.Type', { UNKNOWN: 0, LIST_IMAGES: 1, PULL_IMAGE: 2, PRUNE_IMAGES: 3, LIST_NETWORKS: 4, CONTAINER_USAGE: 5 });
+export type Call_Type = 'UNKNOWN' | 'LIST_IMAGES' | 'PULL_IMAGE' | 'PRUNE_IMAGES' | 'LIST_NETWORKS' | 'CONTAINER_USAGE' | 'READ_OUTPUT';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.agent.v1.Call.Type', { UNKNOWN: 0, LIST_IMAGES: 1, PULL_IMAGE: 2, PRUNE_IMAGES: 3, LIST_NETWORKS: 4, CONTAINER_USAGE: 5, READ_OUTPUT: 6 });
 
 export interface Call_PullImage {
   name: string;
@@ -43,6 +45,23 @@ export const Call_ContainerUsage: MessageType<Call_ContainerUsage> = messageType
   { no: 1, name: "container_id", label: 'required', kind: 'message', message: mesos.ContainerID },
 ]);
 
+export interface Call_ReadOutput {
+  /** the path of stdout or stderr, as for READ_FILE */
+  path: string;
+  /** acknowledges all output before it, and renews the client's lease */
+  offset: Int64;
+  /** the default and the maximum are 1 MiB */
+  length?: number | undefined;
+  /** the task no longer waits for the client */
+  detach?: boolean | undefined;
+}
+export const Call_ReadOutput: MessageType<Call_ReadOutput> = messageType('mesoctl.agent.v1.Call.ReadOutput', () => [
+  { no: 1, name: "path", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "offset", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 3, name: "length", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "detach", label: 'optional', kind: 'scalar', scalar: 'bool' },
+]);
+
 export interface Response {
   type: Call_Type;
   /** all, the one that was pulled, or those that went */
@@ -52,6 +71,7 @@ export interface Response {
   networks?: Network[] | undefined;
   /** oldest first, at most 120 however long it lived; none: this agent process has not seen it */
   usage?: UsagePoint[] | undefined;
+  output?: Output | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -59,6 +79,23 @@ export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Res
   { no: 3, name: "pulls", label: 'repeated', kind: 'message', message: Pull },
   { no: 4, name: "networks", label: 'repeated', kind: 'message', message: Network },
   { no: 5, name: "usage", label: 'repeated', kind: 'message', message: UsagePoint },
+  { no: 6, name: "output", label: 'optional', kind: 'message', message: Output },
+]);
+
+export interface Output {
+  /** where `data` starts; greater than the requested offset if rotation has deleted output */
+  offset: Int64;
+  data: Uint8Array;
+  /** the size of all output so far */
+  size: Int64;
+  /** some output may not have reached the log, for example on a full disk */
+  has_loss?: boolean | undefined;
+}
+export const Output: MessageType<Output> = messageType('mesoctl.agent.v1.Output', () => [
+  { no: 1, name: "offset", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 2, name: "data", label: 'required', kind: 'scalar', scalar: 'bytes' },
+  { no: 3, name: "size", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 4, name: "has_loss", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Of a container, from the point before it to this one. */

@@ -10,6 +10,7 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   PRUNE_IMAGES: null,
   LIST_NETWORKS: null,
   CONTAINER_USAGE: 'container_usage',
+  READ_OUTPUT: 'read_output',
 };
 
 /** Why `call` cannot be a call; undefined when it can. UNKNOWN passes (501). */

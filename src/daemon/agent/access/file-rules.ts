@@ -5,6 +5,7 @@
 import { realpathSync } from 'node:fs';
 import type { Exchange } from '../../../http/exchange.js';
 import type { FileJudge } from '../../../runtime/sandbox/files.js';
+import type { Action } from '../../../security/rules/actions.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfSandbox } from './objects.js';
 import { readSandboxOwner } from './sandbox-owner.js';
@@ -16,8 +17,10 @@ const EXECUTOR_DEPTH = 6;
 export function fileJudge(
   exchange: Pick<Exchange, 'approves' | 'approvesAll'>,
   { view, workDir }: { readonly view: AgentView | undefined; readonly workDir: string },
+  sandboxActions: readonly Action[] = ['access_sandboxes'],
 ): FileJudge | undefined {
-  if (exchange.approvesAll('access_sandboxes') && exchange.approvesAll('access_mesos_logs')) return undefined;
+  if (sandboxActions.every((action) => exchange.approvesAll(action)) && exchange.approvesAll('access_mesos_logs'))
+    return undefined;
   const top = `${realpathSync(workDir)}/`;
   return (hostPath) => {
     if (!hostPath.startsWith(top)) return exchange.approves('access_mesos_logs');
@@ -31,6 +34,6 @@ export function fileJudge(
         ? objectOfSandbox(view, { frameworkId, executorId, containerId }, readRecord)
         : undefined;
     // What is above them, or of nobody known, has something of everybody.
-    return exchange.approves('access_sandboxes', object);
+    return sandboxActions.every((action) => exchange.approves(action, object));
   };
 }

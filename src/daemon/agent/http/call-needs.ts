@@ -62,4 +62,5 @@ export const EXTENSION_CALL_NEEDS: CallNeeds<api.Call_Type> = {
   PRUNE_IMAGES: atDoor('prune_images'),
   LIST_NETWORKS: 'nothing',
   CONTAINER_USAGE: byObject('view_containers'),
+  READ_OUTPUT: byObject('attach_containers_output'),
 };

@@ -32,7 +32,7 @@ export function createAgentExtensionApi(site: AgentSite): CallApi<api.Call, api.
 
 async function answer(
   site: AgentSite,
-  { container_usage, prune_images, pull_image, type }: api.Call,
+  { container_usage, prune_images, pull_image, read_output, type }: api.Call,
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
   const { findUsage, images, networks } = site;
@@ -44,6 +44,7 @@ async function answer(
     const view = site.findView();
     return (view && refuseDeed(exchange, view, 'view', id)) ?? { type, usage: findUsage(id.value).map(describePoint) };
   }
+  if (type === 'READ_OUTPUT' && read_output !== undefined) return readOutput(site, read_output, exchange);
   if (type === 'PRUNE_IMAGES') {
     const gone = await pruneImages(images, prune_images?.excluded_names ?? []);
     return isRejection(gone) ? gone : { type, images: gone.map(describeImage) };
@@ -58,6 +59,19 @@ async function answer(
   } catch (error) {
     return reject('conflict', messageOf(error));
   }
+}
+
+/** The call can block the task, so the permission to read its sandbox is not enough. */
+async function readOutput(
+  site: AgentSite,
+  { detach, length, offset, path }: api.Call_ReadOutput,
+  exchange: Exchange,
+): Promise<api.Response | Rejection> {
+  const allows = site.judgeFiles(exchange, ['access_sandboxes', 'attach_containers_output']);
+  const read = await site.files.readOutput(path, { offset: Number(offset), length, detach }, allows);
+  if (isRejection(read)) return read;
+  const output = { offset: read.offset, data: read.data, size: read.sizeBytes, has_loss: read.hasLoss };
+  return { type: 'READ_OUTPUT', output };
 }
 
 function describeImage(image: StoredImage): api.Image {

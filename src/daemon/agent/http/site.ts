@@ -4,6 +4,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { FileJudge, SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type { Action } from '../../../security/rules/actions.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { ReceivedCall } from '../../http/handle-call.js';
@@ -32,7 +33,7 @@ export interface AgentSite {
   findExecutors(): { receive(received: ReceivedCall<executor.Call>): void } | undefined;
   readonly files: SandboxFiles;
   /** What of them whoever sends an exchange may see. */
-  judgeFiles(exchange: Exchange): FileJudge | undefined;
+  judgeFiles(exchange: Exchange, actions?: readonly Action[]): FileJudge | undefined;
   readonly verbosity: Verbosity;
   /** Numbers and status of one container; undefined when it does not run. */
   usage: Containerizer['usage'];

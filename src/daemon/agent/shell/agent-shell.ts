@@ -19,11 +19,13 @@ import type { Containerizer, ContainerSpec, ContainerTermination } from '../../.
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
 import { hasDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
+import { createCursors } from '../../../runtime/sandbox/output-cursor.js';
 import { findJoiningCheck, findUnsupportedImage } from '../../../runtime/support.js';
 import { type UserIds, Users } from '../../../runtime/users.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { issueExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { hasAttachedOutput } from '../../../wire/launch-label.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AdvertisedAddress } from '../../lifecycle/own-address.js';
 import { LinkClient, type MasterDiscovery } from '../../link/link-client.js';
@@ -463,6 +465,7 @@ export class AgentShell {
     if (unsupported !== undefined) throw unsupportedHere(unsupported);
     refuseUnreachable(request, this.#options.locate().ip);
     const { sandboxDir } = await this.#makeSandbox(request);
+    if (hasAttachedOutput(request.task.labels)) await createCursors(sandboxDir);
     const volumes = await this.#volumes.prepare(request, await this.#idsOf(userOf(request)));
     const outerVolumes = await this.#volumes.prepareOuter(request, (user) => this.#idsOf(user));
     const { environment } = this.#surroundings(request, await this.#tokenFor(request));
