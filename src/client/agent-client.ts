@@ -82,7 +82,7 @@ export class AgentClient {
   callExtension(call: extension.Call, signal?: AbortSignal): Promise<extension.Response> {
     const api = { path: EXTENSION_PATH, call: extension.Call, response: extension.Response };
     const responseTimeoutMs = call.type === 'PULL_IMAGE' ? LONGEST_TIMER_MS : undefined;
-    const isRepeatable = ['LIST_IMAGES', 'LIST_NETWORKS', 'CONTAINER_USAGE'].includes(call.type);
+    const isRepeatable = ['LIST_IMAGES', 'LIST_NETWORKS', 'CONTAINER_USAGE', 'READ_OUTPUT'].includes(call.type);
     return this.#ask({ ...api, what: call.type, isRepeatable, responseTimeoutMs }, call, signal);
   }
 

@@ -7,7 +7,7 @@ import { type Address, formatAddress } from '../net/address.js';
 import { AgentClient } from './agent-client.js';
 import type { OperatorClient } from './operator-client.js';
 
-export type AgentFiles = Pick<AgentClient, 'listFiles' | 'readFile' | 'close'>;
+export type AgentFiles = Pick<AgentClient, 'listFiles' | 'readFile' | 'callExtension' | 'close'>;
 
 export interface RoamingAgentOptions {
   readonly address: Address;
@@ -36,6 +36,11 @@ export class RoamingAgent implements AgentFiles {
 
   openFile(path: string, signal?: AbortSignal): ReturnType<AgentClient['openFile']> {
     return this.#ask((client) => client.openFile(path, signal), signal);
+  }
+
+  /** Only for calls that can be repeated. */
+  callExtension(...[call, signal]: Parameters<AgentClient['callExtension']>): ReturnType<AgentClient['callExtension']> {
+    return this.#ask((client) => client.callExtension(call, signal), signal);
   }
 
   close(): void {

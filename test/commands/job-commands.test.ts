@@ -23,7 +23,8 @@ beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'mesoctl-jobs-'));
   // Under a root master, jobs run as nobody and must be able to see files here.
   chmodSync(directory, 0o755);
-  cluster = await startCluster({ agents: 1, master: { args: ['--services'] } });
+  const agent = { args: ['--max-log-size', '64KB', '--max-log-files', '1'] };
+  cluster = await startCluster({ agents: 1, agent, master: { args: ['--services'] } });
   env = { MESOCTL_MASTER: cluster.master.address, TZ: 'UTC' };
   api = await waitForScheduler(cluster.master);
 });
@@ -56,6 +57,27 @@ test('a run has the output and the exit status of its command, and is kept', asy
   expect((await mesoctl(['why', 'job', 'once'], env)).stdout).toMatch(/^The last run of once failed \d+s ago: /);
   expect(await job('delete', 'once')).toMatchObject({ status: 0, stderr: 'once is deleted.\n' });
   expect(await job('run', 'once')).toMatchObject({ status: 3 });
+});
+
+test.each([
+  ['job run', ['job', 'run', 'dump']],
+  ['task launch', ['task', 'launch']],
+  ['task launch -i', ['task', 'launch', '-i']],
+  ['task launch -t', ['task', 'launch', '-t']],
+])('%s prints all of an output that is much larger than the logs', async (_, command) => {
+  const script = 'head -c 1000000 /dev/zero; head -c 500000 /dev/zero >&2';
+  const { status, stderr, stdout } = await new CliRun([...command, '--', script], env).done;
+  const lengths = command.includes('-t') ? [1_500_000, 0] : [1_000_000, 500_000];
+  expect([status, stdout.length, stderr.length]).toEqual([0, ...lengths]);
+  if (command[0] === 'job') await job('delete', 'dump');
+});
+
+test('job run exits with 125 if the command succeeds and some of its output is lost', async () => {
+  expect(await job('run', 'lossy', '--', 'rm stdout; echo gone')).toMatchObject({
+    status: 125,
+    stderr: expect.stringContaining('OUTPUT_LOST'),
+  });
+  await job('delete', 'lossy');
 });
 
 test('a program that is not there is told in a sentence', async () => {

@@ -36,8 +36,8 @@ export class DockerCluster {
   }
 
   /** One that finds the engine. */
-  async addAgent(containerizers: string, resources?: string): Promise<void> {
-    const args = ['--containerizers', containerizers, '--docker-socket', this.engine.socketPath];
+  async addAgent(containerizers: string, resources?: string, flags: readonly string[] = []): Promise<void> {
+    const args = ['--containerizers', containerizers, '--docker-socket', this.engine.socketPath, ...flags];
     await this.cluster.addAgent({ launcher: this.host.launcher, args, ...(resources && { resources }) });
   }
 

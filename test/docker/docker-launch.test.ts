@@ -10,7 +10,7 @@ describe('a task in a container of Docker', () => {
   beforeAll(async () => {
     docker = await DockerCluster.start();
     await docker.cluster.addAgent({ launcher: docker.host.launcher });
-    await docker.addAgent('mesos,docker');
+    await docker.addAgent('mesos,docker', undefined, ['--max-log-size', '256KB', '--max-log-files', '1']);
   });
   afterAll(() => docker?.stop());
 
@@ -22,6 +22,15 @@ describe('a task in a container of Docker', () => {
     const flags = ['--env', 'A=1', '--hostname', 'shop', '--user', '7', '--docker-param', 'shm-size=2m'];
     const ran = launch(...flags, '--', 'echo $A $(hostname) $(id -u) $(df -k /dev/shm | tail -1); exit 3');
     expect(ran).toMatchObject({ status: 3, stdout: expect.stringMatching(/^1 shop 7 shm +2048 /) });
+  });
+
+  it('prints binary output unchanged, even if it is much larger than the logs', () => {
+    const script = 'head -c 3000000 /dev/urandom >/dev/shm/dump; cat /dev/shm/dump; md5sum </dev/shm/dump >&2';
+    const flags = ['--master', docker.cluster.master.address, '--runtime', 'docker', '--image', docker.engine.image];
+    const command = [process.execPath, mesoctlPath, 'task', 'launch', ...flags, '--', script];
+    const ran = docker.host.try('bash', ['-o', 'pipefail', '-c', '"$@" | md5sum', 'bash', ...command]);
+    expect(ran.status, ran.stderr).toBe(0);
+    expect(ran.stderr).toContain(ran.stdout);
   });
 
   it('gives its words to the program of the image', () => {

@@ -2,7 +2,7 @@
  * `job run` and `job retry`: once, now. Output and exit status are the command's, as if it ran here; but it goes on when nobody watches, and the job stays, with its runs.
  */
 
-import { MesoError } from '../../base/error.js';
+import { MesoError, messageOf } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { timerDelay } from '../../base/timer-delay.js';
@@ -14,6 +14,7 @@ import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { parseEnvironment } from '../launch/task-request.js';
+import { incompleteTaskOutput } from '../lost-output.js';
 import { sentence } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { ServicesWatch } from '../services/services-watch.js';
@@ -51,7 +52,7 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
         known === undefined
           ? {}
           : { args: input.words.length === 0 ? undefined : argsOf(input.words), env: envOf(input) };
-      return ask((signal) => services.runJob(id, how, signal));
+      return ask((signal) => services.runJob(id, { ...how, attached: !flags.detach }, signal));
     });
   });
 }
@@ -64,7 +65,9 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
     const report = await jobOf(job, session);
     const { id, jobId } = run === undefined ? lastFailed(report) : findRun(report, run);
     return followNewRun(session, flags, () =>
-      withinTimeout(cluster.timeoutMs, 'the answer', (signal) => services.retryRun(jobId, id, signal)),
+      withinTimeout(cluster.timeoutMs, 'the answer', (signal) =>
+        services.retryRun(jobId, id, signal, { attached: !flags.detach }),
+      ),
     );
   });
 }
@@ -121,13 +124,22 @@ class RunWatch {
   readonly #logs = new Map<string, Promise<void>>();
   readonly #target: LogTarget;
   #isLate = false;
+  #hasLostOutput = false;
 
   constructor(run: Run, session: ServicesSession, watch: ServicesWatch, interrupts: Interrupts) {
     this.#run = run;
     this.#session = session;
     this.#watch = watch;
     this.#interrupts = interrupts;
-    this.#target = { ...openOutput(interrupts), interrupt: interrupts.stage(0), isEndTold: true };
+    const onLoss = () => {
+      this.#hasLostOutput = true;
+    };
+    this.#target = {
+      ...openOutput(interrupts),
+      interrupt: interrupts.stage(0),
+      isEndTold: true,
+      attachment: { onLoss },
+    };
   }
 
   /** Returns the exit status. */
@@ -151,7 +163,9 @@ class RunWatch {
         },
       );
       await Promise.all(this.#logs.values());
-      return this.#statusOf(ended);
+      // A signal or a failed write can cut the output short after the run has finished.
+      const { first } = this.#interrupts;
+      return first === undefined ? this.#statusOf(ended) : 128 + first.signal;
     } catch (error) {
       const { first } = this.#interrupts;
       if (first === undefined) throw error;
@@ -172,13 +186,15 @@ class RunWatch {
       follow: true,
       tail: undefined,
     };
-    const logs = readLogs(options, this.#session.cluster, this.#target).catch((error) =>
-      this.#target.say(`what it wrote cannot be had: ${error instanceof Error ? error.message : String(error)}`),
-    );
+    const logs = readLogs(options, this.#session.cluster, this.#target).catch((error) => {
+      this.#hasLostOutput = true;
+      this.#target.say(`cannot read the output of ${taskId}: ${messageOf(error)}`);
+    });
     this.#logs.set(taskId, logs);
   }
 
   #statusOf({ exitStatus, jobId, message, state }: Run): number {
+    if (state === 'succeeded' && this.#hasLostOutput) throw incompleteTaskOutput();
     if (state === 'succeeded') return 0;
     if (exitStatus !== undefined && exitStatus !== 0) {
       // The status is that of the signal, which does not say who sent it.

@@ -7,6 +7,7 @@ import { addressOfOffer, sandboxPath } from '../../client/agent-client.js';
 import { takePorts } from '../../client/offer-resources.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { OUTPUT_LABEL } from '../../wire/launch-label.js';
 import { publishedPortsOf } from './container-request.js';
 import { type TakenResources, takeResources } from './take-resources.js';
 import type { TaskPlace } from './task-place.js';
@@ -99,6 +100,20 @@ export function withNewIds(part: LaunchPart): LaunchPart {
     const { describe, label } = task;
     return { ...task, describe: (hostPorts) => ({ ...describe(hostPorts), task_id: { value: newId(label) } }) };
   });
+  return { ...part, tasks };
+}
+
+/** Labels the tasks so that they wait for this client to read their output. */
+export function withAttachedOutput(part: LaunchPart): LaunchPart {
+  const tasks = part.tasks.map(
+    (task): TaskPlan => ({
+      ...task,
+      describe(hostPorts) {
+        const info = task.describe(hostPorts);
+        return { ...info, labels: { labels: [...(info.labels?.labels ?? []), OUTPUT_LABEL] } };
+      },
+    }),
+  );
   return { ...part, tasks };
 }
 

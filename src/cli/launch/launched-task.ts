@@ -92,7 +92,7 @@ export class LaunchedTask {
   async drain(): Promise<void> {
     this.#isTellingOfFiles = false;
     if (this.#options.detach) return;
-    const hasShownTerminal = this.#options.console?.hasTerminal === true && (await this.#joined) === true;
+    const hasShownTerminal = this.#options.console?.showsOutput === true && (await this.#joined) === true;
     if (!hasShownTerminal) {
       this.#followLogs();
       await this.#relay?.drain();
@@ -137,7 +137,7 @@ export class LaunchedTask {
     const { agent, agentId } = this.place;
     if (console !== undefined && id !== undefined && agent !== undefined)
       this.#joined ??= console.join(reachAgent(cluster, { ...agent, agentId }), id, over);
-    if (console?.hasTerminal !== true) this.#followLogs();
+    if (console?.showsOutput !== true) this.#followLogs();
   }
 
   #followLogs(): void {
@@ -152,6 +152,7 @@ export class LaunchedTask {
     this.#relay = new LogRelay({
       agent: this.#agent,
       sandbox,
+      isAttached: true,
       readers: sharing?.tasks,
       write: (stream, data) => (this.#lines ?? output).write(stream, data),
       warn: (line) => this.say(line),

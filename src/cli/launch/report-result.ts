@@ -1,9 +1,9 @@
 /** From how tasks ended to exit status and error; the same for `task launch` and `dev`. */
 
-import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
 import { CommandFailure } from '../command-failure.js';
+import { incompleteTaskOutput } from '../lost-output.js';
 import { describePorts, type TaskPlace } from './task-place.js';
 import type { TaskRunResult } from './task-run.js';
 
@@ -34,12 +34,7 @@ function exitStatusOf(result: TaskRunResult): number {
   if (result.kind === 'left') throw new CommandFailure('LAUNCH_FAILED', 'the task was not launched', COULD_NOT_RUN);
   if (result.kind === 'unplaced') throw result.error;
   const { exitStatus, problem, isOutputLost } = result.outcome;
-  if (exitStatus === 0 && isOutputLost === true)
-    throw new MesoError('OUTPUT_LOST', 'the task ended well, but some of its output is missing here', {
-      suggestions: [
-        'let the task write to a file of its own, or start the agents with a larger --max-log-size or --max-log-files',
-      ],
-    });
+  if (exitStatus === 0 && isOutputLost === true) throw incompleteTaskOutput();
   if (problem === undefined) return exitStatus;
   throw new CommandFailure(exitStatus === COULD_NOT_RUN ? 'LAUNCH_FAILED' : 'TASK_FAILED', problem, exitStatus, {
     details: {

@@ -11,8 +11,8 @@ import { relayTerminal } from '../task/relay-terminal.js';
 export interface TaskConsole {
   /** What the task is launched with. */
   readonly task: Pick<mesos.TaskInfo, 'container' | 'labels'>;
-  /** It has a terminal, so that its output comes by `join`, not from its logs. */
-  readonly hasTerminal: boolean;
+  /** True if `join` shows the output, for low latency on a terminal. Redirected output is read from the logs, which lose nothing. */
+  readonly showsOutput: boolean;
   /** Once it runs. Resolves at its end, or when `over` aborts; false: nothing of it was shown here. */
   join(address: SessionPlace, containerId: mesos.ContainerID, over: AbortSignal): Promise<boolean>;
 }
@@ -28,9 +28,10 @@ export function openTaskConsole(
   { say, write }: Output,
   onInputLost: () => void,
 ): TaskConsole | undefined {
+  const showsOutput = process.stdout.isTTY === true;
   if (tty)
     return {
-      hasTerminal: true,
+      showsOutput,
       task: { container: { type: 'MESOS', tty_info: { window_size: sizeOfTerminal() } } },
       join: (address, containerId, leave) =>
         relayTerminal(
@@ -41,7 +42,7 @@ export function openTaskConsole(
             hasTerminal: true,
             input: interactive ? 'passed-on' : 'none',
             canDetach: false,
-            write,
+            write: showsOutput ? write : () => Promise.resolve(),
             leave,
           },
           say,
@@ -57,7 +58,7 @@ export function openTaskConsole(
     };
   if (!interactive) return undefined;
   return {
-    hasTerminal: false,
+    showsOutput: false,
     task: { labels: { labels: [INPUT_LABEL] } },
     join: async (address, containerId, over) => {
       const stop = passOnInput(address, containerId, () => {

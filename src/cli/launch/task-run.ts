@@ -22,7 +22,14 @@ import type { Output } from '../task/output.js';
 import { outcomeOf, type TaskOutcome } from '../task/task-outcome.js';
 import { fillOffers } from './fill-offers.js';
 import { FitWatch } from './fit-watch.js';
-import { type Launch, type LaunchPart, type PlacedPart, wantedBy, withNewIds } from './launch-part.js';
+import {
+  type Launch,
+  type LaunchPart,
+  type PlacedPart,
+  wantedBy,
+  withAttachedOutput,
+  withNewIds,
+} from './launch-part.js';
 import { LaunchedTask, type LaunchedTaskOptions } from './launched-task.js';
 import { type AgentWish, askingOnce, chooseOffer } from './runtime-agents.js';
 import type { TaskConsole } from './task-console.js';
@@ -113,7 +120,9 @@ export class TaskRun {
     this.#options = options;
     this.#sharing = labels.length > 1 ? { tasks: labels.length, labelWidth: Math.max(...labels) } : undefined;
     this.#client = new SchedulerClient({ access, masters, framework: frameworkOf(options) });
-    this.#parts = launch.parts.map((part) => ({ part, launches: 0, tasks: [] }));
+    const readsLogs = !options.detach && options.console?.showsOutput !== true;
+    const parts = readsLogs ? launch.parts.map(withAttachedOutput) : launch.parts;
+    this.#parts = parts.map((part) => ({ part, launches: 0, tasks: [] }));
     this.#fit = new FitWatch({
       openOperator: () => this.#openOperator(),
       timeoutMs,

@@ -8,6 +8,7 @@ import { systemRandom } from '../../base/system/random.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
 import type { AgentFiles } from '../../client/roaming-agent.js';
+import { AttachedLog } from './attached-log.js';
 
 export interface LogRelayOptions {
   readonly agent: AgentFiles;
@@ -17,6 +18,8 @@ export interface LogRelayOptions {
   readonly names?: readonly ('stdout' | 'stderr')[] | undefined;
   /** Followers that have read some already; the others begin at the beginning. */
   readonly starts?: Readonly<Partial<Record<'stdout' | 'stderr', LogFollower>>> | undefined;
+  /** True for the client that launched the task. The task then waits for it instead of losing output. */
+  readonly isAttached?: boolean | undefined;
   /** How many read at the same time, each of which then looks less often. Default 1. */
   readonly readers?: number | undefined;
   /** Resolves when the bytes may be followed by more. */
@@ -70,9 +73,24 @@ export class LogRelay {
   }
 
   async #copy(name: 'stdout' | 'stderr'): Promise<void> {
-    const follower = this.#options.starts?.[name] ?? new LogFollower(this.#source(), name);
+    const { agent, isAttached = false, sandbox, starts } = this.#options;
+    const follower = starts?.[name] ?? new LogFollower(this.#source(), name);
+    if (!isAttached) return this.#pump(name, follower);
+    const causes = 'the disk was full, the task changed its log, or the connection to Docker was interrupted';
+    const log = new AttachedLog({
+      agent,
+      path: `${sandbox}/${name}`,
+      fallback: follower,
+      onLoss: () => this.#lose(`the agent could not record all of the task's ${name}: ${causes}`),
+      signal: this.#leaving.signal,
+    });
+    await this.#pump(name, log).finally(() => log.detach());
+  }
+
+  async #pump(name: 'stdout' | 'stderr', follower: Pick<LogFollower, 'step'>): Promise<void> {
     const retry = new BackOff(RETRY, systemRandom);
     let denials = 0;
+    let hasSandbox = false;
     let lastDataMs = nowMs();
     let drainStartedMs: number | undefined;
     while (!this.#leaving.signal.aborted) {
@@ -84,11 +102,13 @@ export class LogRelay {
         for (const part of data) await this.#options.write(name, part);
         retry.reset();
         denials = 0;
+        hasSandbox = true;
+        drainStartedMs = undefined;
         if (isFinal && isAtEnd) return;
         if (data.length > 0) lastDataMs = nowMs();
         else if (isAtEnd) await pause(this.#pollMs(nowMs() - lastDataMs), this.#ended.signal);
       } catch (error) {
-        if (isFinal && isMissing(error)) return;
+        if (isFinal && isMissing(error) && !hasSandbox) return;
         if (error instanceof MesoError && error.code === 'NOT_ALLOWED' && ++denials === MAX_DENIALS)
           this.#options.onDenied?.(error);
         if (drainStartedMs !== undefined && nowMs() - drainStartedMs > DRAIN_DEADLINE_MS) {

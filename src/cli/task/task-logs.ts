@@ -60,6 +60,8 @@ export interface LogTarget {
   readonly say: (line: string) => void;
   /** Whoever waits for the end of the task tells it. */
   readonly isEndTold?: boolean | undefined;
+  /** Set by the client that launched the task. The task waits for this client, and `onLoss` reports missing output. */
+  readonly attachment?: { onLoss(): void } | undefined;
 }
 
 /** Of one of several tasks as well. Resolves when all is written, or `interrupt` aborted. */
@@ -154,6 +156,7 @@ async function followLogs(job: LogJob): Promise<void> {
     starts,
     write,
     warn: say,
+    isAttached: job.attachment !== undefined,
     onDenied,
   });
   const ended = await endOf(sandbox.task, session, AbortSignal.any([interrupt, denied.signal]));
@@ -166,7 +169,11 @@ async function followLogs(job: LogJob): Promise<void> {
     await relay.stop();
     return;
   }
+  const stop = () => void relay.stop();
+  if (job.attachment !== undefined) interrupt.addEventListener('abort', stop);
   await relay.drain();
+  interrupt.removeEventListener('abort', stop);
+  if (relay.hasLost) job.attachment?.onLoss();
   if (job.isEndTold === true) return;
   const id = sandbox.task.task_id.value;
   const last = ended ?? sandbox.task;

@@ -191,9 +191,9 @@ export class ServicesClient {
   }
 
   /** A new run, with the command and variables that this one was given. REFUSED while it is not over. */
-  async retryRun(id: string, runId: string, signal: AbortSignal): Promise<Run> {
+  async retryRun(id: string, runId: string, signal: AbortSignal, how: object = {}): Promise<Run> {
     const path = `${pathOfJob(id)}/runs/${encodeURIComponent(runId)}/retry`;
-    return (await this.#ask({ path, json: {} }, signal)) as Run;
+    return (await this.#ask({ path, json: how }, signal)) as Run;
   }
 
   /** Turns all its schedules off or on; runs go on. REFUSED where it has none. */

@@ -46,11 +46,16 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
   if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
     return new Refusal(422, '"args" is a list of texts');
   if (env !== undefined && !isTexts(env)) return new Refusal(422, '"env" has texts by their names');
-  return askFor(request, { type: 'run-job', jobId: id, args, env }, 201, writeNewRun);
+  const isAttached = fields.attached === true;
+  return askFor(request, { type: 'run-job', jobId: id, args, env, isAttached }, 201, writeNewRun);
 }
 
-export function retryRun(request: ApiRequest, id: string, runId: string): Reply | Promise<Reply> {
-  return refusalIfUnknown(request, id) ?? askFor(request, { type: 'retry-run', jobId: id, runId }, 201, writeNewRun);
+/** The body is optional. */
+export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
+  const fields = await request.readFields();
+  const isAttached = !isRefusal(fields) && fields.attached === true;
+  const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
+  return refusalIfUnknown(request, id) ?? askFor(request, change, 201, writeNewRun);
 }
 
 export function switchJob(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {

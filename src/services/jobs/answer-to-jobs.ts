@@ -24,6 +24,7 @@ export interface JobsDesk {
 type Given = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
 
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
+type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
 /** Live ones of one job. */
 export const MOST_LIVE = 1_000;
@@ -40,7 +41,7 @@ export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
     case 'stop-run':
       return stopRun(job, change.runId, desk);
     case 'retry-run':
-      return retryRun(job, change.runId, desk);
+      return retryRun(job, change, desk);
     case 'switch-job':
       return switchJob(job, change.isEnabled, desk);
   }
@@ -101,7 +102,11 @@ function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: Jo
   return { type: 'done' };
 }
 
-function runJob({ spec }: Job, { args, env }: Given, { book, host, keeper, random }: JobsDesk): JobAnswer {
+function runJob(
+  { spec }: Job,
+  { args, env, isAttached }: Given & Pick<Run, 'isAttached'>,
+  { book, host, keeper, random }: JobsDesk,
+): JobAnswer {
   if (book.liveOf(spec.id).size >= MOST_LIVE)
     return refuse(409, `job "${spec.id}" has ${MOST_LIVE} runs under way: stop some, or wait`);
   const now = host.now.unixMs;
@@ -115,6 +120,7 @@ function runJob({ spec }: Job, { args, env }: Given, { book, host, keeper, rando
     id: runIdByHand(spec.id, now, random),
     spec: isAsIs ? spec : { ...spec, run: own },
     given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}) },
+    ...(isAttached === true ? { isAttached } : {}),
     dueAt: now,
     startBy: now + spec.run.maxLaunchDelaySeconds * 1000,
   });
@@ -130,11 +136,11 @@ function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobsDesk)
 }
 
 /** Of the job as it is now: whoever retries has often mended it. */
-function retryRun(job: Job, runId: string, desk: JobsDesk): JobAnswer {
+function retryRun(job: Job, { isAttached, runId }: RetryRun, desk: JobsDesk): JobAnswer {
   const run = desk.book.runsOf(job.spec.id).find(({ id }) => id === runId);
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isOver(run)) return refuse(409, `${runId} is not over: wait for it, or stop it`);
-  return runJob(job, givenTo(run), desk);
+  return runJob(job, { ...givenTo(run), isAttached }, desk);
 }
 
 function givenTo({ given, spec: { run } }: Run): Given {

@@ -31,6 +31,8 @@ export interface Run {
   readonly spec: JobSpec;
   /** What of `spec` it was given by hand: its command, and variables by name. A retry gets the same. */
   readonly given?: { readonly hasArgs: boolean; readonly variables: readonly string[] } | undefined;
+  /** The client that started the run reads its output, and the run's tasks wait for that client. */
+  readonly isAttached?: boolean | undefined;
   readonly state: RunState;
   /** From 1. */
   readonly attempt: number;
@@ -93,10 +95,16 @@ export type JobChange =
       readonly env?: Readonly<Record<string, string>> | undefined;
       /** In place of its command. */
       readonly args?: readonly string[] | undefined;
+      readonly isAttached?: boolean | undefined;
     }
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
   /** A new run in place of one that is over. */
-  | { readonly type: 'retry-run'; readonly jobId: string; readonly runId: string }
+  | {
+      readonly type: 'retry-run';
+      readonly jobId: string;
+      readonly runId: string;
+      readonly isAttached?: boolean | undefined;
+    }
   /** All its schedules. */
   | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
 

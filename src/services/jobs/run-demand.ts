@@ -1,4 +1,5 @@
 /** A run as placement and agents see it: like an instance of an app, with further variables that name the run. */
+import { OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { Place } from '../core/model.js';
 import type { Demand } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -19,7 +20,8 @@ export function demandOf(run: Run, version: string, placed: readonly Place[]): D
     MESOCTL_RUN_ID: id,
     MESOCTL_RUN_ATTEMPT: String(attempt),
   };
-  const task = { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv };
+  const extraLabels = run.isAttached === true ? [OUTPUT_LABEL] : undefined;
+  const task = { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv, extraLabels };
   return { id, spec, version, waiting: [task], placed, underWay: 0 };
 }
 

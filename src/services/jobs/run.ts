@@ -27,6 +27,7 @@ export interface NewRun {
   readonly startBy: number;
   readonly isReplacing?: boolean | undefined;
   readonly given?: Run['given'];
+  readonly isAttached?: boolean | undefined;
 }
 
 export function newRun({ spec, ...run }: NewRun): Run {

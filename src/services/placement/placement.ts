@@ -42,6 +42,8 @@ export interface WaitingTask {
   readonly isReplacement: boolean;
   /** For tasks that are none of an app: the environment that names them. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
+  /** Labels of this task in addition to those of the spec. */
+  readonly extraLabels?: readonly mesos.Label[] | undefined;
 }
 
 export interface ReturningTask extends WaitingTask {

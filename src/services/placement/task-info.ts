@@ -15,7 +15,7 @@ import { type TaskPort, taskPortsOf } from './task-ports.js';
 
 export interface TaskOrder extends ContainerSupport {
   readonly demand: Pick<Demand, 'spec' | 'version' | 'enforcesRole'>;
-  readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv'>;
+  readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
   readonly place: Pick<Place, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
   readonly random: Random;
@@ -48,7 +48,7 @@ export function taskInfo(order: TaskOrder): mesos.TaskInfo {
     info.command = command;
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
-  const labels = [...(labelsOf(spec.labels).labels ?? []), ...image.labels];
+  const labels = [...(labelsOf(spec.labels).labels ?? []), ...image.labels, ...(waiting.extraLabels ?? [])];
   if (labels.length > 0) info.labels = { labels };
   if (healthCheck !== undefined) info.health_check = healthCheck;
   if (check !== undefined) info.check = check;
