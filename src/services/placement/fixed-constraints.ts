@@ -2,9 +2,9 @@
  * Constraints that look at the agent alone: LIKE, UNLIKE, IS, and CLUSTER with a value. What was found for a value is kept for as long as the
  * constraint itself, so an app that waits asks each agent once. Patterns run in re2js, whose time grows with the text and not with the pattern.
  */
-import { RE2JS } from 're2js';
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type { Constraint } from '../spec/app-spec.js';
+import { compilePattern } from '../spec/constraint-pattern.js';
 import { fieldValue, type Spot } from './field-value.js';
 
 type Judge = (value: string) => boolean;
@@ -34,23 +34,14 @@ export function isMetBy(constraint: Constraint, value: string | undefined): bool
 
 function judgeOf([, operator, wanted = '']: Constraint): Judge {
   if (operator !== 'LIKE' && operator !== 'UNLIKE') return (value) => sameText(value) === sameText(wanted);
-  const pattern = compile(wanted);
-  if (pattern === undefined) return () => false;
-  return (value) => pattern.matches(value) === (operator === 'LIKE');
+  const matches = compilePattern(wanted);
+  if (matches === undefined) return () => false;
+  return (value) => matches(value) === (operator === 'LIKE');
 }
 
 /** 1 and 1.0 are the same. */
 function sameText(value: string): string {
   return NUMBER.test(value) ? formatScalar(Number(value)) : value;
-}
-
-/** undefined: it is none, which is said to who writes it; here it fits nothing. */
-function compile(pattern: string): RE2JS | undefined {
-  try {
-    return RE2JS.compile(pattern);
-  } catch {
-    return undefined;
-  }
 }
 
 function keeping(judge: Judge): Judge {

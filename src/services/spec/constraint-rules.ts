@@ -1,6 +1,7 @@
-/** What constraints may ask for. Patterns are RE2, which takes linear time, whatever is written. Pure. */
-import { RE2JS } from 're2js';
+/** What constraints may ask for. Pure. */
+
 import type { Constraint } from './app-spec.js';
+import { compilePattern } from './constraint-pattern.js';
 
 const WHOLE_NUMBER = /^\d{1,9}$/;
 const PLAIN = /^[a-zA-Z0-9_/.-]*$/;
@@ -20,21 +21,13 @@ export function faultOfConstraint([field, operator, value]: Constraint): string 
     case 'LIKE':
     case 'UNLIKE':
       if (value === undefined) return `${operator} needs a regular expression`;
-      return isPattern(value) ? undefined : `"${value}" is no regular expression (RE2)`;
+      if (compilePattern(value) !== undefined) return undefined;
+      return `"${value}" is not a supported regular expression: use RE2 syntax, without backreferences, possessive quantifiers or lookahead after the start`;
     case 'IS':
       return PLAIN.test(value ?? '')
         ? undefined
         : 'IS compares text and numbers: a to z, 0 to 9, "_", "/", "." and "-"';
     default:
       return `there is no "${String(operator)}": use UNIQUE, CLUSTER, GROUP_BY, MAX_PER, LIKE, UNLIKE or IS`;
-  }
-}
-
-export function isPattern(text: string): boolean {
-  try {
-    RE2JS.compile(text);
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -1,0 +1,85 @@
+/**
+ * Compiles the patterns of LIKE and UNLIKE. Marathon uses Java's backtracking engine. Here RE2 runs them in linear time, so that no definition
+ * can stall the scheduler, and the Java constructs that constraints commonly use are translated. Pure.
+ */
+import { RE2JS } from 're2js';
+
+/** Tests a whole value. */
+type Matcher = (value: string) => boolean;
+
+const MAX_TRANSLATED_CHARS = 1024;
+/** A quotation, a named class, an escape, a bracketed class, or one character. */
+const TOKEN = /\\Q.*?(?:\\E|$)|\\[pP]\{\w+\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|./gs;
+const POSIX_CLASS = /\\([pP])\{(Lower|Upper|ASCII|Alpha|Digit|Alnum|Punct|Graph|Print|Blank|Cntrl|XDigit|Space)\}/g;
+const LEADING_FLAGS = /^\(\?[ims]+\)/;
+/** `((?!X).)*`, the idiom for "does not contain X". */
+const EXCLUSION = /^\((?:\?:)?\(\?!(.+)\)\.\)\*\$?$/s;
+
+/** Returns undefined if the pattern is invalid or unsupported. */
+export function compilePattern(pattern: string): Matcher | undefined {
+  try {
+    const compiled = RE2JS.compile(pattern);
+    return (value) => compiled.matches(value);
+  } catch {
+    return pattern.length > MAX_TRANSLATED_CHARS ? undefined : compileJavaPattern(pattern);
+  }
+}
+
+/** Whether a class contains `&&` or another class. RE2 accepts both, but reads them as plain characters. */
+export function hasClassOperators(pattern: string): boolean {
+  return tokensOf(pattern).some((token) => token.startsWith('[') && /&&|[^\\]\[(?!:)/.test(token));
+}
+
+function compileJavaPattern(pattern: string): Matcher | undefined {
+  const flags = LEADING_FLAGS.exec(pattern)?.[0] ?? '';
+  const compile = (part: string) => RE2JS.compile(flags + part, RE2JS.LOOKBEHINDS);
+  try {
+    const alternatives = alternativesOf(pattern.slice(flags.length)).map((terms) => compileTerms(terms, compile));
+    return (value) => alternatives.some((matches) => matches(value));
+  } catch {
+    return undefined;
+  }
+}
+
+/** A lookahead at the start is a separate condition on the beginning of the value. */
+function compileTerms(terms: readonly string[], compile: (part: string) => RE2JS): Matcher {
+  const [first = '', ...rest] = terms;
+  if (first === '^') return compileTerms(rest, compile);
+  if (/^\(\?[=!].*\)$/s.test(first)) {
+    const [ahead, matchesRest] = [compile(first.slice(3, -1)), compileTerms(rest, compile)];
+    return (value) => ahead.matcher(value).lookingAt() === first.startsWith('(?=') && matchesRest(value);
+  }
+  const excluded = EXCLUSION.exec(terms.join(''))?.[1];
+  const compiled = compile(excluded ?? terms.join(''));
+  return (value) => (excluded === undefined ? compiled.matches(value) : !compiled.matcher(value).find());
+}
+
+/** Splits a pattern at its top-level `|`. Each alternative is a list of tokens and whole groups. */
+function alternativesOf(pattern: string): readonly (readonly string[])[] {
+  let terms: string[] = [];
+  const alternatives = [terms];
+  let depth = 0;
+  for (const token of tokensOf(pattern).map(withPosixClasses)) {
+    if (depth > 0) terms.push(`${terms.pop()}${token}`);
+    else if (token !== '|') terms.push(token);
+    else {
+      terms = [];
+      alternatives.push(terms);
+    }
+    if (token === '(') depth++;
+    if (token === ')') depth--;
+  }
+  return alternatives;
+}
+
+function withPosixClasses(token: string): string {
+  if (token.startsWith('\\Q')) return token;
+  return token.replace(POSIX_CLASS, (_match, letter: string, name: string) => {
+    const posix = `[:${letter === 'P' ? '^' : ''}${name.toLowerCase()}:]`;
+    return token.startsWith('[') ? posix : `[${posix}]`;
+  });
+}
+
+function tokensOf(pattern: string): readonly string[] {
+  return pattern.match(TOKEN) ?? [];
+}
