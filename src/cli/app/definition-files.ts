@@ -5,6 +5,7 @@
 import { MesoError, messageOf } from '../../base/error.js';
 import { type Definition, readDocument } from '../../services/spec/read-files.js';
 import type { Place } from '../../services/spec/spec-errors.js';
+import { formatWarning } from '../../services/spec/warnings.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../yaml.js';
 import { faultAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
@@ -15,15 +16,18 @@ export interface FoundDefinition {
   readonly file: string;
 }
 
+/** Receives a warning that begins with the file, line and column. */
+type Warn = (warning: string) => void;
+
 /** More do not help anybody. */
 const MAX_FAULTS = 10;
 
 /** Throws BAD_INPUT. `-`: stdin. */
-export async function readDefinitionFiles(paths: readonly string[]): Promise<readonly FoundDefinition[]> {
+export async function readDefinitionFiles(paths: readonly string[], warn: Warn): Promise<readonly FoundDefinition[]> {
   const found: FoundDefinition[] = [];
   for (const path of paths) {
     const file = path === STDIN ? 'stdin' : path;
-    const definitions = readDefinitions(await readFlagInput('FILE', path), file);
+    const definitions = readDefinitions(await readFlagInput('FILE', path), file, warn);
     if (definitions.length === 0) throw new MesoError('BAD_INPUT', `${file} describes no app and no job`);
     found.push(...definitions.map((definition) => ({ definition, file })));
   }
@@ -37,7 +41,7 @@ export async function readDefinitionFiles(paths: readonly string[]): Promise<rea
 }
 
 /** Throws BAD_INPUT. */
-export function readDefinitions(text: string, file: string): readonly Definition[] {
+export function readDefinitions(text: string, file: string, warn?: Warn): readonly Definition[] {
   const definitions: Definition[] = [];
   const errors: MesoError[] = [];
   let errorCount = 0;
@@ -46,9 +50,11 @@ export function readDefinitions(text: string, file: string): readonly Definition
     const textAt = (place: Place) => textOf(nodeAt(written, place));
     const read = readDocument(plainValue(written, file), textAt);
     definitions.push(...read.definitions);
+    const locate = (at: Place, why: string) =>
+      faultAt({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why);
+    for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
     errorCount += read.faults.length;
-    for (const { at, why } of read.faults.slice(0, MAX_FAULTS - errors.length))
-      errors.push(faultAt({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why));
+    for (const { at, why } of read.faults.slice(0, MAX_FAULTS - errors.length)) errors.push(locate(at, why));
   }
   const [first] = errors;
   if (first === undefined) return definitions;

@@ -2,6 +2,7 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
@@ -21,10 +22,12 @@ export interface AppDeployFlags extends ServicesSessionFlags {
 
 /** Returns the exit status. */
 export async function deployApps(paths: readonly string[], flags: AppDeployFlags): Promise<number> {
-  const definitions = await readDefinitionFiles(paths);
+  const warnings: string[] = [];
+  const definitions = await readDefinitionFiles(paths, (warning) => warnings.push(warning));
   const apps = definitions.filter(({ definition }) => definition.kind === 'app');
   const jobs = definitions.filter(({ definition }) => definition.kind === 'job');
   return withServices(flags, async (session) => {
+    for (const warning of warnings) session.console.say(`warning: ${sanitize(warning)}`);
     const { timeoutMs } = session.cluster;
     const reports = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
     const reportsById = new Map(reports.map((report) => [report.id, report]));

@@ -62,7 +62,12 @@ export function differenceText(before: AppSpec, after: AppSpec): string {
 }
 
 /** Most changes are of the image, and it is deep in the container. */
-function withImageApart({ container, pod, ...spec }: AppSpec): Readonly<Record<string, unknown>> {
+function withImageApart({
+  container,
+  listsHostPortsOnly: _,
+  pod,
+  ...spec
+}: AppSpec): Readonly<Record<string, unknown>> {
   if (pod !== undefined) return keysOfPod(spec, pod);
   const docker = container?.docker && { ...container.docker, image: undefined };
   return { image: container?.docker?.image, ...spec, container: container && { ...container, docker } };

@@ -5,6 +5,8 @@ import { appShape } from '../../services/spec/app-shape.js';
 import { withMetronomeDialect } from '../../services/spec/metronome-job.js';
 import { podShape } from '../../services/spec/pod-shape.js';
 import { lenient } from '../../services/spec/shape.js';
+import { withoutStatusKeys } from '../../services/spec/status-keys.js';
+import { isEmpty } from '../../services/spec/warnings.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -25,11 +27,6 @@ export type Found =
     }
   | { readonly kind: 'job'; readonly id: string; readonly json: Json };
 
-/** What Marathon tells of an app beside what somebody wrote. */
-const TOLD = new Set([
-  ...['tasks', 'tasksStaged', 'tasksRunning', 'tasksHealthy', 'tasksUnhealthy', 'tasksStats', 'taskStats'],
-  ...['deployments', 'lastTaskFailure', 'readinessCheckResults', 'version', 'versionInfo', 'executorResources'],
-]);
 const TOLD_OF_JOBS = new Set(['activeRuns', 'history', 'historySummary']);
 const KNOWN = { app: new Set(Object.keys(appShape(lenient).app)), pod: new Set(Object.keys(podShape(lenient))) };
 const MAX_DEPTH = 50;
@@ -67,12 +64,12 @@ function read(value: unknown, at: Surroundings): void {
   else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
   else if ('run' in value)
     at.found.push({ kind: 'job', id: value.id, json: withMetronomeDialect(without(value, TOLD_OF_JOBS)) });
-  else at.found.push(appOf('app', withoutOldTwins(without(value, TOLD)), at));
+  else at.found.push(appOf('app', withoutOldTwins(withoutStatusKeys(value)), at));
 }
 
 function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, at: Surroundings): void {
   const group = typeof id === 'string' ? absoluteId(id, at.base) : at.base;
-  const needed = Array.isArray(dependencies) ? dependencies.map((one) => absoluteId(String(one), at.base)) : [];
+  const needed = Array.isArray(dependencies) ? dependencies.map((one) => absoluteId(String(one), group)) : [];
   const enforces = enforceRole === true;
   if (needed.length > 0 || enforces)
     at.found.push({ kind: 'group', id: group, dependencies: needed, enforceRole: enforces });
@@ -94,7 +91,7 @@ function withoutOldTwins(app: Json): Json {
   const modes = Array.isArray(networks) ? networks.map((network: Json) => network.mode) : [docker.network];
   const isInOwnNetwork =
     isObject(ipAddress) || modes.some((mode) => !['host', 'HOST', undefined, null].includes(mode as string));
-  const hostPorts = portDefinitions === undefined ? { ports } : { portDefinitions };
+  const hostPorts = Array.isArray(portDefinitions) ? { portDefinitions } : { ports };
   const files = isEmpty(fetch) ? { uris } : { fetch };
   return without(
     { ...others, container, networks, ipAddress, ...files, ...(isInOwnNetwork ? {} : hostPorts) },
@@ -111,13 +108,4 @@ function without(fields: Json, keys: ReadonlySet<string>): Json {
 
 function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isEmpty(value: unknown): boolean {
-  return (
-    value === undefined ||
-    value === null ||
-    value === '' ||
-    (typeof value === 'object' && Object.keys(value).length === 0)
-  );
 }

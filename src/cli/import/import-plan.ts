@@ -10,6 +10,7 @@ import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/imag
 import type { GroupNote } from '../../services/spec/read-group.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
+import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import { describeChange } from '../app/describe-change.js';
 import { keptJob } from '../job/kept-job.js';
 import type { Found, Json } from './found-definitions.js';
@@ -63,12 +64,23 @@ function planApp(
   { apps, defaults, defaultUser }: Present,
 ): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
-  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole, defaults });
+  let warnings: readonly string[] = [];
+  const onWarnings: OnWarnings = (found) => {
+    warnings = found.map((warning) => `warning: ${formatWarning(warning)}`);
+  };
+  const spec = readAppOrPod(json, { existing: before?.spec, isPartial: false, enforceRole, defaults, onWarnings });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   const { isAny, text } = describeChange(before, spec);
   const left = ignored.length === 0 ? [] : [`left out: ${ignored.join(', ')}`];
   const fate = before === undefined ? 'new' : isAny ? 'differs' : 'same';
-  return { kind, id, fate, text, notes: [...needsOf(spec), ...userNotes(spec, defaultUser), ...left], json };
+  return {
+    kind,
+    id,
+    fate,
+    text,
+    notes: [...needsOf(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
+    json,
+  };
 }
 
 function needsOf(spec: AppSpec): readonly string[] {

@@ -5,7 +5,7 @@
  * check to the agent, which probes from inside the task's network. An agent runs one health check per task.
  */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
-import { isOnHostNetwork } from '../spec/app-traits.js';
+import { isAgentCheck, isOnHostNetwork } from '../spec/app-traits.js';
 import type { Place } from './model.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
@@ -18,10 +18,8 @@ export interface CheckTarget {
   readonly port: number;
 }
 
-const SCHEDULER_PROTOCOLS: ReadonlySet<string> = new Set<HealthCheck['protocol']>(['HTTP', 'HTTPS', 'TCP']);
-
-export function hasSchedulerProtocol({ protocol }: HealthCheck): boolean {
-  return SCHEDULER_PROTOCOLS.has(protocol);
+export function hasSchedulerProtocol(check: HealthCheck): boolean {
+  return !isAgentCheck(check);
 }
 
 /**

@@ -5,6 +5,7 @@
  * Every kill for a failed probe first passes the guard against mass kills (`probed-tasks.ts`).
  */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
+import { isAgentCheck } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import { put, stop } from './instances.js';
@@ -73,7 +74,11 @@ export function handleHealth(
     return;
   }
   const after = resultAfter(before, finding, at);
-  const health = spec.healthChecks.map((_, i) => (i === finding.check ? after : (instance.health[i] ?? NO_RESULT)));
+  // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
+  const sharesResult = (other: HealthCheck) => spec.pod === undefined && isAgentCheck(how) && isAgentCheck(other);
+  const health = spec.healthChecks.map((other, i) =>
+    i === finding.check || sharesResult(other) ? after : (instance.health[i] ?? NO_RESULT),
+  );
   const isHealthy = health.every(({ isAlive }) => isAlive);
   const next = put(context, book, { ...instance, health, isHealthy });
   if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);

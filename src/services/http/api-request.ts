@@ -6,6 +6,7 @@ import type { ChangeNote } from '../core/model.js';
 import type { Change, Told } from '../core/protocol.js';
 import type { JobChange } from '../jobs/protocol.js';
 import type { OnAccepted, Services } from '../shell/services.js';
+import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { auditLineOf } from './audit-line.js';
 import { appIdsOf, jobIdOf, whyNotChangeApps, whyNotChangeJob } from './authorize-change.js';
 import { MESSAGE_HEADER, readMessage } from './change-message.js';
@@ -20,6 +21,8 @@ const APP_ID = /(?<!\S)\/[\w./-]*\w/g;
 export class ApiRequest {
   /** Set by `durableReply`. Routes pass it on with their change. */
   onAccepted: OnAccepted | undefined;
+  /** Warnings about the definitions that the current attempt of `change` has read. */
+  warnings: SpecWarning[] = [];
   /** The definitions that the last authorized change of apps creates or removes. */
   #subjects: Told['subjects'];
   #body: ReturnType<Exchange['readBody']> | undefined;
@@ -33,6 +36,10 @@ export class ApiRequest {
 
   /** Publishes an event about this request's change, with what only HTTP knows. */
   readonly tell = (type: string, body: Told['body']): void => this.publish({ type, body, subjects: this.#subjects });
+
+  readonly warn: OnWarnings = (warnings) => {
+    for (const warning of warnings) this.warnings.push(warning);
+  };
 
   /** HEAD is a GET whose answer has no body. */
   get method(): string {

@@ -6,7 +6,7 @@
 import type { AcceptedResources } from '../../client/offer-room.js';
 import type { RejectReason } from '../core/view.js';
 import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
-import { persistentVolumesOf } from '../spec/app-traits.js';
+import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import { type ContainerSupport, mayUseEngine, needsDockerSemantics, onlyOfEngine } from './engine-needs.js';
 import type { Spot } from './field-value.js';
 import { isFixed, isMet } from './fixed-constraints.js';
@@ -65,7 +65,7 @@ function makeShape(spec: AppSpec): Shape {
       unreserved: roles?.includes('*') ?? true,
     },
     amounts: {
-      cpus: Math.round(spec.cpus * MILLI),
+      cpus: Math.round(withMinimumCpus(spec).cpus * MILLI),
       mem: Math.round(spec.mem * MILLI),
       disk: Math.round(spec.disk * MILLI),
       gpus: Math.round(spec.gpus * MILLI),

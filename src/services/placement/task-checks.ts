@@ -33,7 +33,7 @@ function probeOf(check: HealthCheck, ports: readonly TaskPort[]): Partial<mesos.
   const target = { port: portOf(check, ports), ...(ipProtocol === 'IPv6' ? { protocol: ipProtocol } : {}) };
   if (protocol === 'MESOS_TCP') return { type: 'TCP', tcp: target };
   const scheme = protocol === 'MESOS_HTTPS' ? 'https' : 'http';
-  return { type: 'HTTP', http: { ...target, scheme, path: path ?? '/' } };
+  return { type: 'HTTP', http: { ...target, scheme, path: absolutePath(path) } };
 }
 
 export function agentCheckOf({ check }: AppSpec, ports: readonly TaskPort[]): mesos.CheckInfo | undefined {
@@ -47,9 +47,14 @@ export function agentCheckOf({ check }: AppSpec, ports: readonly TaskPort[]): me
 }
 
 function lookOf({ exec, http, tcp }: AppCheck, ports: readonly TaskPort[]): Partial<mesos.CheckInfo> {
-  if (http !== undefined) return { type: 'HTTP', http: { port: portOf(http, ports), path: http.path ?? '/' } };
+  if (http !== undefined) return { type: 'HTTP', http: { port: portOf(http, ports), path: absolutePath(http.path) } };
   if (tcp !== undefined) return { type: 'TCP', tcp: { port: portOf(tcp, ports) } };
   return { type: 'COMMAND', command: { command: checkCommandOf(exec?.command ?? {}) } };
+}
+
+/** The master refuses a path without a leading slash. */
+function absolutePath(path = ''): string {
+  return path.startsWith('/') ? path : `/${path}`;
 }
 
 /** Written as `{shell}`, `{argv}` or, as in health checks, `{value}`. */

@@ -40,7 +40,7 @@ export function environmentOf(task: NamedTask): mesos.Environment {
   };
   add('MESOS_TASK_ID', taskId);
   add('HOST', host);
-  for (const [name, value] of portVariables(ports)) add(name, value);
+  for (const [name, value] of portVariables(spec, ports)) add(name, value);
   for (const name in extraEnv) add(name, extraEnv[name] ?? '');
   return { variables };
 }
@@ -103,19 +103,32 @@ function labelName(key: string): string {
  * As in Marathon, a variable holds the host port if there is one. A port with `PORT_VARIABLES_LABEL` has the port to listen on instead, except in
  * the variable that is named after its number. Each name is set once, although two ports may have the same number.
  */
-function portVariables(ports: readonly TaskPort[]): ReadonlyMap<string, string> {
+function portVariables(spec: AppSpec, ports: readonly TaskPort[]): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   if (ports.length === 0) return variables;
-  const numbers = ports.map(({ declared, hostPort, ownPort }) =>
-    String(declared.labels?.[PORT_VARIABLES_LABEL] === 'container' ? ownPort : (hostPort ?? ownPort)),
-  );
+  const numbers = ports.map(portValueOf);
   for (const [i, { declared, hostPort, wanted }] of ports.entries()) {
     const number = numbers[i] ?? '';
     variables.set(`PORT${i}`, number);
     variables.set(`PORT_${wanted || number}`, String(hostPort ?? number));
     if (declared.name !== undefined) variables.set(`PORT_${declared.name.toUpperCase()}`, number);
   }
-  variables.set('PORT', numbers[0] ?? '');
-  variables.set('PORTS', numbers.join(','));
+  const listed = spec.listsHostPortsOnly === true ? assignedPorts(ports).map(portValueOf) : numbers;
+  if (listed[0] !== undefined) variables.set('PORT', listed[0]);
+  variables.set('PORTS', listed.join(','));
   return variables;
+}
+
+/** Returns the ports of `$PORTS` in Marathon's order: host ports, then container ports that were picked at launch. */
+function assignedPorts(ports: readonly TaskPort[]): readonly TaskPort[] {
+  const comesFirst = (port: TaskPort) => port.hostPort !== undefined || showsContainerPort(port);
+  return [...ports.filter(comesFirst), ...ports.filter((port) => !comesFirst(port) && port.wanted === 0)];
+}
+
+function portValueOf(port: TaskPort): string {
+  return String(showsContainerPort(port) ? port.ownPort : (port.hostPort ?? port.ownPort));
+}
+
+function showsContainerPort({ declared }: TaskPort): boolean {
+  return declared.labels?.[PORT_VARIABLES_LABEL] === 'container';
 }

@@ -7,8 +7,8 @@ import { OfferRoom } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { containerTaskIdOf, executorIdOf, parseTaskId, type TaskName } from '../core/instance-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { isOnHostNetwork } from '../spec/app-traits.js';
-import { containerAsApp, hostPortsOf } from '../spec/pod-as-app.js';
+import { isOnHostNetwork, withMinimumCpus } from '../spec/app-traits.js';
+import { containerAsApp, hostPortsOf, transportOf } from '../spec/pod-as-app.js';
 import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../spec/pod-spec.js';
 import type { PlacedTask } from './placement.js';
 import { isVolume } from './reserved-resources.js';
@@ -73,7 +73,7 @@ function memberOf(group: Group, own: PodContainer): mesos.TaskInfo {
     demand: { ...order.demand, spec: containerAsApp(order.demand.spec, own) },
     waiting: { taskId },
     place: { ...order.place, ports: hostPortsOf(pod, own, order.place.ports) },
-    resources: take(room, own.resources),
+    resources: take(room, withMinimumCpus(own.resources)),
   });
   const program = own.exec?.overrideEntrypoint === true ? own.exec.command.argv?.[0] : undefined;
   const environment = { variables: valuesOf(variablesOf(group, own, taskId)) };
@@ -82,10 +82,21 @@ function memberOf(group: Group, own: PodContainer): mesos.TaskInfo {
   return {
     ...task,
     name: own.name,
+    discovery: task.discovery && withEndpointProtocols(task.discovery, own),
     command,
     container: inPod(present(task.container, 'each is given one'), pod, own),
     ...(exec === undefined ? {} : { health_check: { ...task.health_check, command: checkCommandOf(exec.command) } }),
   };
+}
+
+/** Replaces the transport protocols of each port with the protocols that its endpoint names. */
+function withEndpointProtocols(discovery: mesos.DiscoveryInfo, { endpoints }: PodContainer): mesos.DiscoveryInfo {
+  const ports = (discovery.ports?.ports ?? []).flatMap((port) =>
+    (endpoints.find(({ name }) => name === port.name)?.protocol ?? [])
+      .filter((protocol) => transportOf(protocol) === port.protocol)
+      .map((protocol) => ({ ...port, protocol })),
+  );
+  return { ...discovery, ports: { ports } };
 }
 
 function take(room: OfferRoom, { cpus, disk, gpus, mem }: PodResources): mesos.Resource[] {

@@ -75,7 +75,7 @@ function* roleFaults(app: AppSpec, roles: readonly string[]): Iterable<Fault> {
 
 function* environmentFaults({ env, secrets }: AppSpec): Iterable<Fault> {
   for (const [name, value] of Object.entries(env)) {
-    if (name === '' || /[=\0]/.test(name)) yield { at: ['env', name], why: 'this is no name of a variable' };
+    if (name === '' || /^=|\0/.test(name)) yield { at: ['env', name], why: 'this is no name of a variable' };
     if (typeof value !== 'string') yield { at: ['env', name], why: 'this version has no secrets' };
     else if (value.includes('\0')) yield { at: ['env', name], why: 'a variable cannot hold a zero byte' };
   }

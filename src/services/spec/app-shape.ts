@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import {
   amount,
+  anyCase,
   byName,
   count,
   flag,
@@ -16,11 +17,12 @@ import {
   protocol,
   seconds,
   someText,
-  strict,
   text,
   texts,
+  typoChecked,
 } from './shape.js';
 
+export const DEFAULT_DELAY_SECONDS = 15;
 const CONSTRAINT_FIELDS = { min: 2, max: 3 };
 
 const constraint = z
@@ -34,7 +36,7 @@ export function appShape({ fields }: Kit) {
   const secrets = byName(fields({ source: someText }));
 
   const fetch = fields({
-    uri: someText.max(1024),
+    uri: someText,
     extract: flag.default(true),
     executable: flag.default(false),
     cache: flag.default(false),
@@ -42,7 +44,7 @@ export function appShape({ fields }: Kit) {
   });
 
   const network = fields({
-    mode: z.enum(['container', 'container/bridge', 'host']).default('container'),
+    mode: anyCase(['container', 'container/bridge', 'host']).default('container'),
     name: someText.optional(),
     labels: texts.optional(),
   });
@@ -66,7 +68,7 @@ export function appShape({ fields }: Kit) {
 
   const persistent = {
     size: count,
-    type: z.enum(['root', 'path', 'mount']).optional(),
+    type: anyCase(['root', 'path', 'mount']).optional(),
     maxSize: count.optional(),
     profileName: someText.optional(),
     constraints: z.array(constraint).default([]),
@@ -74,7 +76,7 @@ export function appShape({ fields }: Kit) {
 
   const volume = fields({
     containerPath: someText,
-    mode: z.enum(['RO', 'RW']).optional(),
+    mode: anyCase(['RO', 'RW']).optional(),
     hostPath: someText.optional(),
     persistent: fields(persistent).optional(),
     external: fields({
@@ -88,25 +90,30 @@ export function appShape({ fields }: Kit) {
     secret: someText.optional(),
   });
 
+  const linuxInfo = fields({
+    seccomp: fields({ profileName: someText.optional(), unconfined: flag.optional() }).optional(),
+    ipcInfo: fields({ mode: anyCase(['PRIVATE', 'SHARE_PARENT']).optional(), shmSize: count.optional() }).optional(),
+  });
+
   const container = fields({
-    type: z.enum(['DOCKER', 'MESOS']).default('DOCKER'),
+    type: anyCase(['DOCKER', 'MESOS']).default('DOCKER'),
     docker: fields({
       image: someText,
       forcePullImage: flag.default(false),
       privileged: flag.default(false),
       parameters: z.array(fields({ key: someText, value: text })).default([]),
       pullConfig: secretReference.optional(),
-      network: z.enum(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
+      network: anyCase(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
       portMappings: z.array(portMapping).optional(),
       credential: z.unknown().optional(),
     }).optional(),
     volumes: z.array(volume).default([]),
     portMappings: z.array(portMapping).optional(),
-    linuxInfo: z.record(z.string(), z.unknown()).optional(),
+    linuxInfo: linuxInfo.optional(),
   });
 
   const healthCheck = fields({
-    protocol: z.enum(['HTTP', 'HTTPS', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP']).default('HTTP'),
+    protocol: anyCase(['HTTP', 'HTTPS', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP']).default('HTTP'),
     path: text.optional(),
     port: port.optional(),
     portIndex: port.optional(),
@@ -115,24 +122,24 @@ export function appShape({ fields }: Kit) {
     intervalSeconds: seconds.default(60),
     timeoutSeconds: seconds.default(20),
     maxConsecutiveFailures: count.default(3),
-    delaySeconds: seconds.default(15),
-    ipProtocol: z.enum(['IPv4', 'IPv6']).default('IPv4'),
+    delaySeconds: seconds.default(DEFAULT_DELAY_SECONDS),
+    ipProtocol: anyCase(['IPv4', 'IPv6']).default('IPv4'),
     ignoreHttp1xx: flag.default(false),
   });
 
   const checkPort = { port: port.optional(), portIndex: port.optional() };
   const check = fields({
-    http: fields({ ...checkPort, path: text.optional(), scheme: z.enum(['HTTP', 'HTTPS']).optional() }).optional(),
+    http: fields({ ...checkPort, path: text.optional(), scheme: anyCase(['HTTP', 'HTTPS']).optional() }).optional(),
     tcp: fields(checkPort).optional(),
     exec: fields({ command: z.record(z.string(), z.unknown()) }).optional(),
     intervalSeconds: seconds.default(60),
     timeoutSeconds: seconds.default(20),
-    delaySeconds: seconds.default(15),
+    delaySeconds: seconds.default(DEFAULT_DELAY_SECONDS),
   });
 
   const readinessCheck = fields({
     name: someText.default('readinessCheck'),
-    protocol: z.enum(['HTTP', 'HTTPS']).default('HTTP'),
+    protocol: anyCase(['HTTP', 'HTTPS']).default('HTTP'),
     path: someText.default('/'),
     portName: portName.default('http-api'),
     intervalSeconds: seconds.default(30),
@@ -141,14 +148,14 @@ export function appShape({ fields }: Kit) {
     preserveLastResponse: flag.default(false),
   });
 
-  const limit = z.union([z.number(), z.literal('unlimited')]);
+  const limit = z.union([z.number(), anyCase(['unlimited'])]);
 
   const rollout = fields({
     canary: count.default(0),
     autoPromote: flag.default(false),
     minHealthySeconds: amount.optional(),
     deadlineSeconds: amount.optional(),
-    onFailure: z.enum(['none', 'pause', 'rollback']).default('none'),
+    onFailure: anyCase(['none', 'pause', 'rollback']).default('none'),
     drainSeconds: amount.default(5),
   });
 
@@ -157,13 +164,13 @@ export function appShape({ fields }: Kit) {
     cmd: text.optional(),
     args: z.array(text).optional(),
     instances: count.optional(),
-    cpus: z.number().min(0.001).optional(),
+    cpus: amount.optional(),
     mem: amount.optional(),
     disk: amount.optional(),
     gpus: count.optional(),
     resourceLimits: fields({ cpus: limit.optional(), mem: limit.optional() }).optional(),
     executor: text.optional(),
-    user: someText.optional(),
+    user: text.optional(),
     env: env.optional(),
     secrets: secrets.optional(),
     labels: texts.optional(),
@@ -187,16 +194,16 @@ export function appShape({ fields }: Kit) {
       minimumHealthCapacity: part.default(1),
       maximumOverCapacity: part.default(1),
     }).optional(),
-    killSelection: z.enum(['YOUNGEST_FIRST', 'OLDEST_FIRST']).optional(),
+    killSelection: anyCase(['YOUNGEST_FIRST', 'OLDEST_FIRST']).optional(),
     unreachableStrategy: z
       .union([
-        z.literal('disabled'),
+        anyCase(['disabled']),
         fields({ inactiveAfterSeconds: seconds.default(0), expungeAfterSeconds: seconds.default(0) }),
       ])
       .optional(),
     tty: flag.optional(),
     rollout: rollout.optional(),
-    imageSemantics: z.enum(['docker', 'mesos', 'auto']).optional(),
+    imageSemantics: anyCase(['docker', 'mesos', 'auto']).optional(),
     hostUser: someText.optional(),
     // Old keys; `old-keys.ts` knows what they are today.
     ports: z.array(port).optional(),
@@ -224,12 +231,12 @@ export function appShape({ fields }: Kit) {
     version: text.optional(),
     versionInfo: z.unknown().optional(),
   };
-  return { app, container, constraint, env, fetch, network, persistent, secrets, volume };
+  return { app, container, constraint, env, fetch, linuxInfo, network, persistent, secrets, volume };
 }
 
 /** What clients send. */
 export const sent = lenient.fields(appShape(lenient).app);
 /** What people write, key by key; `file-shapes.ts` adds short forms. */
-export const written = appShape(strict);
+export const written = appShape(typoChecked);
 
 export type AppJson = z.output<typeof sent>;

@@ -42,6 +42,11 @@ export interface AppSpec extends ImageSettings {
   /** On the agent's own network. `port`: the service port, 0 until one is given; with `requirePorts` that of the agent, too. */
   readonly portDefinitions: readonly PortDefinition[];
   readonly requirePorts: boolean;
+  /**
+   * `$PORT` and `$PORTS` omit the mappings without a host port, as in Marathon. It is set only on apps that have such mappings. Apps of earlier
+   * releases lack it, because their commands may listen on `$PORT`.
+   */
+  readonly listsHostPortsOnly?: true | undefined;
   readonly container?: AppContainer | undefined;
   readonly healthChecks: readonly HealthCheck[];
   readonly check?: AppCheck | undefined;

@@ -1,6 +1,8 @@
 /** What follows from a definition, and much depends on. Pure. */
-import type { AppContainer, AppSpec, AppVolume } from './app-spec.js';
+import type { AppContainer, AppSpec, AppVolume, HealthCheck } from './app-spec.js';
 import { hasDockerSemantics } from './image-semantics.js';
+
+const MIN_CPUS = 0.001;
 
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
@@ -11,6 +13,16 @@ export const SINGLE_INSTANCE = 'MARATHON_SINGLE_INSTANCE_APP';
 /** As in Marathon, the label has no meaning on a pod. */
 export function isSingleInstance({ labels, pod }: Pick<AppSpec, 'labels' | 'pod'>): boolean {
   return labels[SINGLE_INSTANCE] === 'true' && pod === undefined;
+}
+
+/** Whether the protocol is one that only agents run. */
+export function isAgentCheck({ protocol }: Pick<HealthCheck, 'protocol'>): boolean {
+  return protocol === 'COMMAND' || protocol.startsWith('MESOS_');
+}
+
+/** Marathon accepts `cpus: 0`, but the master refuses a task without resources, so a task requests at least the smallest amount. */
+export function withMinimumCpus<Resources extends Pick<AppSpec, 'cpus'>>(resources: Resources): Resources {
+  return resources.cpus < MIN_CPUS ? { ...resources, cpus: MIN_CPUS } : resources;
 }
 
 /** Its ports are those of the agent. */

@@ -54,7 +54,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Sur
     gpus: app.gpus ?? 0,
     resourceLimits: app.resourceLimits,
     executor: app.executor === '//cmd' ? '' : (app.executor ?? ''),
-    user: app.user,
+    user: app.user || undefined,
     env: app.env ?? {},
     secrets: app.secrets ?? {},
     labels: app.labels ?? {},

@@ -49,8 +49,6 @@ function* externalFaults({ options, provider }: ExternalVolume, at: Place): Iter
 function* linuxInfoFaults({ linuxInfo = {}, type }: AppContainer): Iterable<Fault> {
   const at = ['container', 'linuxInfo'];
   const names = Object.keys(linuxInfo);
-  for (const name of names)
-    if (name !== 'seccomp' && name !== 'ipcInfo') yield { at: [...at, name], why: 'this version does not know it' };
   if (type === 'DOCKER' && names.length > 0)
     yield { at, why: 'containers of type DOCKER do not take it: use type MESOS, or docker.parameters' };
 }

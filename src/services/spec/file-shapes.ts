@@ -5,7 +5,7 @@ import { parseDuration } from '../../base/text/duration.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import { written } from './app-shape.js';
 import { podShape } from './pod-shape.js';
-import { amount, count, flag, port, portName, someText, strict, text } from './shape.js';
+import { amount, count, flag, port, portName, someText, strict, text, typoChecked } from './shape.js';
 
 function readAs(read: (text: string) => number | Rejection) {
   return z.union([amount, text]).transform((value, context) => {
@@ -75,7 +75,7 @@ const ofAppsAndPods = {
 };
 
 function appKeys<Ports extends z.ZodType>(ports: Ports) {
-  return strict.fields({
+  return typoChecked.fields({
     ...written.app,
     id: someText,
     mem: megabytes.optional(),
@@ -93,15 +93,16 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
 export const appWithPortList = appKeys(z.array(port));
 export const appWithNamedPorts = appKeys(z.record(portName, port));
 
-export const podInFile = strict.fields({ ...podShape(strict, megabytes), ...ofAppsAndPods });
+export const podInFile = typoChecked.fields({ ...podShape(typoChecked, megabytes), ...ofAppsAndPods });
 
 /** What is in the lists is read one by one. */
-export const groupInFile = strict.fields({
+export const groupInFile = typoChecked.fields({
   id: someText,
   apps: z.array(z.unknown()).optional(),
   pods: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
   dependencies: z.array(text).optional(),
+  enforceRole: flag.optional(),
   version: text.optional(),
 });
 

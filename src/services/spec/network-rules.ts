@@ -2,8 +2,6 @@
 import type { AppNetwork, AppSpec, HealthCheck, PortMapping } from './app-spec.js';
 import type { Fault } from './spec-errors.js';
 
-const MESOS_KINDS: ReadonlySet<string> = new Set(['COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP']);
-
 export function* networkFaults({ networks, container }: Pick<AppSpec, 'networks' | 'container'>): Iterable<Fault> {
   const at = ['networks'];
   const modes = networks.map(({ mode }) => mode);
@@ -54,8 +52,8 @@ function portCount({ container, portDefinitions }: AppSpec): number {
 }
 
 export function* healthFaults(app: AppSpec): Iterable<Fault> {
-  const byAgent = app.healthChecks.filter(({ protocol }) => MESOS_KINDS.has(protocol));
-  if (byAgent.length > 1) yield { at: ['healthChecks'], why: 'agents make one check of an app: COMMAND or MESOS_*' };
+  const byAgent = app.healthChecks.filter(({ protocol }) => protocol.startsWith('MESOS_'));
+  if (byAgent.length > 1) yield { at: ['healthChecks'], why: 'an app can have only one MESOS_* health check' };
   for (const [i, check] of app.healthChecks.entries()) yield* checkFaults(check, app, ['healthChecks', i]);
 }
 

@@ -16,9 +16,9 @@ export function withNewKeys({ uris, ports, ipAddress, ...app }: AppJson): { app:
   const fail = (why: string, ...at: Place): void => void faults.push({ at, why });
 
   const network = app.container?.docker?.network;
-  if (app.networks !== undefined && ipAddress !== undefined) fail('it cannot stand beside "networks"', 'ipAddress');
-  if (app.networks !== undefined && network !== undefined)
-    fail('it cannot stand beside "networks"', 'container', 'docker', 'network');
+  const hasNetworks = (app.networks ?? []).length > 0;
+  if (hasNetworks && ipAddress !== undefined) fail('it cannot stand beside "networks"', 'ipAddress');
+  if (hasNetworks && network !== undefined) fail('it cannot stand beside "networks"', 'container', 'docker', 'network');
   if (network === 'NONE') fail('a container without network is not possible', 'container', 'docker', 'network');
   if (app.container?.docker?.credential !== undefined)
     fail('credentials for images are those of the agent', 'container', 'docker', 'credential');
@@ -28,10 +28,10 @@ export function withNewKeys({ uris, ports, ipAddress, ...app }: AppJson): { app:
     fail('it says something else than "portDefinitions"', 'ports');
   if ((uris ?? []).length > 0 && (app.fetch ?? []).length > 0) fail('it cannot stand beside "fetch"', 'uris');
 
-  const networks = app.networks ?? oldNetworks(network, ipAddress);
+  const networks = oldNetworks(network, ipAddress) ?? app.networks;
   const container = app.container ?? (ipAddress === undefined ? undefined : { type: 'MESOS' as const, volumes: [] });
   const portDefinitions = app.portDefinitions ?? ports?.map((port) => ({ port, protocol: 'tcp' as const }));
-  const fetch = uris === undefined || (app.fetch ?? []).length > 0 ? app.fetch : uris.map(fetchOf);
+  const fetch = (uris ?? []).length === 0 ? app.fetch : uris?.filter((uri) => uri !== '').map(fetchOf);
   return {
     app: {
       ...app,

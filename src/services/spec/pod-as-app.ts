@@ -4,7 +4,7 @@
  * under their names; one container is an app by itself. Pure.
  */
 import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from './app-spec.js';
-import { graceSecondsOf, isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
+import { graceSecondsOf, isOnHostNetwork, persistentVolumesOf, withMinimumCpus } from './app-traits.js';
 import type { Endpoint, PodCheck, PodContainer, PodHealthCheck, PodResources, PodSpec } from './pod-spec.js';
 
 const MILLI = 1000;
@@ -12,7 +12,7 @@ const MILLI = 1000;
 /** `app`: what the pod says of all its containers, and of where and how often it runs. */
 export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
   const { containers, executorResources } = pod;
-  const parts = [{ ...executorResources, gpus: 0 }, ...containers.map(({ resources }) => resources)];
+  const parts = [{ ...executorResources, gpus: 0 }, ...containers.map(({ resources }) => withMinimumCpus(resources))];
   // Each part is taken from an offer by itself, in thousandths.
   const sum = (name: keyof PodResources) =>
     parts.reduce((all, part) => all + Math.round(part[name] * MILLI), 0) / MILLI;
@@ -86,7 +86,12 @@ function portsOf(
 }
 
 function describe({ labels, name, protocol }: Endpoint): Omit<PortDefinition, 'port'> {
-  return { name, labels, protocol: protocol.length > 1 ? 'udp,tcp' : (protocol[0] ?? 'tcp') };
+  const [first = 'tcp', second] = new Set(protocol.map(transportOf));
+  return { name, labels, protocol: second === undefined ? first : 'udp,tcp' };
+}
+
+export function transportOf(endpointProtocol: string): 'tcp' | 'udp' {
+  return endpointProtocol.toLowerCase() === 'udp' ? 'udp' : 'tcp';
 }
 
 function healthCheckOf({ exec, http, tcp, ...times }: PodHealthCheck, endpoints: readonly Endpoint[]): HealthCheck {

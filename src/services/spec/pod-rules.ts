@@ -2,7 +2,6 @@
 import { MAX_LENGTH } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
-import { isOnHostNetwork } from './app-traits.js';
 import { containerAsApp } from './pod-as-app.js';
 import type { PodJson } from './pod-shape.js';
 import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js';
@@ -129,7 +128,7 @@ function* containerFaults(container: PodJson['containers'][number], pod: PodJson
     yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
   if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')
     yield { at: ['linuxInfo', 'ipcInfo', 'mode'], why: 'containers of a pod share no IPC: it must be PRIVATE' };
-  for (const [i, endpoint] of endpoints.entries()) yield* endpointFaults(endpoint, app, ['endpoints', i]);
+  for (const [i, endpoint] of endpoints.entries()) yield* endpointFaults(endpoint, pod, ['endpoints', i]);
   for (const [i, mount] of volumeMounts.entries())
     if (!pod.volumes.some((volume) => volume.name === mount.name))
       yield { at: ['volumeMounts', i, 'name'], why: 'Referenced Volume in VolumeMount should exist' };
@@ -141,10 +140,11 @@ function* commandFaults(command: PodCommand | undefined, at: Place): Iterable<Fa
     yield { at, why: 'it needs one of "shell" and "argv"' };
 }
 
-function* endpointFaults(endpoint: Endpoint, app: AppSpec, at: Place): Iterable<Fault> {
+function* endpointFaults(endpoint: Endpoint, { networks = [] }: PodJson, at: Place): Iterable<Fault> {
   const { containerPort, hostPort, networkNames = [], protocol } = endpoint;
-  const names = app.networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []));
-  if (containerPort !== undefined && isOnHostNetwork(app))
+  const names = networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []));
+  // Marathon accepts the key if the host network is only the default.
+  if (containerPort !== undefined && networks.some(({ mode }) => mode === 'host'))
     yield { at: [...at, 'containerPort'], why: 'is not allowed when using host-mode networking' };
   if (containerPort === undefined && names.length > 0)
     yield { at: [...at, 'containerPort'], why: 'is required when using container-mode networking' };

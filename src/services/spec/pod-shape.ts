@@ -1,7 +1,7 @@
 /** The keys of a pod in JSON, as Marathon has them, and what each may hold. A pod is always sent whole, so its parts have their defaults here. Pure. */
 import { z } from 'zod';
-import { appShape } from './app-shape.js';
-import { amount, count, flag, type Kit, lenient, port, seconds, someText, text, texts } from './shape.js';
+import { appShape, DEFAULT_DELAY_SECONDS } from './app-shape.js';
+import { amount, anyCase, count, flag, type Kit, lenient, port, seconds, someText, text, texts } from './shape.js';
 
 const MAX_CONTAINERS = 100;
 
@@ -9,64 +9,57 @@ const name = z
   .string()
   .max(63)
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name has a to z, 0 to 9 and "-" between them');
+const user = text.transform((given) => given || undefined).optional();
 const path = someText.max(1024);
 
 /** `size`: how megabytes are written. */
 export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   const { fields } = kit;
-  const { app, env, fetch, persistent } = appShape(kit);
+  const { app, env, fetch, linuxInfo, persistent } = appShape(kit);
   const command = fields({ shell: someText.optional(), argv: z.array(text).min(1).optional() });
 
   const check = {
     http: fields({
       endpoint: name,
       path: path.optional(),
-      scheme: z.enum(['HTTP', 'HTTPS']).default('HTTP'),
+      scheme: anyCase(['HTTP', 'HTTPS']).default('HTTP'),
     }).optional(),
     tcp: fields({ endpoint: name }).optional(),
     exec: fields({ command }).optional(),
     intervalSeconds: seconds.default(60),
     timeoutSeconds: seconds.default(20),
-    delaySeconds: seconds.default(15),
+    delaySeconds: seconds.default(DEFAULT_DELAY_SECONDS),
   };
 
   const endpoint = fields({
     name,
     containerPort: port.min(1).optional(),
     hostPort: port.optional(),
-    protocol: z
-      .array(z.enum(['tcp', 'udp']))
-      .min(1)
-      .default(['tcp']),
+    protocol: z.array(someText).min(1).default(['tcp']),
     labels: texts.optional(),
     networkNames: z.array(someText).optional(),
-  });
-
-  const linuxInfo = fields({
-    seccomp: fields({ profileName: someText.optional(), unconfined: flag.optional() }).optional(),
-    ipcInfo: fields({ mode: z.enum(['PRIVATE', 'SHARE_PARENT']), shmSize: count.optional() }).optional(),
   });
 
   const container = fields({
     name,
     exec: fields({ command, overrideEntrypoint: flag.optional() }).optional(),
     resources: fields({
-      cpus: z.number().min(0.001).default(1),
-      mem: size.pipe(z.number().min(0.001)).default(128),
+      cpus: amount.default(1),
+      mem: size.default(128),
       disk: size.default(0),
       gpus: count.default(0),
     }),
     resourceLimits: app.resourceLimits,
     endpoints: z.array(endpoint).default([]),
     image: fields({
-      kind: z.literal('DOCKER').default('DOCKER'),
+      kind: anyCase(['DOCKER']).default('DOCKER'),
       id: path,
       forcePull: flag.optional(),
       pullConfig: fields({ secret: someText }).optional(),
       labels: texts.optional(),
     }).optional(),
     environment: env.default({}),
-    user: app.user,
+    user,
     healthCheck: fields({
       ...check,
       gracePeriodSeconds: seconds.default(300),
@@ -107,16 +100,16 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   return {
     id: someText,
     labels: app.labels,
-    user: app.user,
+    user,
     environment: app.env,
     containers: z.array(container).min(1).max(MAX_CONTAINERS),
     secrets: app.secrets,
     volumes: z.array(volume).default([]),
     networks: app.networks,
-    scaling: fields({ kind: z.literal('fixed').optional(), instances: app.instances }).optional(),
+    scaling: fields({ kind: anyCase(['fixed']).optional(), instances: app.instances }).optional(),
     scheduling: scheduling.optional(),
     executorResources: fields({
-      cpus: z.number().min(0.1).default(0.1),
+      cpus: z.number().min(0.01).default(0.1),
       mem: size.pipe(z.number().min(32)).default(32),
       disk: size.pipe(z.number().min(10)).default(10),
     }).prefault({}),

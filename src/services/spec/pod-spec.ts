@@ -42,7 +42,8 @@ export interface Endpoint {
   readonly containerPort?: number | undefined;
   /** 0: any; undefined: none on the agent. */
   readonly hostPort?: number | undefined;
-  readonly protocol: readonly ('tcp' | 'udp')[];
+  /** Free text for service discovery. Everything but `udp` runs over TCP. */
+  readonly protocol: readonly string[];
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly networkNames?: readonly string[] | undefined;
 }

@@ -11,11 +11,15 @@ import { type AppJson, sent } from './app-shape.js';
 import type { AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
+import { appWarnings } from './definition-warnings.js';
 import { defaultUserFor, hasDockerSemantics, resolveImageSettings, validateImageSettings } from './image-semantics.js';
 import { withNewKeys } from './old-keys.js';
 import { residentChangeFaults } from './resident-rules.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
+import { withoutStatusKeys } from './status-keys.js';
+import { keepStoredForm } from './stored-form.js';
+import { type OnWarnings, unknownKeyWarnings } from './warnings.js';
 
 export interface ReadAppOptions {
   /** The app as it is now. */
@@ -29,6 +33,7 @@ export interface ReadAppOptions {
   /** Its top-level group is the only role for new apps. */
   readonly enforceRole?: boolean | undefined;
   readonly defaults?: CallerDefaults | undefined;
+  readonly onWarnings?: OnWarnings | undefined;
 }
 
 /** A command that cannot run has ended by then; where there are checks they tell. */
@@ -53,11 +58,12 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
   const image = resolveImageSettings(app, complete, existing, defaults);
-  const keepsUser = isMerged && !hasDockerSemantics(existing);
+  const keepsUser = isMerged && (app.user !== '' || existing.user === undefined) && !hasDockerSemantics(existing);
   const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));
   const spec: AppSpec = {
     ...complete,
     ...image,
+    ...(listsHostPortsOnly(complete, existing) && { listsHostPortsOnly: true }),
     user,
     ...recordDefaults({ ...complete, ...image, user }, defaults, existing),
     rollout: rolloutOf(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
@@ -68,7 +74,15 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
     ...(existing ? residentChangeFaults(spec, existing) : []),
   ];
-  return all.length === 0 ? spec : new SpecErrors('rule', all);
+  if (all.length > 0) return new SpecErrors('rule', all);
+  options.onWarnings?.([...unknownKeyWarnings(withoutStatusKeys(json as object), read), ...appWarnings(read, spec)]);
+  return keepStoredForm(spec, existing);
+}
+
+function listsHostPortsOnly(spec: AppSpec, existing: AppSpec | undefined): boolean {
+  const lacksHostPort = (app?: AppSpec) =>
+    app?.container?.portMappings?.some(({ hostPort }) => hostPort === undefined) === true;
+  return lacksHostPort(spec) && (!lacksHostPort(existing) || existing?.listsHostPortsOnly === true);
 }
 
 function isFaults(read: AppJson | readonly Fault[]): read is readonly Fault[] {

@@ -5,6 +5,7 @@
 
 import type { z } from 'zod';
 import { absoluteId } from './app-id.js';
+import { groupDependencyWarnings } from './definition-warnings.js';
 import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile, podInFile } from './file-shapes.js';
 import { foreignFormatError } from './foreign-formats.js';
 import { jobInFile } from './job-shape.js';
@@ -13,6 +14,8 @@ import { readAppOrPod } from './read-pod.js';
 import { MISSING, readWritten } from './shape.js';
 import { type Expanded, expandApp, expandPod } from './short-forms.js';
 import { type Fault, isSpecErrors, type Place } from './spec-errors.js';
+import { withoutStatusKeys } from './status-keys.js';
+import { type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -24,6 +27,7 @@ export type Definition =
 export interface ReadFile {
   readonly definitions: readonly Definition[];
   readonly faults: readonly Fault[];
+  readonly warnings: readonly SpecWarning[];
 }
 
 /** `textAt`: as `readWritten` takes it. */
@@ -38,6 +42,7 @@ const MAX_DEPTH = 50;
 class DocumentReader implements ReadFile {
   readonly definitions: Definition[] = [];
   readonly faults: Fault[] = [];
+  readonly warnings: SpecWarning[] = [];
   readonly #textAt: (place: Place) => string | undefined;
 
   constructor(textAt: (place: Place) => string | undefined) {
@@ -57,17 +62,26 @@ class DocumentReader implements ReadFile {
   #readObject(value: object, at: Place, base: string, dependencies: readonly string[]): void {
     const foreign = foreignFormatError(value);
     if (foreign !== undefined) this.faults.push({ at, why: foreign });
+    // A response of /v2/groups lists the status of each pod, which contains its definition.
+    else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
     else if ('containers' in value) this.#readPod(value, at, base, dependencies);
     else if ('apps' in value || 'pods' in value || 'groups' in value) this.#readGroup(value, at, base, dependencies);
     else if ('run' in value || 'schedule' in value || 'schedules' in value) this.#readJob(value, at);
-    else this.#readApp(value as Json, at, base, dependencies);
+    else this.#readApp(withoutStatusKeys(value), at, base, dependencies);
   }
 
   #shape<Read>(shape: z.ZodType<Read>, value: unknown, at: Place): Read | undefined {
     const read = readWritten(shape, value, (place) => this.#textAt([...at, ...place]));
-    if (!Array.isArray(read)) return read as Read;
-    this.#fail(read, at);
-    return undefined;
+    if (Array.isArray(read)) {
+      this.#fail(read, at);
+      return undefined;
+    }
+    this.#warn(unknownKeyWarnings(value, read), at);
+    return read as Read;
+  }
+
+  #warn(warnings: readonly SpecWarning[], at: Place): void {
+    for (const warning of warningsAt(at, warnings)) this.warnings.push(warning);
   }
 
   #fail(faults: readonly Fault[], at: Place, origins?: ReadonlyMap<string, string>): void {
@@ -83,7 +97,10 @@ class DocumentReader implements ReadFile {
     const group = this.#shape(groupInFile, value, at);
     if (group === undefined) return;
     const id = absoluteId(group.id, base);
-    const own = (group.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
+    const own = (group.dependencies ?? []).map((dependency) => absoluteId(dependency, id));
+    this.#warn([...groupDependencyWarnings(id, group.dependencies)], at);
+    if (group.enforceRole === true)
+      this.#warn([{ at: ['enforceRole'], why: 'ignored by app deploy: use app import, or PUT /v2/groups' }], at);
     const dependencies = [...before, ...own];
     this.read(group.apps ?? [], [...at, 'apps'], id, dependencies);
     this.read(group.pods ?? [], [...at, 'pods'], id, dependencies);
@@ -106,7 +123,7 @@ class DocumentReader implements ReadFile {
 
   #add({ faults, json, origins }: Expanded, ids: Json & { readonly id: string }, at: Place): void {
     const app = { ...json, ...ids };
-    const spec = readAppOrPod(app, { isPartial: false });
+    const spec = readAppOrPod(app, { isPartial: false, onWarnings: (warnings) => this.#warn(warnings, at) });
     this.#fail(faults, at);
     if (isSpecErrors(spec) && faults.length === 0) this.#fail(spec.faults, at, origins);
     this.definitions.push({ kind: 'app', id: ids.id, json: app, at });

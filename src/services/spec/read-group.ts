@@ -7,9 +7,11 @@ import type { CallerDefaults } from './account-defaults.js';
 import { absoluteId, faultOfGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
+import { groupDependencyWarnings } from './definition-warnings.js';
 import { readApp } from './read-app.js';
 import { amount, flag, lenient, readShape, someText, text } from './shape.js';
 import { type Fault, isSpecErrors, type Place, SpecErrors } from './spec-errors.js';
+import { isEmpty, type OnWarnings, type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
 /** What is kept of a group; one without it is just the beginning of ids. */
 export interface GroupNote {
@@ -22,6 +24,9 @@ export interface GroupsNow {
   readonly apps: ReadonlyMap<string, AppSpec>;
   readonly groups: ReadonlyMap<string, GroupNote>;
   readonly defaults?: CallerDefaults | undefined;
+  /** The current version of the group that the request addresses. A tree with this version is a response that is being sent back. */
+  readonly version?: string | undefined;
+  readonly onWarnings?: OnWarnings | undefined;
 }
 
 export type GroupUpdate =
@@ -34,25 +39,28 @@ export type GroupUpdate =
   /** Back to what it was then. */
   | { readonly kind: 'version'; readonly version: string };
 
-const group = lenient.fields({
+export const sentGroup = lenient.fields({
   id: someText.optional(),
   apps: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
+  pods: z.unknown().optional(),
   dependencies: z.array(text).optional(),
   scaleBy: amount.optional(),
   version: text.optional(),
   enforceRole: flag.optional(),
 });
 
-type GroupJson = z.output<typeof group>;
+type GroupJson = z.output<typeof sentGroup>;
 
 const MAX_DEPTH = 50;
 
 /** `base`: the group that a relative id is meant in, or the group itself where the JSON has no id. */
 export function readGroup(json: unknown, base: string, now: GroupsNow): GroupUpdate | SpecErrors {
-  const read = readShape<GroupJson>(group, json);
+  const read = readShape<GroupJson>(sentGroup, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
-  const { id: _id, scaleBy, version, ...others } = read as GroupJson;
+  const { id: _id, pods: _pods, scaleBy, version: named, ...others } = read as GroupJson;
+  const isSentBack = named !== undefined && named === now.version && Object.keys(others).length > 0;
+  const version = isSentBack ? undefined : named;
   const alone = scaleBy === undefined ? 'version' : 'scaleBy';
   if (scaleBy !== undefined || version !== undefined) {
     const isAlone = Object.keys(others).length === 0 && (scaleBy === undefined || version === undefined);
@@ -60,14 +68,20 @@ export function readGroup(json: unknown, base: string, now: GroupsNow): GroupUpd
       return new SpecErrors('rule', [{ at: [alone], why: 'it stands alone: nothing else can change with it' }]);
   }
   if (version !== undefined) return { kind: 'version', version };
-  const reader = new TreeReader(now);
+  const reader = new TreeReader(now, isSentBack);
   if (scaleBy === undefined) reader.read(json, base, [], 0);
   else reader.scale(absoluteId((read as GroupJson).id ?? '', base), scaleBy);
   return reader.result();
 }
 
+function groupWarnings(json: unknown, group: GroupJson, id: string): SpecWarning[] {
+  const pods = isEmpty(group.pods) ? [] : [{ at: ['pods'], why: 'ignored in a group: send each pod to /v2/pods' }];
+  return [...unknownKeyWarnings(json, group), ...groupDependencyWarnings(id, group.dependencies), ...pods];
+}
+
 class TreeReader {
   readonly #now: GroupsNow;
+  readonly #isSentBack: boolean;
   readonly #apps = new Map<string, AppSpec | null>();
   readonly #groups = new Map<string, GroupNote | null>();
   /** What the lists name, by the group that they are of. */
@@ -76,7 +90,8 @@ class TreeReader {
   readonly #typeFaults: Fault[] = [];
   readonly #ruleFaults: Fault[] = [];
 
-  constructor(now: GroupsNow) {
+  constructor(now: GroupsNow, isSentBack: boolean) {
+    this.#isSentBack = isSentBack;
     this.#now = now;
   }
 
@@ -103,7 +118,7 @@ class TreeReader {
   }
 
   read(json: unknown, base: string, at: Place, depth: number): string {
-    const read = readShape<GroupJson>(group, json);
+    const read = readShape<GroupJson>(sentGroup, json);
     if (Array.isArray(read)) {
       this.#typeFaults.push(...read.map((fault: Fault) => ({ ...fault, at: [...at, ...fault.at] })));
       return base;
@@ -115,9 +130,11 @@ class TreeReader {
     if (why !== undefined) fail(why, 'id');
     if (depth > 0 && written === undefined) fail('it is missing', 'id');
     if (depth > 0 && parentOf(id) !== base) fail(`it is not a group of ${base}`, 'id');
-    if (depth > 0 && (scaleBy ?? version) !== undefined) fail('"scaleBy" and "version" are for the whole', 'id');
+    if (depth > 0 && (scaleBy ?? (this.#isSentBack ? undefined : version)) !== undefined)
+      fail('"scaleBy" and "version" are for the whole', 'id');
     if (depth > MAX_DEPTH) return id;
-    const enforces = this.#note(id, { dependencies, enforceRole }, base, fail);
+    this.#warn(at, groupWarnings(json, read as GroupJson, id));
+    const enforces = this.#note(id, { dependencies, enforceRole }, fail);
     if (apps !== undefined) this.#readApps(id, apps, at, enforces);
     if (groups !== undefined) {
       const named = groups.map((child, i) => this.read(child, id, [...at, 'groups', i], depth + 1));
@@ -127,11 +144,14 @@ class TreeReader {
     return id;
   }
 
+  #warn(at: Place, warnings: readonly SpecWarning[]): void {
+    this.#now.onWarnings?.(warningsAt(at, warnings));
+  }
+
   /** Whether apps below have to take the role of their top-level group. */
   #note(
     id: string,
     { dependencies, enforceRole }: Pick<GroupJson, 'dependencies' | 'enforceRole'>,
-    base: string,
     fail: (why: string, ...below: Place) => void,
   ): boolean {
     const [top] = segmentsOf(id);
@@ -140,7 +160,7 @@ class TreeReader {
     const before = this.#now.groups.get(id);
     const note: GroupNote = {
       id,
-      dependencies: dependencies?.map((dependency) => absoluteId(dependency, base)) ?? before?.dependencies ?? [],
+      dependencies: dependencies?.map((dependency) => absoluteId(dependency, id)) ?? before?.dependencies ?? [],
       enforceRole: enforceRole ?? before?.enforceRole ?? false,
     };
     if (note.dependencies.length > 0 || note.enforceRole) this.#groups.set(id, note);
@@ -155,14 +175,22 @@ class TreeReader {
     for (const [i, json] of apps.entries()) {
       const place = [...at, 'apps', i];
       const existing = this.#existing(json, id);
-      const app = readApp(json, { existing, isPartial: false, base: id, enforceRole, defaults: this.#now.defaults });
+      const app = readApp(json, {
+        existing,
+        isPartial: false,
+        base: id,
+        enforceRole,
+        defaults: this.#now.defaults,
+        onWarnings: (warnings) => this.#warn(place, warnings),
+      });
       if (isSpecErrors(app)) {
         const faults = app.faults.map((fault) => ({ ...fault, at: [...place, ...fault.at] }));
         (app.kind === 'type' ? this.#typeFaults : this.#ruleFaults).push(...faults);
         continue;
       }
       if (parentOf(app.id) !== id) this.#ruleFaults.push({ at: [...place, 'id'], why: `it is not an app of ${id}` });
-      if (named.has(app.id)) this.#ruleFaults.push({ at: [...place, 'id'], why: `${app.id} is there twice` });
+      if (named.has(app.id) && JSON.stringify(this.#apps.get(app.id)) !== JSON.stringify(app))
+        this.#ruleFaults.push({ at: [...place, 'id'], why: `${app.id} is there twice` });
       named.add(app.id);
       this.#apps.set(app.id, app);
     }

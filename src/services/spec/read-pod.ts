@@ -4,7 +4,9 @@ import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
 import type { AppJson } from './app-shape.js';
 import type { AppNetwork, AppSpec } from './app-spec.js';
+import { isOnHostNetwork } from './app-traits.js';
 import { completeApp, persistentOf } from './complete-app.js';
+import { podWarnings } from './definition-warnings.js';
 import { podAsApp } from './pod-as-app.js';
 import { faultsOfPod, podChangeFaults } from './pod-rules.js';
 import { type PodJson, sentPod } from './pod-shape.js';
@@ -12,6 +14,8 @@ import type { PodContainer } from './pod-spec.js';
 import { type ReadAppOptions, readApp, rolloutOf } from './read-app.js';
 import { readShape } from './shape.js';
 import { type Fault, SpecErrors } from './spec-errors.js';
+import { keepStoredForm } from './stored-form.js';
+import { unknownKeyWarnings } from './warnings.js';
 import { writePod } from './write-pod.js';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -21,7 +25,7 @@ const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
 
 export function readPod(
   json: unknown,
-  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole'> = {},
+  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole' | 'onWarnings'> = {},
 ): AppSpec | SpecErrors {
   const { existing, enforceRole = false } = options;
   const defaults = effectiveDefaults(options.defaults, existing);
@@ -46,7 +50,9 @@ export function readPod(
     rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
   const faults = [...faultsOfPod(pod, spec, roles), ...(existing ? podChangeFaults(spec, existing) : [])];
-  return faults.length === 0 ? spec : new SpecErrors('rule', faults);
+  if (faults.length > 0) return new SpecErrors('rule', faults);
+  options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);
+  return keepStoredForm(spec, existing);
 }
 
 /** For commands and files, to which both are apps: what has `containers` is a pod. */
@@ -105,5 +111,7 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
 /** Only in a named network an endpoint may do without a port of the agent. */
 function withHostPorts(container: PodContainer, networks: readonly AppNetwork[]): PodContainer {
   if (networks.some(({ mode }) => mode === 'container')) return container;
-  return { ...container, endpoints: container.endpoints.map((one) => ({ ...one, hostPort: one.hostPort ?? 0 })) };
+  const endpoints = container.endpoints.map((one) => ({ ...one, hostPort: one.hostPort ?? 0 }));
+  if (!isOnHostNetwork({ networks })) return { ...container, endpoints };
+  return { ...container, endpoints: endpoints.map(({ containerPort: _, ...endpoint }) => endpoint) };
 }

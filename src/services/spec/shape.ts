@@ -3,7 +3,7 @@
  * are left alone. Files of people are read more strictly, so each shape exists in both kinds. Pure.
  */
 import { z } from 'zod';
-import { findNearest } from '../../base/text/nearest.js';
+import { findNearest, mistakesIn } from '../../base/text/nearest.js';
 import type { Fault, Place } from './spec-errors.js';
 
 export interface Kit {
@@ -19,23 +19,40 @@ export const lenient: Kit = {
     z.preprocess((value) => withoutNulls(value, () => false), z.object(shape) as z.ZodObject<Shape>),
 };
 
-export const strict: Kit = {
-  fields: <Shape extends z.ZodRawShape>(shape: Shape) => {
-    const known = Object.keys(shape);
-    const object = z.strictObject(shape, {
-      error: (issue) => (issue.code === 'unrecognized_keys' ? unknownKey(issue.keys?.[0] ?? '', known) : undefined),
-    });
-    return z.preprocess((value) => withoutNulls(value, isFree), object);
-  },
-};
+/** Refuses every unknown key. It is for our own short forms. */
+export const strict: Kit = strictExcept(() => false);
 
-function withoutNulls(value: unknown, isLeftOut: (key: string) => boolean): unknown {
+/**
+ * For files, which may have been written for a product that ignores unknown keys. It refuses an unknown key only if that looks like a typo of
+ * a key that the object lacks. Other unknown keys are dropped, and `unknownKeyWarnings` reports them.
+ */
+export const typoChecked: Kit = strictExcept((key, known, object) => {
+  const meant = likelyMeant(key, known);
+  return meant === undefined || Object.hasOwn(object, meant);
+});
+
+function strictExcept(isTolerated: (key: string, known: readonly string[], object: object) => boolean): Kit {
+  return {
+    fields: <Shape extends z.ZodRawShape>(shape: Shape) => {
+      const known = Object.keys(shape);
+      const object = z.strictObject(shape, {
+        error: (issue) => (issue.code === 'unrecognized_keys' ? unknownKey(issue.keys?.[0] ?? '', known) : undefined),
+      });
+      const isLeftOut = (key: string, parent: object) =>
+        isFree(key) || (!Object.hasOwn(shape, key) && isTolerated(key, known, parent));
+      return z.preprocess((value) => withoutNulls(value, isLeftOut), object);
+    },
+  };
+}
+
+function withoutNulls(value: unknown, isLeftOut: (key: string, parent: object) => boolean): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).filter(([key, item]) => item !== null && !isLeftOut(key)));
+  return Object.fromEntries(Object.entries(value).filter(([key, item]) => item !== null && !isLeftOut(key, value)));
 }
 
 /** What others call it. */
 const USUAL: Readonly<Record<string, string>> = {
+  cmd: 'exec',
   command: 'cmd',
   count: 'instances',
   cron: 'schedule',
@@ -43,16 +60,24 @@ const USUAL: Readonly<Record<string, string>> = {
   healthcheck: 'health',
   name: 'id',
   replicas: 'instances',
+  zone: 'timezone',
 };
 const MIN_BEGINNING = 3;
+/** With more differences it is another word: "maintainer" is not a typo of "container". */
+const MAX_TYPOS = 2;
 
-function unknownKey(key: string, known: readonly string[]): string {
+function likelyMeant(key: string, known: readonly string[]): string | undefined {
   const typed = key.toLowerCase();
   const usual = Object.hasOwn(USUAL, typed) ? USUAL[typed] : undefined;
-  const meant =
-    known.find((name) => name === usual) ??
+  return (
+    known.find((name) => name === usual || name.toLowerCase() === typed) ??
     known.find((name) => name.length >= MIN_BEGINNING && (typed.startsWith(name) || name.startsWith(typed))) ??
-    findNearest(typed, known);
+    findNearest(key, known.filter((name) => mistakesIn(key, name) <= MAX_TYPOS))
+  );
+}
+
+function unknownKey(key: string, known: readonly string[]): string {
+  const meant = likelyMeant(key, known);
   const guess = meant === undefined ? `Known are ${known.join(', ')}` : `Did you mean "${meant}"?`;
   return `there is no "${key}" here. ${guess}`;
 }
@@ -71,7 +96,16 @@ export const port = z.int().min(0).max(65535);
 export const portName = z
   .string()
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name of a port has a to z, 0 to 9 and "-" between them');
-export const protocol = z.enum(['tcp', 'udp', 'udp,tcp']);
+export const protocol = anyCase(['tcp', 'udp', 'udp,tcp']);
+
+/** An enumeration that is read in any case, as in Marathon. The result has the case of `values`. */
+export function anyCase<const Values extends readonly string[]>(values: Values) {
+  const canonical = new Map(values.map((value) => [value.toLowerCase(), value]));
+  return z.preprocess(
+    (given) => (typeof given === 'string' ? (canonical.get(given.toLowerCase()) ?? given) : given),
+    z.enum(values),
+  );
+}
 
 const PROTO = '__proto__';
 /** Zod's records leave that name out, which is text as any other. */

@@ -6,6 +6,9 @@ export interface SpecWarning {
   readonly why: string;
 }
 
+/** Receives the warnings about a definition, or about one part of it. */
+export type OnWarnings = (warnings: readonly SpecWarning[]) => void;
+
 export function formatWarning({ at, why }: SpecWarning): string {
   return at.length === 0 ? why : `${at.join('.')}: ${why}`;
 }

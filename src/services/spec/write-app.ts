@@ -1,6 +1,6 @@
 /**
  * An app as Marathon writes it, for clients that make an object of every key and take no other: nothing of ours is in it, what is unset or
- * empty is left out, but for `labels`, which load balancers read without asking. Pure.
+ * empty is left out, except where Marathon writes an empty value, which clients read without checking. Pure.
  */
 import type { AppContainer, AppSpec, AppVolume, HealthCheck, PortDefinition, PortMapping } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork } from './app-traits.js';
@@ -25,9 +25,13 @@ export function writeApp(app: AppSpec): AppObject {
       disk: app.disk,
       env: filledMap(app.env),
       executor: app.executor,
-      fetch: filled(app.fetch.map((uri) => given(uri))),
+      // Earlier releases stored empty URIs, which a request may not have here.
+      fetch: filled(app.fetch.filter(({ uri }) => uri !== '').map(given)),
       healthChecks: filled(app.healthChecks.map(writeHealthCheck)),
-      check: app.check === undefined ? undefined : given(app.check),
+      check:
+        app.check === undefined
+          ? undefined
+          : given({ ...app.check, http: app.check.http && { scheme: 'HTTP', ...app.check.http } }),
       instances: app.instances,
       labels: app.labels,
       maxLaunchDelaySeconds: app.maxLaunchDelaySeconds,
@@ -69,13 +73,13 @@ function writePort({ labels, ...port }: PortDefinition): object {
 }
 
 function writeMapping({ labels, networkNames, ...mapping }: PortMapping): object {
-  return given({ ...mapping, labels: filledMap(labels), networkNames: filled(networkNames) });
+  return given({ ...mapping, labels: labels ?? {}, networkNames: filled(networkNames) });
 }
 
 function writeContainer({ docker, linuxInfo, portMappings, type, volumes }: AppContainer): object {
   return given({
     type,
-    docker: docker === undefined ? undefined : given({ ...docker, parameters: filled(docker.parameters) }),
+    docker: docker === undefined ? undefined : given(docker),
     volumes: volumes.map(writeVolume),
     portMappings: portMappings?.map(writeMapping),
     linuxInfo,
@@ -84,12 +88,11 @@ function writeContainer({ docker, linuxInfo, portMappings, type, volumes }: AppC
 
 function writeVolume(volume: AppVolume): object {
   if (!('persistent' in volume)) return volume;
-  const { constraints, ...persistent } = volume.persistent;
-  return { ...volume, persistent: given({ ...persistent, constraints: filled(constraints) }) };
+  return { ...volume, persistent: given(volume.persistent) };
 }
 
 /** 1xx is a matter of HTTP checks that are made here. */
 function writeHealthCheck({ ignoreHttp1xx, ...check }: HealthCheck): object {
   const isHttp = check.protocol === 'HTTP' || check.protocol === 'HTTPS';
-  return given({ ...check, ignoreHttp1xx: isHttp ? ignoreHttp1xx : undefined });
+  return given({ ...check, ignoreHttp1xx: isHttp || ignoreHttp1xx ? ignoreHttp1xx : undefined });
 }

@@ -10,11 +10,13 @@ export function writePod(app: AppSpec): Record<string, unknown> {
     labels: app.labels,
     user: app.user,
     environment: app.env,
-    containers: containers.map(filled),
+    containers: containers.map((container) =>
+      filled({ ...container, volumeMounts: container.volumeMounts.map((mount) => ({ readOnly: false, ...mount })) }),
+    ),
     ...shared,
     networks: app.networks.map(filled),
     scaling: { kind: 'fixed', instances: app.instances },
-    scheduling: filled({
+    scheduling: {
       backoff: {
         backoff: app.backoffSeconds,
         backoffFactor: app.backoffFactor,
@@ -24,7 +26,7 @@ export function writePod(app: AppSpec): Record<string, unknown> {
       placement: filled({ constraints, acceptedResourceRoles: app.acceptedResourceRoles }),
       killSelection: app.killSelection,
       unreachableStrategy: app.unreachableStrategy,
-    }),
+    },
     role: app.role,
   });
 }

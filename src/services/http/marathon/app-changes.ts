@@ -11,6 +11,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { readApp } from '../../spec/read-app.js';
 import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
+import { warningsAt } from '../../spec/warnings.js';
 import { writeApp } from '../../spec/write-app.js';
 import { type ApiRequest, type Fields, isFields } from '../api-request.js';
 import { belongsToOthers } from '../permissions.js';
@@ -24,6 +25,8 @@ import { EVERYTHING_OF_ONE } from './embed.js';
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 
 interface Wish {
+  /** The position of the app in a request that is a list. */
+  readonly index?: number | undefined;
   readonly id: string;
   readonly isPartial: boolean;
   /** undefined: there need be none. */
@@ -88,7 +91,7 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
       if (typeof fields.id !== 'string') return invalid('Invalid JSON', `/(${at})/id`, 'it is missing');
       const id = absoluteId(fields.id);
       if (changes.has(id)) return invalid('Object is not valid', `/(${at})/id`, `${id} is there twice`);
-      const planned = updateOf(request, view, fields, { id, isPartial, mustExist });
+      const planned = updateOf(request, view, fields, { id, index: at, isPartial, mustExist });
       if (isRefusal(planned)) return planned;
       changes.set(id, planned);
     }
@@ -145,12 +148,24 @@ function specOf(
   request: ApiRequest,
   view: ServicesView,
   fields: Fields,
-  { existing, id, isPartial }: Partial<Wish> & { readonly existing?: AppSpec | undefined; readonly isPartial: boolean },
+  {
+    existing,
+    id,
+    index,
+    isPartial,
+  }: Partial<Wish> & { readonly existing?: AppSpec | undefined; readonly isPartial: boolean },
 ): AppSpec | Refusal {
   const [top] = segmentsOf(absoluteId(id ?? String(fields.id ?? '')));
   const enforceRole = view.groups.get(`/${top}`)?.enforceRole;
   const read = request.takesPodsAsApps ? readAppOrPod : readApp;
-  const spec = read(fields, { existing, isPartial, id, enforceRole, defaults: request.rights.defaults });
+  const spec = read(fields, {
+    existing,
+    isPartial,
+    id,
+    enforceRole,
+    defaults: request.rights.defaults,
+    onWarnings: (warnings) => request.warn(warningsAt(index === undefined ? [] : [index], warnings)),
+  });
   return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 

@@ -7,6 +7,7 @@ import type { Answer, Change } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { isRefusal, json, Refusal, type Reply } from '../reply.js';
+import { withWarnings } from '../warning-header.js';
 
 const MAX_TURNS = 10;
 
@@ -18,12 +19,13 @@ export async function change(
   write: (answer: Settled) => Reply = replyTo,
 ): Promise<Reply> {
   for (let turn = 0; turn < MAX_TURNS; turn++) {
+    request.warnings = [];
     const planned = plan(request.services.view);
     if (isRefusal(planned)) return planned;
     const answer = request.authorize(planned) ?? (await ask(request, planned));
     if (isRefusal(answer)) return answer;
     if (answer.type === 'refused') return write({ ...answer, message: request.withoutHiddenIds(answer.message) });
-    if (answer.type !== 'stale') return write(answer);
+    if (answer.type !== 'stale') return withWarnings(write(answer), request.warnings);
   }
   return new Refusal(503, 'Others change the same apps all the time: try again');
 }

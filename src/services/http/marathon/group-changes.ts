@@ -11,11 +11,12 @@ import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, Fields } from '../api-request.js';
 import { HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
 import { invalid, isRefusal, Refusal, type Reply } from '../reply.js';
+import { withWarnings } from '../warning-header.js';
 import { appsAndPodsOf } from './app-list.js';
 import { change } from './change.js';
 import { dryRun } from './dry-run.js';
 import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
-import { appsWithin, isThere, unknownGroup } from './groups.js';
+import { appsWithin, isThere, unknownGroup, versionOf } from './groups.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
   /** The groups as they were at the version that a rollback restores. They keep their roles. */
@@ -58,7 +59,9 @@ async function updateTree(request: ApiRequest, fields: Fields, base: string): Pr
   if (!request.flag('dryRun')) return change(request, plan);
   const { view } = request.services;
   const planned = plan(view);
-  return isRefusal(planned) ? planned : (request.authorize(planned) ?? dryRun(planned.apps, request));
+  return isRefusal(planned)
+    ? planned
+    : (request.authorize(planned) ?? withWarnings(dryRun(planned.apps, request), request.warnings));
 }
 
 /** Whether its apps have to take its role; nothing else can be changed so. */
@@ -98,9 +101,17 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: s
   if ('scaleBy' in fields && hasHiddenMembers(view, request.rights, idIn(fields, base)))
     return new Refusal(403, HIDDEN_MEMBERS);
   const apps = new Map(appsAndPodsOf(view).map(({ spec }) => [spec.id, spec]));
-  const update = readGroup(fields, base, { apps, groups: view.groups, defaults: request.rights.defaults });
+  const id = idIn(fields, base);
+  const version = 'version' in fields ? versionOf(request, appsWithin(request, id), id) : undefined;
+  const update = readGroup(fields, base, {
+    apps,
+    groups: view.groups,
+    defaults: request.rights.defaults,
+    version,
+    onWarnings: request.warn,
+  });
   if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
-  return update.kind === 'tree' ? update : treeAt(request, idIn(fields, base), update.version);
+  return update.kind === 'tree' ? update : treeAt(request, id, update.version);
 }
 
 /** Deletes what was created since `version`, and restores what was changed or deleted. */

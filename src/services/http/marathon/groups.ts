@@ -83,7 +83,7 @@ export function isThere(request: ApiRequest, id: string): boolean {
   return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));
 }
 
-function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
+export function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
   let newest = lastArchivedAt(request, id) || new Date(0).toISOString();
   for (const { version } of apps) if (version > newest) newest = version;
   for (const { version } of settingsWithin(request, id)) if (version > newest) newest = version;

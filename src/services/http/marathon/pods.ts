@@ -152,10 +152,14 @@ function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => A
   );
 }
 
-function specOf({ rights, services }: ApiRequest, fields: Fields, existing: AppSpec | undefined): AppSpec | Refusal {
+function specOf(
+  { rights, services, warn }: ApiRequest,
+  fields: Fields,
+  existing: AppSpec | undefined,
+): AppSpec | Refusal {
   const [top] = segmentsOf(absoluteId(String(fields.id)));
   const enforceRole = services.view.groups.get(`/${top}`)?.enforceRole;
-  const spec = readPod(fields, { existing, enforceRole, defaults: rights.defaults });
+  const spec = readPod(fields, { existing, enforceRole, defaults: rights.defaults, onWarnings: warn });
   return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
 }
 

@@ -219,7 +219,7 @@ describe('rules', () => {
     ['two commands', { args: ['a'] }, '/args: it cannot stand beside "cmd"'],
     ['a limit below the request', { resourceLimits: { cpus: 0.5 } }, '/resourceLimits/cpus: '],
     ['GPUs for Docker', { gpus: 1, container: image }, '/gpus: '],
-    ['a name with =', { env: { 'A=B': 'x' } }, '/env/A=B: '],
+    ['a name that begins with =', { env: { '=B': 'x' } }, '/env/=B: '],
     ['a secret', { env: { A: { secret: 's' } } }, '/env/A: this version has no secrets'],
     ['foreign offers', { role: 'shop', acceptedResourceRoles: ['other'] }, '/acceptedResourceRoles: '],
     ['no offers', { acceptedResourceRoles: [] }, '/acceptedResourceRoles: '],
@@ -237,7 +237,11 @@ describe('rules', () => {
     ['a volume of nothing', { container: { ...image, volumes: [{ containerPath: '/a' }] } }, '/container/volumes(0): '],
     ['volumes of CSI', volumes({ provider: 'csi', name: 'v' }), '/container/volumes(0)/external/provider: '],
     ['a volume without driver', volumes({ provider: 'dvdi', name: 'v' }), '/container/volumes(0)/external/options: '],
-    ['unknown limits of Linux', { container: { type: 'MESOS', linuxInfo: { x: 1 } } }, '/container/linuxInfo/x: '],
+    [
+      'an unknown IPC mode',
+      { container: { type: 'MESOS', linuxInfo: { ipcInfo: { mode: 'x' } } } },
+      '/container/linuxInfo/ipcInfo/mode: ',
+    ],
     ['limits of Linux for Docker', { container: { ...image, linuxInfo: { seccomp: {} } } }, '/container/linuxInfo: '],
     ['a check of no port', { healthChecks: [{ portIndex: 1 }] }, '/healthChecks(0)/portIndex: the app has 1 ports'],
     [

@@ -83,6 +83,7 @@ describe('a pod', () => {
       scheduling: {
         backoff: { backoff: 1, backoffFactor: 1.15, maxLaunchDelay: 300 },
         upgrade: { minimumHealthCapacity: 1, maximumOverCapacity: 1 },
+        placement: {},
         killSelection: 'YOUNGEST_FIRST',
         unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
       },
@@ -128,7 +129,11 @@ describe('a pod', () => {
       { networks: NAMED },
       { endpoints: ['a', 'b'].map((name) => ({ name, containerPort: 80 })) },
     ],
-    ['/containers(0)/endpoints(0)/containerPort: is not allowed', {}, { endpoints: [{ ...http, containerPort: 80 }] }],
+    [
+      '/containers(0)/endpoints(0)/containerPort: is not allowed',
+      { networks: [{ mode: 'host' }] },
+      { endpoints: [{ ...http, containerPort: 80 }] },
+    ],
     ['/containers(0)/endpoints(0)/containerPort: is required', { networks: NAMED }, { endpoints: [http] }],
     ['/containers(0)/endpoints(0)/protocol: Duplicate', {}, { endpoints: [{ ...http, protocol: ['tcp', 'tcp'] }] }],
     ['/containers(0)/endpoints(0)/networkNames: ', {}, { endpoints: [{ ...http, networkNames: ['x'] }] }],

@@ -1,0 +1,144 @@
+/**
+ * Finds the known keys of apps, pods and groups that do not have the effect that their author expects. Default values are not reported, because
+ * Marathon's responses and clients contain them although no user asked for them. Pure.
+ */
+import { absoluteId, isWithin } from './app-id.js';
+import { type AppJson, DEFAULT_DELAY_SECONDS } from './app-shape.js';
+import type { AppSpec } from './app-spec.js';
+import { isAgentCheck, isOnHostNetwork } from './app-traits.js';
+import { hasClassOperators } from './constraint-pattern.js';
+import type { PodJson } from './pod-shape.js';
+import type { Place } from './spec-errors.js';
+import { isEmpty, type SpecWarning } from './warnings.js';
+
+type Warnings = Iterable<SpecWarning>;
+
+const VIP_LABEL = /^vip(_|\d*$)/i;
+const DCOS_NAME = /\.(thisdcos|dcos)\.directory\b/;
+const USE_DNS = 'use the DNS name of the app (docs/services.md#dns) or a load balancer';
+const PLAIN_HTTP = 'HTTPS is ignored: a check that is not a health check always uses HTTP';
+
+/** `app` is what the request contains, and `spec` is the whole app after the request. */
+export function* appWarnings(app: AppJson, spec: AppSpec): Warnings {
+  const { args = [], check, cmd, constraints, env, executorResources, residency, uris = [] } = app;
+  yield* networkWarnings(app, spec);
+  yield* healthCheckWarnings(app);
+  yield* volumeWarnings(app, spec);
+  yield* environmentWarnings(env, ['env']);
+  yield* dcosNameWarnings(cmd, ['cmd']);
+  yield* dcosNameWarnings(args.join(' '), ['args']);
+  if (constraints !== undefined) yield* constraintWarnings(spec, ['constraints']);
+  for (const [i, uri] of uris.entries()) if (uri === '') yield { at: ['uris', i], why: 'an empty URI is ignored' };
+  if (check?.http?.scheme === 'HTTPS') yield { at: ['check', 'http', 'scheme'], why: PLAIN_HTTP };
+  if (!isEmpty(executorResources))
+    yield { at: ['executorResources'], why: 'ignored for apps: add the amounts to "cpus", "mem" and "disk"' };
+  const { taskLostBehavior } = (residency ?? {}) as { readonly taskLostBehavior?: unknown };
+  if (typeof taskLostBehavior === 'string' && taskLostBehavior.toUpperCase() !== 'WAIT_FOREVER')
+    yield { at: ['residency'], why: 'ignored: an instance with persistent volumes always waits for its agent' };
+}
+
+export function* podWarnings(pod: PodJson, spec: AppSpec): Warnings {
+  yield* environmentWarnings(pod.environment, ['environment']);
+  yield* constraintWarnings(spec, ['scheduling', 'placement', 'constraints']);
+  for (const [i, { check, endpoints, environment, exec, image }] of pod.containers.entries()) {
+    const at = ['containers', i];
+    yield* vipWarnings(endpoints, [...at, 'endpoints']);
+    yield* environmentWarnings(environment, [...at, 'environment']);
+    yield* dcosNameWarnings(exec?.command.shell ?? exec?.command.argv?.join(' '), [...at, 'exec']);
+    if (check?.http?.scheme === 'HTTPS') yield { at: [...at, 'check', 'http', 'scheme'], why: PLAIN_HTTP };
+    if (!isEmpty(image?.labels)) yield { at: [...at, 'image', 'labels'], why: 'ignored for Docker images' };
+    for (const [j, { containerPort }] of endpoints.entries())
+      if (containerPort !== undefined && isOnHostNetwork(spec))
+        yield { at: [...at, 'endpoints', j, 'containerPort'], why: 'ignored on the host network: set "networks"' };
+  }
+}
+
+export function* groupDependencyWarnings(groupId: string, dependencies: readonly string[] = []): Warnings {
+  for (const [i, written] of dependencies.entries()) {
+    const id = absoluteId(written, groupId);
+    if (groupId !== '/' && !written.startsWith('/') && isWithin(id, groupId))
+      yield { at: ['dependencies', i], why: `this means ${id}, inside the group. For a sibling write "../${written}"` };
+  }
+}
+
+function* networkWarnings(app: AppJson, spec: AppSpec): Warnings {
+  const { container, ipAddress, labels = {}, portDefinitions, ports, requirePorts } = app;
+  const isHost = isOnHostNetwork(spec);
+  for (const [mappings, ...at] of [
+    [container?.portMappings, 'container', 'portMappings'],
+    [container?.docker?.portMappings, 'container', 'docker', 'portMappings'],
+    [ipAddress?.discovery?.ports, 'ipAddress', 'discovery', 'ports'],
+  ] as const) {
+    if (isHost && !isEmpty(mappings))
+      yield { at, why: 'ignored on the host network: set "networks", or use "portDefinitions"' };
+    yield* vipWarnings(mappings, at);
+  }
+  yield* vipWarnings(portDefinitions, ['portDefinitions']);
+  for (const name of Object.keys(labels)) if (/^vip_(port)?\d+$/i.test(name)) yield vipWarning(['labels', name]);
+  if (!isEmpty(ipAddress?.groups)) yield { at: ['ipAddress', 'groups'], why: 'network groups are ignored' };
+  if (isHost) return;
+  if (requirePorts === true)
+    yield { at: ['requirePorts'], why: 'ignored on a container network: set "hostPort" in "container.portMappings"' };
+  if (!isEmpty(portDefinitions ?? ports))
+    yield {
+      at: [portDefinitions === undefined ? 'ports' : 'portDefinitions'],
+      why: 'on a container network only the number of entries is used: use "container.portMappings"',
+    };
+}
+
+function* vipWarnings(ports: readonly Pick<AppJson, 'labels'>[] | undefined, at: Place): Warnings {
+  for (const [i, { labels = {} }] of (ports ?? []).entries())
+    for (const name of Object.keys(labels)) if (VIP_LABEL.test(name)) yield vipWarning([...at, i, 'labels', name]);
+}
+
+function vipWarning(at: Place): SpecWarning {
+  return { at, why: `this VIP label has no effect, because only DC/OS has virtual IPs: ${USE_DNS}` };
+}
+
+function* dcosNameWarnings(value: unknown, at: Place): Warnings {
+  if (typeof value === 'string' && DCOS_NAME.test(value))
+    yield { at, why: `DC/OS host names do not resolve here: ${USE_DNS}` };
+}
+
+function* environmentWarnings(env: AppJson['env'], at: Place): Warnings {
+  for (const [name, value] of Object.entries(env ?? {})) {
+    if (name.includes('='))
+      yield { at: [...at, name], why: 'the name ends at the first "="; the rest joins the value' };
+    yield* dcosNameWarnings(value, [...at, name]);
+  }
+}
+
+function* constraintWarnings({ constraints }: AppSpec, at: Place): Warnings {
+  for (const [i, [, operator, pattern = '']] of constraints.entries())
+    if (operator.endsWith('LIKE') && hasClassOperators(pattern))
+      yield { at: [...at, i], why: 'unlike in Java, "&&" and "[" inside a character class are plain characters' };
+}
+
+function* healthCheckWarnings({ healthChecks = [] }: AppJson): Warnings {
+  const agentCheck = healthChecks.find(isAgentCheck);
+  for (const [i, check] of healthChecks.entries()) {
+    const { delaySeconds, ignoreHttp1xx, path, port, protocol } = check;
+    const at = ['healthChecks', i];
+    const unused = `ignored for protocol ${protocol}`;
+    if (isAgentCheck(check) && check !== agentCheck)
+      yield { at, why: 'this check never runs: an agent runs only the first COMMAND or MESOS_* check' };
+    if (ignoreHttp1xx) yield { at: [...at, 'ignoreHttp1xx'], why: 'ignored: a check waits for the final response' };
+    if (path && path !== '/' && !protocol.includes('HTTP')) yield { at: [...at, 'path'], why: unused };
+    if (port && protocol === 'COMMAND') yield { at: [...at, 'port'], why: unused };
+    if (!isAgentCheck(check) && delaySeconds !== 0 && delaySeconds !== DEFAULT_DELAY_SECONDS)
+      yield { at: [...at, 'delaySeconds'], why: `${unused}: use "gracePeriodSeconds"` };
+  }
+}
+
+function* volumeWarnings({ container }: AppJson, { instances }: AppSpec): Warnings {
+  for (const [i, { external, hostPath, persistent, secret }] of (container?.volumes ?? []).entries()) {
+    const at = ['container', 'volumes', i];
+    const [used, ...unused] = Object.entries({ persistent, external, secret, hostPath }).filter(([, value]) => value);
+    for (const [key] of unused) yield { at: [...at, key], why: `ignored, because the volume also has "${used?.[0]}"` };
+    if (external !== undefined && (external.shared !== undefined || instances > 1))
+      yield {
+        at: [...at, 'external', 'shared'],
+        why: 'not enforced: only the volume driver can stop two tasks from using the same volume',
+      };
+  }
+}
