@@ -146,8 +146,8 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'interop',
-    summary: 'third-party clients: mesos-go, Marathon clients, Prometheus, dig, OpenSSL',
-    needs: [...GO, ...DOCKER, 'prometheus', 'python3-marathon', 'bind9-dnsutils', 'openssl', 'curl', 'wget'],
+    summary: 'third-party clients: mesos-go, Marathon clients, Prometheus, nginx, dig, OpenSSL',
+    needs: [...GO, ...DOCKER, 'nginx', 'prometheus', 'python3-marathon', 'bind9-dnsutils', 'openssl', 'curl', 'wget'],
     sources: [
       'src/wire/',
       'src/http/',

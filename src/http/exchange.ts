@@ -274,7 +274,13 @@ export class Exchange {
     this.#answered = true;
     this.#options.auditor?.note(this, 200, this.#auditLine);
     if (this.isClosed) return undefined;
-    const headers = { 'Content-Type': options.contentType, ...this.#form.headers, ...options.headers };
+    // X-Accel-Buffering stops nginx from holding back records until its buffer is full.
+    const headers = {
+      'Content-Type': options.contentType,
+      'X-Accel-Buffering': 'no',
+      ...this.#form.headers,
+      ...options.headers,
+    };
     const writer = this.#streams.openStream(headers, options);
     if (options.keepsIdleConnections === true) this.#options.idle.addSubscription(this.request.socket, writer);
     return writer;

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
+import { startNginx } from './nginx.js';
 import { SCRAPE_DEADLINE_MS, startPrometheus } from './prometheus-server.js';
 import { runClient, TEST_TIMEOUT_MS } from './run-client.js';
 
@@ -58,3 +59,41 @@ test('Prometheus discovers every instance of an app through marathon_sd_configs'
     },
   );
 });
+
+// The manual uses 1.1. With 1.0, its default, nginx holds back a stream that does not have X-Accel-Buffering.
+test.each(['1.1', '1.0'])("nginx with the manual's example and HTTP/%s delivers streams at once", async (version) => {
+  const { apis, masters, scratchDir } = cluster;
+  const { api, master } = await startNginx(
+    scratchDir,
+    masters.map(({ url }) => url),
+    apis,
+    version,
+  );
+  const subscribe = { framework_info: { name: 'proxied', user: 'nobody' } };
+  const streams = [
+    [`${master}/api/v1/scheduler`, 'SUBSCRIBED', { type: 'SUBSCRIBE', subscribe }],
+    [`${master}/api/v1`, 'heartbeat_interval_seconds', { type: 'SUBSCRIBE' }],
+    [`${api}/v2/events`, 'event_stream_attached', undefined],
+  ] as const;
+  // nginx picks the masters in rotation.
+  for (const [url, text, call] of streams)
+    for (const _ of masters) expect(await readStreamUntil(url, text, call)).toContain(text);
+});
+
+async function readStreamUntil(url: string, text: string, call: object | undefined): Promise<string> {
+  const response = await fetch(url, {
+    ...(call === undefined ? {} : { method: 'POST', body: JSON.stringify(call) }),
+    headers: {
+      'Content-Type': 'application/json',
+      Accept: call === undefined ? 'text/event-stream' : 'application/json',
+    },
+    redirect: 'error',
+    signal: AbortSignal.timeout(60_000),
+  });
+  let received = '';
+  for await (const chunk of response.body ?? []) {
+    received += Buffer.from(chunk).toString();
+    if (received.includes(text)) break;
+  }
+  return received;
+}

@@ -34,6 +34,7 @@ const PACKAGES = {
   mandoc: 'mandoc',
   mmdebstrap: 'mmdebstrap',
   nftables: 'nft',
+  nginx: '/usr/sbin/nginx',
   'nlohmann-json3-dev': '/usr/include/nlohmann/json.hpp',
   openssl: 'openssl',
   pkgconf: 'pkg-config',

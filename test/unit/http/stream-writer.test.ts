@@ -59,6 +59,7 @@ describe('stream writer', () => {
     expect(client.text()).toMatch(/^HTTP\/1.1 200 /);
     expect(client.text()).toContain('Content-Type: application/json\r\n');
     expect(client.text()).toContain('Mesos-Stream-Id: abc\r\n');
+    expect(client.text()).toContain('X-Accel-Buffering: no\r\n');
     expect(client.text()).toContain('Transfer-Encoding: chunked\r\n');
     expect(client.text()).not.toMatch(/Content-(Length|Encoding)/);
     client.socket.destroy();

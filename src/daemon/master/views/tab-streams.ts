@@ -33,7 +33,7 @@ export class TabStreams {
     const writer = exchange.openStream({
       contentType: 'application/x-ndjson',
       // Proxies may neither keep it nor wait for its end.
-      headers: { 'Cache-Control': 'no-store', 'X-Accel-Buffering': 'no' },
+      headers: { 'Cache-Control': 'no-store' },
       limits: LIMITS,
       observer: {
         onBacklog(high) {
