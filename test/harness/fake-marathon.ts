@@ -150,6 +150,11 @@ export async function startFakeMarathon(login: string): Promise<FakeMarathon> {
     const wanted = `Basic ${Buffer.from(login).toString('base64')}`;
     const path = (request.url ?? '').replace(/\?.*$/, '');
     const body = path === '/v2/groups' ? GROUPS : path === '/v1/jobs' ? JOBS : undefined;
+    // Metronome refuses an unknown `embed` value.
+    if (path === '/v1/jobs' && /embed=(?!schedules|activeRuns|history)/.test(request.url ?? '')) {
+      response.writeHead(400).end();
+      return;
+    }
     const status = request.headers.authorization !== wanted ? 401 : body === undefined ? 404 : 200;
     response.writeHead(status, { 'Content-Type': 'application/json' });
     response.end(JSON.stringify(status === 200 ? body : { message: 'no' }));

@@ -16,7 +16,7 @@ export interface SourceOptions {
 
 const MAX_BYTES = 256 * 2 ** 20;
 /** Groups with all that is in them; jobs with their schedules. */
-const PATHS = ['/v2/groups', '/v1/jobs?embed=job.schedules'] as const;
+const PATHS = ['/v2/groups', '/v1/jobs?embed=schedules'] as const;
 
 /** `source`: an address with http:// or https://, or a file; `-` is stdin. */
 export async function readSource(source: string, options: SourceOptions): Promise<MarathonSource> {
