@@ -176,6 +176,10 @@ test('files hold jobs beside apps', async () => {
     status: 2,
     stderr: expect.stringContaining('report.yaml: nightly: "0 0 31 2 *" never comes'),
   });
+  writeFileSync(path, 'id: nightly\nrun: {cmd: ./report}\nschedules: [{cron: "0 9 1-7 * 1", timezone: GMT+2}]\n');
+  expect((await mesoctl(['app', 'deploy', path, '--dry-run'], env)).stderr).toMatch(
+    /Metronome requires both.*\n.* 09:00:00 \+02:00/,
+  );
 });
 
 test('a run is followed to its end when another process takes over, at another port', async () => {

@@ -7,6 +7,7 @@ import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/image-semantics.js';
+import { jobWarnings } from '../../services/spec/job-warnings.js';
 import type { GroupNote } from '../../services/spec/read-group.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
@@ -120,7 +121,7 @@ function planJob({ id, json, kind }: FoundOf<'job'>, { defaults, defaultUser, jo
   const before = jobs.find((job) => job.spec.id === id);
   const spec = keptJob(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
-  const notes = userNotes(spec.run, defaultUser);
+  const notes = [...userNotes(spec.run, defaultUser), ...jobWarnings(json, spec).map(formatWarning)];
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
   const isEqual = isSame(before.spec, spec);
   return {

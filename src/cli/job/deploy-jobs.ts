@@ -4,7 +4,9 @@ import { isSame } from '../../services/core/configuration.js';
 import { nextDueOf } from '../../services/jobs/due-times.js';
 import { nextDue } from '../../services/jobs/schedule/next-due.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
+import { jobWarnings } from '../../services/spec/job-warnings.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { formatWarning } from '../../services/spec/warnings.js';
 import { dueTimeText } from '../../views/facts/job.js';
 import type { FoundDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -26,6 +28,7 @@ export async function deployJobs(
     const spec = keptJob(json, nowMs(), { before: known?.spec, defaults });
     if (isSpecErrors(spec))
       throw new MesoError('BAD_INPUT', `${file}: ${id}: ${spec.faults.map(({ why }) => why).join('; ')}`);
+    for (const warning of jobWarnings(json, spec)) console.say(`Warning: ${file}: ${id}: ${formatWarning(warning)}`);
     jobs.push({ id, json, known, spec });
   }
   for (const { id, json, known, spec } of jobs) {

@@ -1,11 +1,13 @@
 /** `/mesoctl/v1/jobs`: a job with its runs in one answer, and the changes that Metronome has no route for. */
 import type { Job, JobAnswer } from '../jobs/protocol.js';
+import { jobWarnings } from '../spec/job-warnings.js';
 import { type ApiRequest, isFields } from './api-request.js';
 import { listInSlices } from './in-slices.js';
 import { askFor, specOf, visibleRuns } from './metronome/metronome-api.js';
 import { belongsToOthers } from './permissions.js';
 import { isRefusal, json, Refusal, type Reply } from './reply.js';
 import type { JobReport } from './reports.js';
+import { withWarnings } from './warning-header.js';
 
 export async function listJobs(request: ApiRequest): Promise<Reply> {
   const { rights, services } = request;
@@ -32,8 +34,10 @@ export async function putJob(request: ApiRequest, id: string, { isDryRun = false
   if (before !== undefined && !request.rights.maySee(before.spec.run)) return new Refusal(403, belongsToOthers(id));
   const spec = specOf(request, fields, { id, before: before?.spec });
   if (isRefusal(spec)) return spec;
-  if (isDryRun) return askFor(request, { type: 'put-job', spec, isDryRun });
-  return askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
+  const reply = isDryRun
+    ? askFor(request, { type: 'put-job', spec, isDryRun })
+    : askFor(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
+  return withWarnings(await reply, jobWarnings(fields, spec));
 }
 
 /** Now, with `env` beside that of the job and `args` in place of its command. */

@@ -45,7 +45,7 @@ function jobShape(kit: Kit) {
       parameters: z.array(fields({ key: someText, value: text })).default([]),
     }).optional(),
     ucr: fields({
-      image: fields({ id: someText, kind: z.literal('docker').optional(), forcePull: flag.default(false) }),
+      image: fields({ id: someText, kind: z.enum(['docker', 'appc']).optional(), forcePull: flag.default(false) }),
       privileged: flag.optional(),
     }).optional(),
     volumes: z.array(shared.volume).default([]),
@@ -72,6 +72,10 @@ function jobShape(kit: Kit) {
     run,
     schedule: schedule.optional(),
     schedules: z.array(schedule).optional(),
+    // Responses have these keys, and clients send them back.
+    activeRuns: z.unknown().optional(),
+    history: z.unknown().optional(),
+    historySummary: z.unknown().optional(),
   });
 }
 

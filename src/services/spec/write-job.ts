@@ -9,7 +9,7 @@ export function writeJob({ description, id, labels, run }: JobSpec): Record<stri
   return { id, ...(description === undefined ? {} : { description }), labels, run: writeRun(run) };
 }
 
-/** Metronome has no timeout. Version 0.2.0 reported it as `activeDeadlineSeconds`, so a job without a retry deadline still does. */
+/** Metronome has no timeout. Earlier releases reported it as `activeDeadlineSeconds`, so a job without a retry deadline still does. */
 export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
   const { retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const run = { ...spec.run, timeoutSeconds: undefined, retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds };

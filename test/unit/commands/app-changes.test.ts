@@ -108,6 +108,13 @@ describe('app import', () => {
     expect(notesOf(appWith({ type: 'DOCKER', docker: { ...docker, privileged: true } })).join()).not.toContain('root');
   });
 
+  test('notes the keys of a job that have no effect', () => {
+    const run = { ucr: { image: { id: 'report' }, privileged: true } };
+    expect(notesOf([{ id: 'report', run }], 'root')).toEqual([
+      expect.stringMatching(/^run\.ucr\.privileged: .*ignored/),
+    ]);
+  });
+
   test('a schedule that never comes keeps only its own job out', () => {
     const job = (id: string, cron: string) => ({ id, run: { cmd: 'true' }, schedules: [{ id: 'a', cron }] });
     const here = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };

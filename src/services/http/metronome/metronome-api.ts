@@ -4,18 +4,22 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
+import { isSame } from '../../core/configuration.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
 import type { Job, JobAnswer, JobChange, Run } from '../../jobs/protocol.js';
 import { isOver } from '../../jobs/run.js';
 import { readSchedules } from '../../jobs/schedule/read-schedules.js';
+import { jobWarnings } from '../../spec/job-warnings.js';
 import { withHiddenSettings, withMetronomeDialect } from '../../spec/metronome-job.js';
 import { readJob } from '../../spec/read-job.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
+import type { SpecWarning } from '../../spec/warnings.js';
 import { keptOfJob } from '../../spec/write-job.js';
 import type { ApiRequest, Fields } from '../api-request.js';
 import { findWay, type Paths } from '../find-way.js';
 import { listInSlices } from '../in-slices.js';
 import { isRefusal, json, Refusal, type Reply } from '../reply.js';
+import { withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
 import { asMetronomeRun, writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
 
@@ -71,8 +75,10 @@ function showJob({ id, request }: Asked): Reply {
 }
 
 async function createJob(request: ApiRequest): Promise<Reply> {
-  const spec = metronomeSpecOf(request, await request.readFields(), {});
-  return isRefusal(spec) ? spec : askFor(request, { type: 'put-job', spec, isNew: true }, 201);
+  const fields = await request.readFields();
+  const spec = metronomeSpecOf(request, fields, {});
+  if (isRefusal(spec)) return spec;
+  return withWarnings(await askFor(request, { type: 'put-job', spec, isNew: true }, 201), jobWarnings(fields, spec));
 }
 
 async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise<Reply> {
@@ -82,7 +88,10 @@ async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise
   const spec = metronomeSpecOf(request, fields, { id, before: before.spec });
   if (isRefusal(spec)) return spec;
   const schedules = hasSchedules ? spec.schedules : before.spec.schedules;
-  return askFor(request, { type: 'put-job', spec: { ...spec, schedules } });
+  const warnings = jobWarnings(fields, spec);
+  if (spec.schedules.length > 0 && !isSame(spec.schedules, schedules))
+    warnings.push({ at: ['schedules'], why: `this route does not change schedules. Use /v1/jobs/${id}/schedules` });
+  return withWarnings(await askFor(request, { type: 'put-job', spec: { ...spec, schedules } }), warnings);
 }
 
 function deleteJob({ id, request }: Asked): Reply | Promise<Reply> {
@@ -113,7 +122,8 @@ async function addSchedule({ id, request }: Asked): Promise<Reply> {
   if (isRefusal(schedule)) return schedule;
   if (job.spec.schedules.some((other) => other.id === schedule.id))
     return new Refusal(409, `A schedule with id ${schedule.id} already exists`);
-  return putSchedules(request, job, [...job.spec.schedules, schedule], schedule.id, 201);
+  const reply = await putSchedules(request, job, [...job.spec.schedules, schedule], schedule.id, 201);
+  return withWarnings(reply, scheduleWarnings(job, fields, schedule));
 }
 
 async function changeSchedule({ id, part, request }: Asked): Promise<Reply> {
@@ -124,7 +134,7 @@ async function changeSchedule({ id, part, request }: Asked): Promise<Reply> {
   const schedule = scheduleOf(job, isRefusal(fields) ? fields : { ...fields, id: part });
   if (isRefusal(schedule)) return schedule;
   const schedules = job.spec.schedules.map((other) => (other.id === part ? schedule : other));
-  return putSchedules(request, job, schedules, part, 200);
+  return withWarnings(await putSchedules(request, job, schedules, part, 200), scheduleWarnings(job, fields, schedule));
 }
 
 function removeSchedule({ id, part, request }: Asked): Reply | Promise<Reply> {
@@ -163,6 +173,11 @@ function scheduleOf({ spec }: Job, fields: Fields | Refusal): Schedule | Refusal
     read.faults.map(({ at, why }) => ({ at: at.slice(2), why })),
   );
   return new Refusal(422, message, { details });
+}
+
+function scheduleWarnings({ spec }: Job, fields: object, schedule: Schedule): SpecWarning[] {
+  const warnings = jobWarnings({ run: {}, schedules: [fields] }, { ...spec, schedules: [schedule] });
+  return warnings.map(({ at, why }) => ({ at: at.slice(2), why }));
 }
 
 function writeOne(job: Job, id: string): Reply {

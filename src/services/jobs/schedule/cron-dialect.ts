@@ -3,7 +3,7 @@
  *
  * - `metronome`: a day must match both fields.
  * - `vixie`: a day must match either field, or both if one of them starts with `*`.
- * - No dialect: a day must match either field. Schedules that version 0.2.0 stored have none.
+ * - No dialect: a day must match either field. Schedules that earlier releases stored have none.
  */
 import type { CronDialect, Schedule } from '../job-spec.js';
 

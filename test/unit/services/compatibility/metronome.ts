@@ -1,4 +1,233 @@
 /** Metronome's keys and routes, for docs/marathon-compatibility.md. */
-import type { Section } from './rows.js';
+import type { Json, KeyRow, Row, Section, Status } from './rows.js';
 
-export const sections: readonly Section[] = [];
+/** The simulated agent offers only CPUs. */
+const job = (run: Json = {}, more: Json = {}): Json => ({
+  id: 'report',
+  run: { cmd: './report', mem: 0, ...run },
+  ...more,
+});
+const PLAIN = job();
+const ARTIFACT = job({ artifacts: [{ uri: 'http://files.test/a.tgz' }] });
+const DOCKER = job({ hostUser: 'root', docker: { image: 'report:1', parameters: [{ key: 'label', value: 'a=1' }] } });
+const UCR = job({ ucr: { image: { id: 'report:1' } } });
+const VOLUME = job({ volumes: [{ containerPath: '/data', hostPath: '/srv', mode: 'RO' }] });
+const NETWORK = job({ networks: [{ mode: 'container', name: 'a' }] });
+const CONSTRAINT = job({ placement: { constraints: [{ attribute: 'hostname', operator: 'LIKE', value: '.*' }] } });
+const UNPLACEABLE = { cpus: 1000 };
+const SCHEDULE = { id: 'default', cron: '1,2 0 * * *' };
+const SCHEDULED = job({}, { schedules: [SCHEDULE] });
+
+function key(name: string, base: Json, value: unknown, status: Status = 'supported', note?: string): KeyRow {
+  return { name, base, value, status, ...(note === undefined ? {} : { note }) };
+}
+
+const NO_SECRETS = 'There is no secret store for jobs.';
+
+export const jobKeys: readonly KeyRow[] = [
+  key('id', PLAIN, 'team.report'),
+  { ...key('description', PLAIN, 'Nightly'), scenario: 'metadata' },
+  key('labels', PLAIN, { team: 'shop' }),
+  key(
+    'dependencies',
+    PLAIN,
+    [{ id: 'first' }],
+    'refused',
+    'A job cannot start another job. An empty list is accepted.',
+  ),
+  key('activeRuns', PLAIN, [{ id: 'a' }], 'read-only'),
+  key('history', PLAIN, { successCount: 1 }, 'read-only'),
+  key('historySummary', PLAIN, { successCount: 1 }, 'read-only'),
+  key('run.cmd', PLAIN, './other'),
+  key(
+    'run.args',
+    job({ cmd: undefined, args: ['a'] }),
+    ['b'],
+    'different',
+    "It is refused together with `cmd`. Metronome's schema forbids that too, but does not enforce it.",
+  ),
+  key('run.cpus', PLAIN, 2),
+  key('run.mem', PLAIN, 64),
+  key('run.disk', PLAIN, 10),
+  key('run.gpus', PLAIN, 1),
+  key('run.user', PLAIN, 'www-data', 'different', "The default is the same as for apps, not the scheduler's own user."),
+  key('run.env', PLAIN, { A: '1' }),
+  key('run.env.*.secret', PLAIN, 'a', 'refused', NO_SECRETS),
+  key('run.secrets', PLAIN, { a: { source: '/a' } }, 'refused', NO_SECRETS),
+  key('run.artifacts[].uri', ARTIFACT, 'http://files.test/b'),
+  key('run.artifacts[].extract', ARTIFACT, false),
+  key('run.artifacts[].executable', ARTIFACT, true),
+  key('run.artifacts[].cache', ARTIFACT, true),
+  key('run.docker.image', DOCKER, 'report:2'),
+  key('run.docker.forcePullImage', DOCKER, true),
+  key('run.docker.privileged', DOCKER, true),
+  key('run.docker.parameters[].key', DOCKER, 'env'),
+  key('run.docker.parameters[].value', DOCKER, 'a=2'),
+  key('run.ucr.image.id', UCR, 'report:2'),
+  key('run.ucr.image.forcePull', UCR, true),
+  key('run.ucr.image.kind', UCR, 'appc', 'ignored', 'Every image is pulled as a Docker image, as in Metronome.'),
+  key('run.ucr.privileged', UCR, true, 'ignored', 'Metronome ignores it too.'),
+  key('run.volumes[].containerPath', VOLUME, '/other'),
+  key(
+    'run.volumes[].hostPath',
+    VOLUME,
+    '/other',
+    'different',
+    'It is also mounted for a job without an image, where Metronome ignores it.',
+  ),
+  key('run.volumes[].mode', VOLUME, 'RW'),
+  key('run.volumes[].secret', VOLUME, 'a', 'refused', NO_SECRETS),
+  key('run.networks[].mode', PLAIN, 'container/bridge'),
+  key('run.networks[].name', NETWORK, 'b'),
+  key('run.networks[].labels', NETWORK, { a: 'b' }),
+  key('run.placement.constraints[].attribute', CONSTRAINT, 'absent'),
+  key('run.placement.constraints[].operator', CONSTRAINT, 'UNLIKE'),
+  key(
+    'run.placement.constraints[].value',
+    CONSTRAINT,
+    'other',
+    'different',
+    'Values are validated like the constraints of apps. A constraint without a value is dropped with a warning.',
+  ),
+  key(
+    'run.restart.policy',
+    PLAIN,
+    'ON_FAILURE',
+    'different',
+    'Retries back off from 1 s to 60 s. Metronome retries at once.',
+  ),
+  key(
+    'run.restart.activeDeadlineSeconds',
+    job({ restart: { policy: 'ON_FAILURE' } }),
+    2,
+    'supported',
+    'It ends retries and never kills a task. A job that has only a `timeout` reports it under this key, and keeps it while the same value is sent back.',
+  ),
+  key(
+    'run.maxLaunchDelay',
+    job(UNPLACEABLE),
+    5,
+    'different',
+    "A manual run or a retry fails if no agent takes it in this time. Metronome's schema says so too, but its runs wait without a limit.",
+  ),
+  key('run.taskKillGracePeriodSeconds', PLAIN, 7),
+  { ...key('schedules[].id', SCHEDULED, 'nightly'), scenario: 'metadata' },
+  key(
+    'schedules[].cron',
+    SCHEDULED,
+    '0/3 * * * *',
+    'different',
+    'See [schedules](services.md#schedules). `L-3`, a bare `L` as the day of the week, several patterns joined by a vertical bar, and descending ranges other than `FRI-MON` are refused. A step such as `1/2` in the day of the week starts on the given day; Metronome starts it on Sunday.',
+  ),
+  key(
+    'schedules[].timezone',
+    SCHEDULED,
+    'Europe/Berlin',
+    'different',
+    'Offsets such as `GMT+2` are accepted too. A fixed time that daylight saving time skips runs at the end of the gap.',
+  ),
+  key(
+    'schedules[].startingDeadlineSeconds',
+    job(UNPLACEABLE, { schedules: [SCHEDULE] }),
+    60,
+    'different',
+    'It is at least 60. Within it, the newest run that was due while no scheduler ran is also started.',
+  ),
+  key('schedules[].concurrencyPolicy', SCHEDULED, 'FORBID'),
+  key('schedules[].enabled', SCHEDULED, false),
+  key('schedules[].nextRunAt', SCHEDULED, '2030-01-01T00:00:00.000+0000', 'read-only'),
+];
+
+const IMAGE = job({ image: 'report:1' });
+const ownScheduleKeys = [
+  key('schedules[].dialect', job({}, { schedules: [{ cron: '1 0 1 * 1' }] }), 'vixie'),
+  key('schedules[].timeZone', SCHEDULED, 'Europe/Berlin'),
+  key('schedules[].overlap', SCHEDULED, 'forbid'),
+  key('schedules[].catch_up', job(UNPLACEABLE, { schedules: [SCHEDULE] }), '1m'),
+];
+
+/** Keys that Metronome does not have. They are tested in the same way, but are not on the page. */
+export const ownJobKeys: readonly KeyRow[] = [
+  key('run.image', PLAIN, 'report:1'),
+  key('run.retries', PLAIN, 1),
+  key('run.timeout', PLAIN, '2s'),
+  key('run.role', PLAIN, 'team'),
+  key('run.artifacts[].destPath', ARTIFACT, 'b'),
+  key('run.volumes[].persistent', VOLUME, { size: 1 }, 'refused'),
+  key('run.volumes[].external', VOLUME, { name: 'a', provider: 'dvdi' }, 'refused'),
+  key('run.imageSemantics', IMAGE, 'mesos'),
+  key('run.hostUser', IMAGE, 'www-data'),
+  key('run.entrypoint', job({ cmd: undefined, image: 'report:1' }), '/bin/report'),
+  key('run.workdir', IMAGE, '/srv'),
+  key('run.stop_signal', IMAGE, 'SIGINT'),
+  key('run.shm_size', IMAGE, '1G'),
+  key('run.hostname', IMAGE, 'report'),
+  key('run.grace', PLAIN, '7s'),
+  key('run.misspelled', PLAIN, 1, 'ignored'),
+  ...ownScheduleKeys,
+  ...[...jobKeys, ...ownScheduleKeys].filter(({ name }) => name.startsWith('schedules[]')).map(asSingleSchedule),
+];
+
+function asSingleSchedule({ base: { schedules, ...base }, name, ...row }: KeyRow): KeyRow {
+  return { ...row, name: name.replace('schedules[]', 'schedule'), base: { ...base, schedule: [schedules].flat()[0] } };
+}
+
+const row = (name: string, note?: string): Row =>
+  note === undefined ? { name, status: 'supported' } : { name, status: 'different', note };
+
+/** The test requests them in this order. */
+export const routes: readonly Row[] = [
+  row('GET /ping'),
+  row('GET /info', '`config` is empty. A secured cluster requires credentials.'),
+  row('GET /leader', 'A secured cluster requires credentials. Without a leader the status is 503, not 404.'),
+  row(
+    'GET /v1/metrics',
+    'It has `metronome.jobs.*` and the uptime, always from the leader. The counters cover all runs of existing jobs, so they drop when a job is deleted.',
+  ),
+  row('GET /v1/queue'),
+  row('POST /v1/jobs', 'An unknown key gets a warning instead of 422. `cpus`, `mem` and `disk` are optional.'),
+  row('GET /v1/jobs', 'An unknown `embed` value is ignored instead of getting 400.'),
+  row('GET /v1/jobs/{job}', 'The history lists up to 50 successful and 70 failed or missed runs.'),
+  {
+    ...row('PUT /v1/jobs/{job}'),
+    note: 'As in Metronome, it does not change schedules. Changed schedules get a warning.',
+  },
+  row('POST /v1/jobs/{job}/schedules', 'A job may have several schedules.'),
+  row('GET /v1/jobs/{job}/schedules'),
+  row('GET /v1/jobs/{job}/schedules/{schedule}'),
+  row('PUT /v1/jobs/{job}/schedules/{schedule}'),
+  row('DELETE /v1/jobs/{job}/schedules/{schedule}'),
+  row('POST /v1/jobs/{job}/runs', 'Run ids start with the job id. The first status is STARTING, not INITIAL.'),
+  row('GET /v1/jobs/{job}/runs', "A run lists its last 21 tasks, each with the run's start time."),
+  row('GET /v1/jobs/{job}/runs/{run}', 'An ended run is returned while it is in the history. Metronome returns 404.'),
+  row('POST /v1/jobs/{job}/runs/{run}/actions/stop', 'Stopping an ended run returns 200, not 404.'),
+  row('DELETE /v1/jobs/{job}'),
+  row('POST /v0/scheduled-jobs'),
+  row('PUT /v0/scheduled-jobs/{job}'),
+  {
+    name: 'GET /public/api/api.raml',
+    status: 'refused',
+    note: "Metronome's static API description under `/public` is not served.",
+  },
+];
+
+export const variables: readonly Row[] = [
+  { ...row('MARATHON_APP_ID'), note: "The job's path and the run id: `/team/report/RUN`." },
+  row('MARATHON_APP_VERSION', "The time of the job's last change. Metronome gives its runs no version."),
+  ...['DOCKER_IMAGE', 'RESOURCE_CPUS', 'RESOURCE_MEM', 'RESOURCE_DISK', 'RESOURCE_GPUS', 'LABELS', 'LABEL_NAME'].map(
+    (name) => row(`MARATHON_APP_${name}`),
+  ),
+  row('MESOS_TASK_ID', 'The run id and the number of the task.'),
+  row('HOST'),
+];
+
+export const sections: readonly Section[] = [
+  { title: 'Metronome jobs and schedules', column: 'key', rows: jobKeys },
+  { title: 'Metronome routes', introduction: 'Metronome has no event stream.', column: 'route', rows: routes },
+  {
+    title: 'Environment of job runs',
+    introduction: 'A run also has `MESOCTL_JOB_ID`, `MESOCTL_RUN_ID` and `MESOCTL_RUN_ATTEMPT`.',
+    column: 'variable',
+    rows: variables,
+  },
+];

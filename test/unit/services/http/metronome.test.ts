@@ -2,25 +2,20 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { findDefinitions } from '../../../../src/cli/import/found-definitions.js';
-import type { JobChange } from '../../../../src/services/jobs/protocol.js';
 import { demandOf } from '../../../../src/services/jobs/run-demand.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { environmentOf } from '../../../../src/services/placement/task-environment.js';
 import { dueTimeText } from '../../../../src/views/facts/job.js';
-import { JobWorld, jobSpec, schedule } from '../../../sim/services/job-world.js';
-import { startPort } from './fixture.js';
+import { jobSpec, schedule } from '../../../sim/services/job-world.js';
+import { startJobsPort } from './jobs-fixture.js';
 
 const JOB = '/v1/jobs/report';
 const OWN = `/mesoctl${JOB}`;
 const job = (run = {}, more = {}) => ({ id: 'report', run: { cmd: './report', ...run }, ...more });
 const scheduled = (cron: string, more = {}) => job({}, { schedules: [{ id: 'default', cron, ...more }] });
 
-/** The clock starts on Thursday, 1 January 2026. */
 async function start() {
-  const world = new JobWorld();
-  const { address, ask, services } = await startPort();
-  Object.defineProperty(services, 'jobs', { get: () => world.core.jobs });
-  services.askJobs = async (change: JobChange) => present(world.answerTo(change), 'the core answers');
+  const { address, ask, world } = await startJobsPort();
   const stored = () => present(world.core.jobs.jobs.get('report'), 'the job exists');
   const nextTimes = () => {
     const { nextDueAt: first = 0, spec } = stored();

@@ -1,0 +1,45 @@
+/** Warnings about the keys of a job that have no effect, or another one than their author may expect. Pure. */
+import type { JobSpec } from '../jobs/job-spec.js';
+import { isAmbiguous } from '../jobs/schedule/cron-dialect.js';
+import { type JobJson, sentJob } from './job-shape.js';
+import { lacksValue } from './read-job.js';
+import { type SpecWarning, unknownKeyWarnings } from './warnings.js';
+
+/** `spec` is the job that the definition `json` results in. */
+export function jobWarnings(json: object, spec: JobSpec): SpecWarning[] {
+  const { data: job } = sentJob.safeParse({ ...json, id: spec.id });
+  if (job === undefined) return [];
+  return [...unknownKeyWarnings(json, job), ...runWarnings(job, spec), ...scheduleWarnings(job, spec)];
+}
+
+function* runWarnings({ run }: JobJson, spec: JobSpec): Iterable<SpecWarning> {
+  if (run.ucr?.privileged === true)
+    yield { at: ['run', 'ucr', 'privileged'], why: 'this key is ignored, as in Metronome. Use "docker.privileged"' };
+  if (run.ucr?.image.kind === 'appc')
+    yield { at: ['run', 'ucr', 'image', 'kind'], why: 'the image is pulled as a Docker image, as in Metronome' };
+  for (const [i, constraint] of (run.placement?.constraints ?? []).entries())
+    if (lacksValue(constraint))
+      yield {
+        at: ['run', 'placement', 'constraints', i],
+        why: 'a constraint without "value" is ignored, as in Metronome',
+      };
+  if (run.restart?.activeDeadlineSeconds === undefined) return;
+  const at = ['run', 'restart', 'activeDeadlineSeconds'];
+  if (spec.run.retryDeadlineSeconds === undefined)
+    yield {
+      at,
+      why: "this value equals the job's stored timeout, which still kills runs. To limit only retries, change the value",
+    };
+  else if (spec.run.retries === 0)
+    yield { at, why: 'this key only limits retries, and the job has none. Use "timeout" to kill a long run' };
+}
+
+/** `schedules` is Metronome's key, so the pattern may have been written for Metronome. */
+function* scheduleWarnings({ schedules = [] }: JobJson, spec: JobSpec): Iterable<SpecWarning> {
+  for (const [i, { cron, dialect }] of schedules.entries())
+    if (dialect === undefined && spec.schedules[i]?.dialect !== 'metronome' && isAmbiguous(cron))
+      yield {
+        at: ['schedules', i, 'cron'],
+        why: 'the job runs when either day field matches, while Metronome requires both. Set "dialect" to "metronome" or "vixie"',
+      };
+}
