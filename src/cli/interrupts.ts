@@ -2,6 +2,7 @@
  * Ctrl-C and its relatives during a client command: the first asks to stop in order, each further one asks more urgently,
  * the last ends the process at once. What that means is the command's business; it says so to the user.
  */
+import { sharedController } from '../base/system/shared-signal.js';
 
 const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 
@@ -20,7 +21,7 @@ export class Interrupts {
 
   /** `stages`: how many signals are taken before one ends the process. */
   constructor(stages: number) {
-    this.#stages = Array.from({ length: stages }, () => new AbortController());
+    this.#stages = Array.from({ length: stages }, () => sharedController());
     this.#handlers = Object.entries(SIGNAL_NUMBERS).map(
       ([name, number]) => [name, () => this.#onSignal(number)] as const,
     );

@@ -3,6 +3,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
+import { sharedController, sharedSignal } from '../../base/system/shared-signal.js';
 import { formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { timerDelay } from '../../base/timer-delay.js';
@@ -45,8 +46,8 @@ export class RolloutWait {
   }
 
   static async open(options: ChangeSession): Promise<RolloutWait> {
-    const late = new AbortController();
-    const signal = AbortSignal.any([late.signal, options.interrupts.stage(0)]);
+    const late = sharedController();
+    const signal = sharedSignal(AbortSignal.any([late.signal, options.interrupts.stage(0)]));
     return new RolloutWait(options, await AppWatch.open(options.session.services, signal), late, signal);
   }
 

@@ -7,6 +7,7 @@
  * tasks are to outlive us (`detach`).
  */
 import { MesoError } from '../../base/error.js';
+import { sharedController } from '../../base/system/shared-signal.js';
 import type { Access } from '../../client/access.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
@@ -106,7 +107,7 @@ export class TaskRun {
   readonly #fit: FitWatch;
   readonly #sharing: LaunchedTaskOptions['sharing'];
   /** Ends timers and waits of this run. */
-  readonly #over = new AbortController();
+  readonly #over = sharedController();
   /** In the order in which they came. */
   readonly #ends: TaskRunResult[] = [];
   #lastEndMs = 0;

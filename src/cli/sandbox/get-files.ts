@@ -3,6 +3,7 @@ import { mkdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { sharedSignal } from '../../base/system/shared-signal.js';
 import { formatBytes, formatCount, formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Session } from '../cluster/session.js';
@@ -81,7 +82,7 @@ class GetJob {
     private readonly session: Session,
     stopped: AbortSignal,
   ) {
-    this.#signal = AbortSignal.any([stopped, this.#over.signal]);
+    this.#signal = sharedSignal(AbortSignal.any([stopped, this.#over.signal]));
     this.#progress = new Progress(session.console, 'Looking for the files', session.nowMs);
   }
 

@@ -5,6 +5,7 @@
  * Invariant: the stream is open before anything is changed.
  */
 import { systemRandom } from '../../base/system/random.js';
+import { sharedSignal } from '../../base/system/shared-signal.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
 
@@ -36,7 +37,7 @@ export class ServicesWatch {
 
   private constructor(options: ServicesWatchOptions) {
     this.#options = options;
-    this.#signal = AbortSignal.any([options.signal, this.#closing.signal]);
+    this.#signal = sharedSignal(AbortSignal.any([options.signal, this.#closing.signal]));
   }
 
   /** Resolves when it listens. */

@@ -6,6 +6,7 @@
  */
 
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { sharedController } from '../../base/system/shared-signal.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { pause } from '../../client/back-off.js';
@@ -167,7 +168,7 @@ class Killing {
   readonly #options: KillOptions;
   readonly #session: Session;
   readonly #ends: TaskEnds;
-  readonly #over = new AbortController();
+  readonly #over = sharedController();
   readonly #results = new Map<string, KillResult>();
   #refused: ReadonlyMap<string, unknown> = new Map();
   #isSent = false;

@@ -2,6 +2,8 @@
  * The last resort for an ended task that neither the master nor the scheduler has a record of: asks the agents which of them has its sandbox.
  * That agent also knows the outcome, unless it has restarted or has run many tasks since.
  */
+
+import { sharedSignal } from '../../base/system/shared-signal.js';
 import { openAgent } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { sandboxOf } from '../../views/facts/task-detail.js';
@@ -20,7 +22,7 @@ export async function searchAgents(client: Client, task: Task, signal: AbortSign
   const request = { kind: 'AGENTS', reference: '', complete: true, limit: MAX_AGENTS } as const;
   const { matches = [] } = await client.find(request, { signal });
   const finished = new AbortController();
-  const either = AbortSignal.any([signal, finished.signal]);
+  const either = sharedSignal(AbortSignal.any([signal, finished.signal]));
   const agents = matches.flatMap(({ agent }) => (agent === undefined || AWAY.has(agent.state) ? [] : [agent]));
   try {
     return await Promise.any(agents.map((agent) => askAgent(client, agent, task, either)));

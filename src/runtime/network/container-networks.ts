@@ -7,6 +7,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
+import { sharedController } from '../../base/system/shared-signal.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerMemory, MemoryPart } from '../container-memory.js';
 import { attachAll, checkAll, detachAll, findWanted, type KeptInterface } from './interfaces.js';
@@ -58,7 +59,7 @@ export class ContainerNetworks {
   readonly #ended = new Set<string>();
   /** What happens to one network happens in turn. */
   readonly #turns = new Map<string, Promise<void>>();
-  readonly #closing = new AbortController();
+  readonly #closing = sharedController();
 
   private constructor(private readonly settings: ContainerNetworksSettings) {
     this.#owners = settings.memory.part('network', parseOwner);
