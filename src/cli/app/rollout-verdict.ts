@@ -48,6 +48,10 @@ export class RolloutVerdict {
     this.#expected = expected;
   }
 
+  get changedAt(): number | undefined {
+    return this.#changedAt;
+  }
+
   /** Returns the report once all wanted instances are ready, or the change waits for a person. Throws REFUSED and TASK_FAILED. */
   judge({ report, starts }: Look): AppReport | undefined {
     const { deploymentId, isReturning } = this.#expected;

@@ -16,6 +16,7 @@ import type { ChangeSession } from './change-session.js';
 import { explainWait } from './explain-wait.js';
 import { withFailedTask } from './failure-report.js';
 import { RolloutVerdict, timeoutError } from './rollout-verdict.js';
+import { taskWarningsOf, warningText } from './task-warnings.js';
 
 /** A new task must stay up for this long before the command reports success. */
 const CONFIRM_MS = 2_000;
@@ -86,6 +87,10 @@ export class RolloutWait {
       const isOfTasks = error instanceof MesoError && (error.code === 'TASK_FAILED' || error.code === 'TIMEOUT');
       if (!isOfTasks || verdict.failedTask === undefined) throw error;
       throw await withFailedTask(error, verdict.failedTask, this.#options.session.cluster);
+    } finally {
+      const { changedAt, report } = verdict;
+      for (const warning of report === undefined ? [] : taskWarningsOf(report, changedAt))
+        this.#options.session.console.say(`${nameOfApp(id)}: warning: ${warningText(warning)}`);
     }
   }
 

@@ -14,6 +14,7 @@ import { isOutdated, outdatedText } from '../../views/facts/app.js';
 import { nextCommandOf } from '../../views/facts/problems.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { imageFields, imageSemanticsOf } from '../services/image-fields.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { type Fact, formatFacts, type Section } from '../show/facts.js';
 import { formatTable } from '../table.js';
@@ -21,6 +22,7 @@ import { findApp, nameOfApp, uuidOf } from './app-name.js';
 import { appRecord, createdAt } from './app-rows.js';
 import { awaitedOf, volumeLines, volumeState, volumesText } from './app-volumes.js';
 import { containerLines, containerRecords } from './pod-containers.js';
+import { taskWarningsOf, warningText } from './task-warnings.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -73,6 +75,8 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
       obstacle: reservation.obstacle ?? null,
     })),
     versions: versions.map(({ by, version }) => ({ version, by: by?.principal ?? null, message: by?.message ?? null })),
+    image_semantics: imageSemanticsOf(spec),
+    warnings: taskWarningsOf(report).map(({ code, message, remedy }) => ({ code, message, remedy })),
     definition: spec,
   };
 }
@@ -98,15 +102,16 @@ export function describeApp(report: AppReport, now: number): string {
 
 function factsOf(report: AppReport, now: number): readonly Fact[] {
   const { addresses, by, lastFailure, problem, rollout, spec, version, wait } = report;
-  const { cmd, args, container, cpus, gpus, mem } = spec;
+  const { cmd, args, cpus, gpus, mem } = spec;
   const failure =
     lastFailure &&
     `${lastFailure.message || lastFailure.state} on ${lastFailure.host}, ${formatAgeOf(lastFailure.at / 1000, now)} ago`;
   return [
     ['problem', problem && [problem.summary, problem.cause].filter(Boolean).join('; ')],
+    ...taskWarningsOf(report).map((warning): Fact => ['warning', warningText(warning)]),
     ['outdated', outdatedText(report)],
     ['runs', cmd ?? args?.join(' ')],
-    ['image', container?.docker?.image],
+    ...imageFields(spec),
     [
       'each has',
       `${formatScalar(cpus)} cpus, ${formatSize(mem)} memory${gpus > 0 ? `, ${formatCounted(gpus, 'gpu')}` : ''}`,

@@ -4,18 +4,21 @@ import { formatAge, formatCounted, formatTime } from '../../base/text/format.js'
 import { sh } from '../../base/text/shell-word.js';
 import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { outdatedText, rolloutText } from '../../views/facts/app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
 import { sentence } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { explainLaunch } from '../task/explain-launch.js';
+import { remedyFor } from '../why/failure-remedy.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
 import { explainVolumes } from './app-volumes.js';
 import { askForApp } from './explain-wait.js';
 import { findSilentAgents } from './silent-agents.js';
+import { taskWarningsOf } from './task-warnings.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -70,10 +73,21 @@ function toAnswer(summary: string, first_step: string, ...commands: string[]): W
   return { summary, first_step, commands };
 }
 
+const NOTHING = 'Nothing.';
 const READ_LOG = 'See in its log why.';
 
 /** `silentAgentIds` is the result of `findSilentAgents`. Pure. */
 export function explainState(report: AppReport, silentAgentIds: readonly string[] = []): WhyAnswer {
+  const answer = explainInstances(report, silentAgentIds);
+  const warnings = taskWarningsOf(report);
+  const summary = [answer.summary, ...warnings.map(({ message }) => message)].join(' ');
+  const [first] = warnings;
+  return first !== undefined && answer.first_step === NOTHING
+    ? toAnswer(summary, first.remedy, ...first.commands)
+    : { ...answer, summary };
+}
+
+function explainInstances(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer {
   const { id, lastFailure, ready, state, wait, wanted } = report;
   const name = nameOfApp(id);
   if (state === 'deleting')
@@ -88,7 +102,33 @@ export function explainState(report: AppReport, silentAgentIds: readonly string[
     );
   const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
   const again = `${formatCounted(wait.count, 'instance')} of ${name} ${wait.count === 1 ? 'starts' : 'start'} again in ${formatAge(wait.delayLeftMs / 1000)}`;
-  return toAnswer(`${again}, because its tasks keep ending${cause}.`, READ_LOG, sh`mesoctl app logs ${name}`);
+  const summary = `${again}, because its tasks keep ending${cause}.`;
+  return explainFailure(report, summary) ?? toAnswer(summary, READ_LOG, sh`mesoctl app logs ${name}`);
+}
+
+/** Names the setting to change. Undefined if the last failure has no known cause, or belongs to an earlier definition. */
+function explainFailure(report: AppReport, summary: string): WhyAnswer | undefined {
+  const { id, instances = [], lastFailure, ready, spec, wanted } = report;
+  const current = report.rollout === undefined ? instances.map(({ version }) => version) : [report.rollout.to];
+  if (lastFailure?.cause === undefined || !current.includes(lastFailure.version)) return undefined;
+  const { cause, host } = lastFailure;
+  // A limit stays too low, but a successful launch shows that these causes are gone.
+  if ((cause === 'launch' || cause === 'docker-engine') && ready >= wanted && report.wait === undefined)
+    return undefined;
+  const remedy = remedyFor(cause, { ...spec, host });
+  if (cause !== 'memory-limit' && cause !== 'disk-limit')
+    return toAnswer(summary, remedy, sh`mesoctl agent show ${host}`);
+  if (hasPersistentVolumes(spec))
+    return toAnswer(
+      summary,
+      `${remedy} With persistent volumes that takes a new app and a copy of the data.${cause === 'memory-limit' ? ' "resourceLimits.mem" raises the limit in place.' : ''}`,
+    );
+  const key = cause === 'memory-limit' ? 'mem' : 'disk';
+  if (spec.pod !== undefined) return toAnswer(summary, `Raise "resources.${key}" of that container in the pod's file.`);
+  if (key === 'mem' && spec.resourceLimits?.mem !== undefined)
+    return toAnswer(summary, 'It ran out of memory: raise "resourceLimits.mem".');
+  const force = report.deployments.length > 0 ? ' --force' : '';
+  return toAnswer(summary, remedy, `${sh`mesoctl app set ${nameOfApp(id)}`} --${key} ${2 * spec[key]}${force}`);
 }
 
 /** Explains a deployment that is paused, blocked, failed or unfinished. Undefined if there is none. */
@@ -104,7 +144,10 @@ function explainRollout(report: AppReport): WhyAnswer | undefined {
   const withFailure = `${name}: ${facts}${lastFailureText(report)}`;
   if (rollout?.state === 'paused') return toAnswer(withFailure, 'Resume the deployment, or abort it.', resume, abort);
   if (problem?.code === 'deployment-failed' || (rollout?.state === 'failed' && outdated !== undefined))
-    return toAnswer(withFailure, 'Deploy a corrected definition, or roll back.', sh`mesoctl app rollback ${name}`);
+    return (
+      explainFailure(report, withFailure) ??
+      toAnswer(withFailure, 'Deploy a corrected definition, or roll back.', sh`mesoctl app rollback ${name}`)
+    );
   if (outdated !== undefined)
     return toAnswer(`${name} is outdated: ${facts}`, 'Finish the deployment, or abort it.', resume, abort);
   if (rollout?.state === 'blocked')
@@ -158,9 +201,11 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
   const launch = explainLaunch(report);
   const change = rollout === undefined ? '' : ` ${sentence(rolloutText(rollout))}`;
   const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;
+  const ofFailure = explainFailure(report, summary);
+  if (ofFailure !== undefined) return ofFailure;
   if (problem?.code === 'restarted') return toAnswer(summary, READ_LOG, sh`mesoctl app logs ${name}`);
   if (problem !== undefined) return toAnswer(summary, 'Check its last deployment.', sh`mesoctl app show ${name}`);
-  return toAnswer(summary, report.state === 'deploying' ? launch.firstStep : 'Nothing.');
+  return toAnswer(summary, report.state === 'deploying' ? launch.firstStep : NOTHING);
 }
 
 function explainUnready(report: AppReport): WhyAnswer {
@@ -178,7 +223,7 @@ function explainUnready(report: AppReport): WhyAnswer {
   if (bad === undefined) {
     const { firstStep, text } = explainLaunch(report);
     const summary = `${name} starts: ${ready} of ${wanted} ready.${text || lastFailureText(report)}`;
-    return toAnswer(summary, firstStep, sh`mesoctl app show ${name}`);
+    return explainFailure(report, summary) ?? toAnswer(summary, firstStep, sh`mesoctl app show ${name}`);
   }
   if (bad.task?.state === 'TASK_KILLING' && bad.place !== undefined)
     return toAnswer(
@@ -191,10 +236,10 @@ function explainUnready(report: AppReport): WhyAnswer {
   const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
   // An instance has no results during its grace period, so the failure of its predecessor says more.
   const before = cause === undefined && report.lastFailure?.version === bad.version ? lastFailureText(report) : '';
-  return toAnswer(
-    `${count}; one${where} ${check}.${before}${heldKillsText(report)}`,
-    READ_LOG,
-    sh`mesoctl app logs ${name}`,
+  const summary = `${count}; one${where} ${check}.${before}${heldKillsText(report)}`;
+  return (
+    (before === '' ? undefined : explainFailure(report, summary)) ??
+    toAnswer(summary, READ_LOG, sh`mesoctl app logs ${name}`)
   );
 }
 

@@ -23,6 +23,7 @@ import { type LogTarget, readLogs } from '../task/task-logs.js';
 import { checkJobId, findRun, splitTarget } from './job-name.js';
 import { argsOf, type JobInput, runOf } from './job-request.js';
 import { END_WORDS, runRecord } from './job-rows.js';
+import { remedyForRun } from './run-remedy.js';
 import { jobOf } from './show-job.js';
 
 export interface JobRunFlags extends ServicesSessionFlags {
@@ -193,18 +194,25 @@ class RunWatch {
     this.#logs.set(taskId, logs);
   }
 
-  #statusOf({ exitStatus, jobId, message, state }: Run): number {
+  #statusOf(run: Run): number {
+    const { exitStatus, jobId, message, state } = run;
     if (state === 'succeeded' && this.#hasLostOutput) throw incompleteTaskOutput();
     if (state === 'succeeded') return 0;
+    const remedy = run.cause === 'launch' ? undefined : remedyForRun(run);
     if (exitStatus !== undefined && exitStatus !== 0) {
       // The status is that of the signal, which does not say who sent it.
       if (state === 'timed-out') this.#target.say(`${jobId} was killed because it reached its time limit`);
+      if (remedy !== undefined) this.#target.say(remedy);
       return exitStatus;
     }
     const why = message === undefined ? '.' : `: ${sentence(message)}`;
-    throw new MesoError('TASK_FAILED', `${jobId} ${END_WORDS[state] ?? state}${why}`, {
-      suggestions: [sh`mesoctl job show ${jobId}`],
-    });
+    throw new MesoError(
+      'TASK_FAILED',
+      `${jobId} ${END_WORDS[state] ?? state}${why}${remedy === undefined ? '' : ` ${remedy}`}`,
+      {
+        suggestions: [sh`mesoctl job show ${jobId}`],
+      },
+    );
   }
 
   /** The timeout limits only the wait for the first agent. A run that is on its way to an agent is followed to its end. */

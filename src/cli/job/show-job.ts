@@ -10,6 +10,7 @@ import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
+import { imageFields, imageSemanticsOf } from '../services/image-fields.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
 import { formatFacts, type Section } from '../show/facts.js';
 import { formatTable } from '../table.js';
@@ -43,12 +44,17 @@ export async function jobOf(name: string, { cluster, services }: ServicesSession
 
 /** Pure. docs/schemas/job-show.json */
 export function jobDetailRecord(report: JobReport): Readonly<Record<string, unknown>> {
-  return { ...jobRecord(report), runs: report.runs.map(runRecord), definition: report.spec };
+  return {
+    ...jobRecord(report),
+    runs: report.runs.map(runRecord),
+    image_semantics: imageSemanticsOf(report.spec.run),
+    definition: report.spec,
+  };
 }
 
 /** Pure. */
 export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number): string {
-  const { args, cmd, container, cpus, mem, retries, retryDeadlineSeconds, timeoutSeconds } = spec.run;
+  const { args, cmd, cpus, mem, retries, retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const [last] = runs;
   const rows = runs
     .slice(0, RUNS_SHOWN)
@@ -75,7 +81,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
     `${spec.id} ${last === undefined ? 'has not run yet' : `last run ${last.state}`}`,
     [
       ['runs', cmd ?? args?.join(' ')],
-      ['image', container?.docker?.image],
+      ...imageFields(spec.run),
       ['has', `${formatScalar(cpus)} cpus, ${formatSize(mem)} memory`],
       ['tried again', retries > 0 ? `${retries} times` : undefined],
       ['retry limit', retries > 0 && retryDeadlineSeconds !== undefined ? `${retryDeadlineSeconds}s` : undefined],

@@ -10,6 +10,7 @@ import { type ChangeSession, withChangeSession } from '../app/change-session.js'
 import { withinTimeout } from '../cluster/session.js';
 import { confirm } from '../confirm.js';
 import type { ServicesWatch } from '../services/services-watch.js';
+import { forcedKillText } from '../why/failure-remedy.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { findRun, splitTarget } from './job-name.js';
 import { END_WORDS, runRecord } from './job-rows.js';
@@ -36,7 +37,10 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
       await withinTimeout(timeoutMs, 'the answer', (signal) => services.stopRun(job, id, signal));
     }
     const after = flags.detach || runs.length === 0 ? runs : await endsOf(job, runs, change);
-    for (const { id, state } of after) console.say(`${id} ${END_WORDS[state] ?? 'is being stopped'}.`);
+    for (const { id, killedAfterGraceSeconds: grace, state } of after)
+      console.say(
+        `${id} ${END_WORDS[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`,
+      );
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
     if (flags.json) await console.print(`${JSON.stringify(after.map(runRecord))}\n`);
     return 0;

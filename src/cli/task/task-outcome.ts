@@ -1,5 +1,6 @@
 /** How the end of a task becomes the end of the command that ran it: exit status and, where it needs one, an error. Pure. */
 import { findProcessEnd } from '../../client/task-end.js';
+import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 export interface TaskOutcome {
@@ -33,12 +34,14 @@ export function outcomeOf(status: mesos.TaskStatus): TaskOutcome {
   // A task that was killed and ended with 0 has still not done what it was launched for.
   return status.state === 'TASK_KILLED'
     ? { exitStatus: exitStatus === 0 ? SIGKILL_STATUS : exitStatus, problem }
-    : { exitStatus };
+    : { exitStatus, ...(failureCauseOf(status) && { problem }) };
 }
 
 function describe({ healthy, state, task_id, message, reason }: mesos.TaskStatus): string {
   const word = state.replace('TASK_', '');
   const why = message ?? reason?.replace('REASON_', '').toLowerCase().replaceAll('_', ' ');
   const health = healthy === false ? ' because its health check failed' : '';
-  return `task ${task_id.value} ${word}${health}${why === undefined ? '' : `: ${why}`}`;
+  const limit =
+    reason === 'REASON_MAX_COMPLETION_TIME_REACHED' ? ' because it reached its time limit (--kill-after)' : '';
+  return `task ${task_id.value} ${word}${health}${limit}${why === undefined ? '' : `: ${why}`}`;
 }

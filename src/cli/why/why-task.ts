@@ -107,6 +107,8 @@ function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onA
     return { text: 'Launch it again with more memory (--mem).', commands: logs };
   if (reason === 'REASON_CONTAINER_LIMITATION_DISK')
     return { text: 'Launch it again with more disk (--disk).', commands: logs };
+  if (reason === 'REASON_MAX_COMPLETION_TIME_REACHED')
+    return { text: 'Launch it again with a longer time limit (--kill-after).', commands: logs };
   if (reason === 'REASON_CONTAINER_PREEMPTED')
     return {
       text: 'Launch it again, on resources that are not revocable if others must never end it.',

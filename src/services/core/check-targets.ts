@@ -6,6 +6,7 @@
  */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import { isAgentCheck, isOnHostNetwork } from '../spec/app-traits.js';
+import { healthChecksOf } from './image-notices.js';
 import type { Place } from './model.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
@@ -64,5 +65,5 @@ export function delegatedCheckOf(spec: AppSpec, hostPorts: HostPorts): HealthChe
 /** Returns the index of the health check that the task's agent runs, or -1. A task that an earlier release launched has no delegated check. */
 export function agentCheckIndexOf(spec: AppSpec, place: Place | undefined): number {
   const delegated = place?.hasDelegatedCheck === true ? delegatedCheckOf(spec, place.ports) : undefined;
-  return spec.healthChecks.findIndex((check) => check === delegated || !hasSchedulerProtocol(check));
+  return healthChecksOf(spec, place).findIndex((check) => check === delegated || !hasSchedulerProtocol(check));
 }

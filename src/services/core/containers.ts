@@ -3,6 +3,7 @@
  * when all of them have; one that finishes leaves the others alone, any other end is that of all. Pure.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
+import { noticesIn } from '../../wire/task-notices.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { Finding } from './health.js';
 import { containerTaskIdOf } from './instance-id.js';
@@ -25,7 +26,12 @@ export function withStatus(instance: Instance, name: string, status: mesos.TaskS
   const containers = [...(instance.containers ?? []).filter((other) => other !== before), facts];
   if (meaningOf(status) !== 'ended') return { ...instance, containers };
   const { message, reason, state } = status;
-  return { ...instance, containers, ends: [...(instance.ends ?? []), { name, state, reason, message, at }] };
+  const { killedAfterGraceSeconds } = noticesIn(status.labels);
+  return {
+    ...instance,
+    containers,
+    ends: [...(instance.ends ?? []), { name, state, reason, message, killedAfterGraceSeconds, at }],
+  };
 }
 
 export function haveAllSpoken(instance: Instance): boolean {

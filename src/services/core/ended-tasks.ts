@@ -3,6 +3,7 @@
  * sandbox and gives its outcome after a leader change. Pure.
  */
 import type { TaskState, TaskStatus, TaskStatus_Reason } from '../../wire/gen/mesos.js';
+import { noticesIn } from '../../wire/task-notices.js';
 import { containerTaskIdOf } from './instance-id.js';
 import type { Instance } from './model.js';
 
@@ -12,6 +13,8 @@ export interface EndedTask {
   readonly state: TaskState;
   readonly reason?: TaskStatus_Reason | undefined;
   readonly message?: string | undefined;
+  /** The grace period that expired before the agent sent SIGKILL. */
+  readonly killedAfterGraceSeconds?: number | undefined;
   /** Unix ms. */
   readonly at: number;
 }
@@ -32,7 +35,9 @@ export function endedTasksOf(instance: Instance, status: TaskStatus, at: number)
   if (place === undefined) return [];
   const { agentId } = place;
   const { message, reason, state, task_id } = status;
-  if (ends === undefined) return [{ taskId: task_id.value, agentId, state, reason, message, at }];
+  const { killedAfterGraceSeconds } = noticesIn(status.labels);
+  if (ends === undefined)
+    return [{ taskId: task_id.value, agentId, state, reason, message, killedAfterGraceSeconds, at }];
   return ends.map(({ name, ...end }) => ({
     ...end,
     taskId: containerTaskIdOf({ instanceId, incarnation }, name),

@@ -8,6 +8,7 @@ import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import { isAgentCheck } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
+import { healthChecksOf, IMAGE_CHECK } from './image-notices.js';
 import { put, stop } from './instances.js';
 import { type HealthResult, type Instance, taskIdOf } from './model.js';
 import type { ProbeOutcome } from './probed-tasks.js';
@@ -60,7 +61,8 @@ export function handleHealth(
   spec: AppSpec,
   finding: Finding,
 ): void {
-  const how = spec.healthChecks[finding.check];
+  const checks = healthChecksOf(spec, instance.place);
+  const how = checks[finding.check];
   if (how === undefined) return;
   const at = context.now.unixMs;
   const before = instance.health[finding.check] ?? NO_RESULT;
@@ -76,7 +78,7 @@ export function handleHealth(
   const after = resultAfter(before, finding, at);
   // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
   const sharesResult = (other: HealthCheck) => spec.pod === undefined && isAgentCheck(how) && isAgentCheck(other);
-  const health = spec.healthChecks.map((other, i) =>
+  const health = checks.map((other, i) =>
     i === finding.check || sharesResult(other) ? after : (instance.health[i] ?? NO_RESULT),
   );
   const isHealthy = health.every(({ isAlive }) => isAlive);
@@ -157,7 +159,7 @@ export function recordUnhealthyKill(context: Context, book: AppBook, instance: I
   const { appId, health, place, version } = instance;
   const failures = health.map(({ consecutiveFailures }) => consecutiveFailures);
   const index = Math.max(0, failures.indexOf(Math.max(...failures)));
-  const check = book.appOf(version)?.spec.healthChecks[index];
+  const check = healthChecksOf(book.appOf(version)?.spec, place)[index];
   const reason = health[index]?.lastFailureCause ?? 'health checks failed';
   book.delays.killedAsUnready(version);
   book.lastFailure = {
@@ -174,7 +176,9 @@ export function recordUnhealthyKill(context: Context, book: AppBook, instance: I
 }
 
 /** `HTTP check of /health`, `COMMAND check "test -f ok"`. */
-function describeCheck({ protocol, path, command }: HealthCheck): string {
+function describeCheck(check: HealthCheck): string {
+  if (check === IMAGE_CHECK) return "the image's HEALTHCHECK";
+  const { protocol, path, command } = check;
   if (command !== undefined) return `${protocol} check "${command.value.slice(0, MAX_COMMAND_LENGTH)}"`;
   return path === undefined ? `${protocol} check` : `${protocol} check of ${path}`;
 }
@@ -191,7 +195,7 @@ function warnOfProber(context: Context): void {
 /** Whether it counts: good by all its checks, for as long as the app asks. */
 export function judge(context: Context, book: AppBook, instance: Instance): void {
   const spec = book.appOf(instance.version)?.spec;
-  const isChecked = spec !== undefined && spec.healthChecks.length > 0;
+  const isChecked = healthChecksOf(spec, instance.place).length > 0;
   const isGood = (!isChecked || instance.isHealthy === true) && instance.readiness?.isReady !== false;
   if (!isGood) {
     context.letSleep(instance.id);

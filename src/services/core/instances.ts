@@ -6,6 +6,7 @@
  * instance leaves the store when its last task has ended.
  */
 import type { AppSpec } from '../spec/app-spec.js';
+import { graceSecondsOf } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
 import { delegatedCheckOf } from './check-targets.js';
@@ -148,8 +149,10 @@ export function kill(context: Context, book: AppBook, instance: Instance): void 
 
 /** Containers of a pod have their own grace periods, which their agent knows. */
 export function orderKills(context: Context, book: AppBook, instance: Instance): void {
-  const { pod, taskKillGracePeriodSeconds } = (book.appOf(instance.version) ?? book.app).spec;
-  const graceSeconds = pod === undefined ? taskKillGracePeriodSeconds : undefined;
+  const { spec } = book.appOf(instance.version) ?? book.app;
+  const own = spec.pod === undefined ? graceSecondsOf(spec) : undefined;
+  // A deployment that raises the grace period must not kill the old tasks after the one that was too short.
+  const graceSeconds = own === undefined ? undefined : Math.max(own, book.app.spec.taskKillGracePeriodSeconds ?? 0);
   for (const taskId of taskIdsOf(instance))
     context.kills.order({ taskId, agentId: instance.place?.agentId, graceSeconds });
 }

@@ -4,6 +4,8 @@
  *
  * Times named `...At` are Unix milliseconds; a version is the time of its change as Marathon writes it: 2026-01-02T10:00:00.000Z.
  */
+
+import type { FailureCause } from '../../wire/failure-cause.js';
 import type { TaskState, TaskStatus_Reason } from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { containerTaskIdOf } from './instance-id.js';
@@ -113,6 +115,10 @@ export interface Place {
   readonly launchedAt: number;
   /** True if the task was launched with an HTTP or TCP health check that its agent runs (`check-targets.ts`). */
   readonly hasDelegatedCheck?: true | undefined;
+  /** True once the agent has reported that it runs the image's HEALTHCHECK. */
+  readonly hasImageCheck?: true | undefined;
+  /** The image's VOLUME paths that no volume covers, as the agent has reported them. */
+  readonly unbackedVolumes?: readonly string[] | undefined;
   /** Of a pod: their names. */
   readonly containers?: readonly string[] | undefined;
   /** Persistent volumes: containerPath and id. */
@@ -174,6 +180,7 @@ export interface ContainerFacts extends TaskFacts {
 }
 
 export interface ContainerEnd extends Pick<ContainerFacts, 'name' | 'state' | 'reason' | 'message'> {
+  readonly killedAfterGraceSeconds?: number | undefined;
   readonly at: number;
 }
 
@@ -203,6 +210,7 @@ export interface TaskFailure {
   readonly host: string;
   readonly state: TaskState;
   readonly message: string;
+  readonly cause?: FailureCause | undefined;
   readonly version: string;
   readonly at: number;
 }

@@ -4,6 +4,8 @@
  * A task that nobody here knows, or that another one has taken the place of, is ended: an instance is stored before its task leaves, so it was
  * given up on purpose.
  */
+
+import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSingleInstance } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
@@ -13,6 +15,7 @@ import type { Context } from './context.js';
 import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
 import { handleHealth, judge, recordUnhealthyKill } from './health.js';
 import { storeApp } from './history.js';
+import { withImageNotices } from './image-notices.js';
 import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
 import { backOff, forget, orderKills, put, stop, waitAgain, watchStart } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
@@ -85,7 +88,7 @@ function handleLife(
   meaning: Meaning,
 ): void {
   const task = factsOf(status, before, context.now.unixMs);
-  const after = { ...before, task };
+  const after = { ...before, task, place: withImageNotices(before.place, status) };
   if (before.phase === 'stopping') {
     if (meaning === 'unreachable') loseStopping(context, book, after, status);
     else put(context, book, after);
@@ -119,6 +122,7 @@ function handleRunning(
 ): void {
   const isNew = before.phase !== 'running' || before.task === undefined;
   const running = isNew ? becomeRunning(context, book, before, after) : put(context, book, after);
+  if (running.place !== before.place) context.outbox.put({ kind: 'instance', instance: running });
   const spec = book.appOf(running.version)?.spec;
   // A probe of the task's own address can begin only when an update has reported that address.
   if (!isNew && before.task?.addresses.length !== after.task?.addresses.length) beginProbes(context, book, running);
@@ -287,6 +291,7 @@ function rememberFailure(context: Context, book: AppBook, instance: Instance, st
     host: instance.place?.host ?? '',
     state: status.state,
     message: status.message ?? '',
+    cause: failureCauseOf(status),
     version: instance.version,
     at: context.now.unixMs,
   };

@@ -9,6 +9,7 @@ import { loadArchiveEntry, markArchiveStart } from './archive.js';
 import { askAgainMs } from './ask-again.js';
 import { hasSchedulerProtocol } from './check-targets.js';
 import type { Context } from './context.js';
+import { healthChecksOf } from './image-notices.js';
 import { inferHealth } from './inferred-health.js';
 import { drainMsOf, killLater } from './instances.js';
 import { type HealthResult, type Instance, taskIdsOf } from './model.js';
@@ -105,7 +106,7 @@ function loadInstance(context: Context, stored: Instance): void {
     return;
   }
   const isResting = phase === 'waiting' || phase === 'stopping';
-  const checks = book.appOf(version)?.spec.healthChecks ?? [];
+  const checks = healthChecksOf(book.appOf(version)?.spec, place);
   const hasBeenReady = isReady || stored.hasBeenReady;
   if (!isResting && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
   if (phase === 'unreachable' || phase === 'replaced') book.storedAsUnreachable.add(id);

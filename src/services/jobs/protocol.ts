@@ -1,4 +1,6 @@
 /** What the jobs add to events, effects and records of the services core. */
+
+import type { FailureCause } from '../../wire/failure-cause.js';
 import type { EndedTask } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
@@ -61,6 +63,9 @@ export interface Run {
   readonly startedAt?: number | undefined;
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
+  readonly cause?: FailureCause | undefined;
+  /** The grace period that expired before the agent sent SIGKILL. */
+  readonly killedAfterGraceSeconds?: number | undefined;
   readonly message?: string | undefined;
 }
 

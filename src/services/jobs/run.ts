@@ -4,7 +4,9 @@
  */
 import { findProcessEnd } from '../../client/task-end.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
+import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { noticesIn } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/ended-tasks.js';
 import type { Place } from '../core/model.js';
@@ -49,7 +51,15 @@ export function runIdOf(taskId: string): string | undefined {
 }
 
 export function placeRun(run: Run, place: Place): Run {
-  return { ...run, state: 'starting', place, notBefore: undefined, startBy: undefined, isReplacing: undefined };
+  return {
+    ...run,
+    state: 'starting',
+    place,
+    notBefore: undefined,
+    cause: undefined,
+    startBy: undefined,
+    isReplacing: undefined,
+  };
 }
 
 /** What an agent or master says of its present task. */
@@ -75,7 +85,13 @@ function withoutDownload(run: Run): Run {
 }
 
 function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
-  const said = { exitStatus: exitStatusOf(status), message: status.message };
+  const { killedAfterGraceSeconds } = noticesIn(status.labels);
+  const said = {
+    exitStatus: exitStatusOf(status),
+    message: status.message,
+    cause: failureCauseOf(status),
+    killedAfterGraceSeconds,
+  };
   if (status.state === 'TASK_FINISHED') return end({ ...run, ...said, exitStatus: 0 }, 'succeeded', at);
   if (run.ending !== undefined) return end({ ...run, ...said }, run.ending, at);
   if (hasNeverRun(run, status)) return again(run, at + pauseAfter(run), at);

@@ -2,6 +2,7 @@
 import { formatDuration } from '../../base/text/duration.js';
 import { formatExactSizes } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
+import { dockerSemanticsOf } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSystemContainer, SYSTEM_RUNTIME } from '../../wire/system-container.js';
 
@@ -22,7 +23,7 @@ export function launchCommand(task: mesos.Task, command: mesos.CommandInfo, role
     ...['mesoctl', 'task', 'launch', '--detach', ...flag('name', task.name)],
     ...resourceFlags(task),
     ...(role === '*' ? [] : flag('role', role)),
-    ...flag('user', isOfEngine(task.container) ? undefined : task.user),
+    ...processFlags(task, command),
     ...containerFlags(task.container),
     ...(command.uris ?? []).flatMap((uri) => flag('uri', uriText(uri))),
     ...(command.environment?.variables ?? []).flatMap(({ name, value }) =>
@@ -58,6 +59,32 @@ function resourceFlags({ resources = [] }: mesos.Task): readonly string[] {
 
 function isOfEngine(container: mesos.ContainerInfo | undefined): boolean {
   return container?.type === 'DOCKER' && !isSystemContainer(container);
+}
+
+/** The parameters of `docker run` that have a flag of the same name. */
+const IMAGE_FLAGS: ReadonlySet<string> = new Set([
+  'entrypoint',
+  'hostname',
+  'stop-signal',
+  'shm-size',
+  'user',
+  'workdir',
+]);
+
+function processFlags(task: mesos.Task, { arguments: args = [], value }: mesos.CommandInfo): readonly string[] {
+  if (isOfEngine(task.container)) return [];
+  const semantics = dockerSemanticsOf(task);
+  if (semantics === undefined)
+    return [...flag('user', task.user), ...flag('image-semantics', task.container?.mesos?.image && 'mesos')];
+  const options = new Map(
+    semantics.parameters.filter(({ key }) => IMAGE_FLAGS.has(key)).map((one) => [one.key, one.value]),
+  );
+  return [
+    ...flag('host-user', task.user === 'root' ? undefined : task.user),
+    // To Docker a size without a unit is bytes.
+    ...[...options].flatMap(([key, text]) => flag(key, key === 'shm-size' ? text.replace(/\d$/, '$&b') : text)),
+    ...(value === undefined && args.length > 0 ? ['--args'] : []),
+  ];
 }
 
 function containerFlags(container: mesos.ContainerInfo | undefined): readonly string[] {

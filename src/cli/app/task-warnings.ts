@@ -1,0 +1,58 @@
+/** Warns of the ways in which the tasks of an app lose data although the app is ready. Pure. */
+import { formatCounted } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { graceSecondsOf, IMAGE_GRACE_SECONDS } from '../../services/spec/app-traits.js';
+import { sanitize } from '../../views/text/width.js';
+import { forcedKillText } from '../why/failure-remedy.js';
+import { nameOfApp } from './app-name.js';
+
+export interface TaskWarning {
+  readonly code: 'killed-after-grace' | 'unbacked-volume';
+  readonly message: string;
+  readonly remedy: string;
+  readonly commands: readonly string[];
+}
+
+/** Considers the tasks that were stopped from `since` (Unix ms) on. Without it, the last stop of each instance counts. */
+export function taskWarningsOf(report: AppReport, since?: number): readonly TaskWarning[] {
+  return [forcedKillWarning(report, since), volumeWarning(report)].filter((warning) => warning !== undefined);
+}
+
+export function warningText({ message, remedy }: TaskWarning): string {
+  return `${message} ${remedy}`;
+}
+
+function forcedKillWarning(
+  { endedTasks = [], id, spec, wanted }: AppReport,
+  since: number | undefined,
+): TaskWarning | undefined {
+  const stopped = endedTasks.filter(({ at, state }) => state === 'TASK_KILLED' && at >= (since ?? 0));
+  const tasks = Math.max(1, wanted) * (spec.pod?.containers.length ?? 1);
+  const recent = since === undefined ? stopped.slice(0, tasks) : stopped;
+  // A grace period of 0 asks for SIGKILL.
+  const graces = recent.flatMap(({ killedAfterGraceSeconds }) => killedAfterGraceSeconds || []);
+  const [seconds] = graces;
+  if (seconds === undefined) return undefined;
+  const longer = Math.max(IMAGE_GRACE_SECONDS, 2 * Math.ceil(seconds), graceSecondsOf(spec) ?? 0);
+  const isPod = spec.pod !== undefined;
+  return {
+    code: 'killed-after-grace',
+    message: `${formatCounted(graces.length, 'task')} ${graces.length === 1 ? 'was' : 'were'} ${forcedKillText(seconds)}.`,
+    remedy: `Raise ${isPod ? 'lifecycle.killGracePeriodSeconds' : '--grace ("grace" in a file)'}, or check that the program handles its stop signal.`,
+    commands: isPod ? [] : [sh`mesoctl app set ${nameOfApp(id)} --grace ${`${longer}s`}`],
+  };
+}
+
+function volumeWarning({ instances = [] }: AppReport): TaskWarning | undefined {
+  const live = instances.filter(({ phase }) => phase !== 'stopping');
+  const paths = [...new Set(live.flatMap(({ place }) => place?.unbackedVolumes ?? []))].map((path) => sanitize(path));
+  const [first] = paths;
+  if (first === undefined) return undefined;
+  return {
+    code: 'unbacked-volume',
+    message: `The image's VOLUME ${paths.join(', ')} has no persistent volume, so its data is lost at every restart.`,
+    remedy: `To keep it, create the app with ${sh`-v ${`data:${first}`}`} ("volumes" in a file).`,
+    commands: [],
+  };
+}

@@ -1,0 +1,31 @@
+/** What `app show` and `job show` report about the way an image runs. Pure. */
+import { graceSecondsOf } from '../../services/spec/app-traits.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../services/spec/image-semantics.js';
+import type { Fact } from '../show/facts.js';
+
+/** Null without an image. */
+export function imageSemanticsOf({ container, imageSemantics }: ImageWorkload): 'docker' | 'mesos' | null {
+  return container?.docker === undefined ? null : (imageSemantics ?? 'mesos');
+}
+
+export function imageFields(
+  spec: ImageWorkload & { readonly taskKillGracePeriodSeconds?: number | undefined },
+): readonly Fact[] {
+  const docker = spec.container?.docker;
+  if (docker === undefined) return [];
+  const grace = graceSecondsOf(spec);
+  return [
+    ['image', docker.image],
+    [
+      'semantics',
+      hasDockerSemantics(spec) ? 'docker' : 'mesos; "imageSemantics: docker" runs the image as Docker does',
+    ],
+    ['user', hasDockerSemantics(spec) ? userText(spec) : spec.user],
+    ['options', docker.parameters.map(({ key, value }) => `${key}=${value}`).join(' ')],
+    ['grace', grace === undefined ? undefined : `${grace}s`],
+  ];
+}
+
+function userText({ hostUser = ROOT_USER, user = "the image's USER, or root" }: ImageWorkload): string {
+  return hostUser === ROOT_USER ? user : `${user}, in a user namespace of host user ${hostUser}`;
+}

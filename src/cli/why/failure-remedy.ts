@@ -1,0 +1,30 @@
+/** Names the setting to change, or the action to take, for each known cause of a task failure. Pure. */
+import { formatSize } from '../../base/text/format.js';
+import type { FailureCause } from '../../wire/failure-cause.js';
+
+interface FailedWorkload {
+  /** Both are in MB. */
+  readonly mem: number;
+  readonly disk: number;
+  readonly host: string | undefined;
+}
+
+export function remedyFor(cause: FailureCause, { disk, host = 'its agent', mem }: FailedWorkload): string {
+  switch (cause) {
+    case 'memory-limit':
+      return `It ran out of memory: raise --mem ("mem" in a file), now ${formatSize(mem)}.`;
+    case 'disk-limit':
+      return `It exceeded a disk limit: raise --disk ("disk" in a file), now ${formatSize(disk)}, or the size of its volume.`;
+    case 'pids-limit':
+      return `It reached the limit of processes and threads: start fewer, or raise --pids-limit of the agent on ${host}.`;
+    case 'docker-engine':
+      return `Start the Docker engine on ${host}, or correct --docker-socket of that agent.`;
+    case 'launch':
+      return 'Fix what the message says. The command never started, so there is no log.';
+  }
+}
+
+/** Follows "was" or "were". */
+export function forcedKillText(graceSeconds: number): string {
+  return `killed with SIGKILL after the grace period of ${graceSeconds}s, so unsaved data may be lost`;
+}

@@ -1,0 +1,27 @@
+/** Classifies the task failures that a setting or an operator can fix, and that the task's log does not explain. Pure. */
+import type * as mesos from './gen/mesos.js';
+
+/** Mesos has no status reason for these, so agents report them in a status label. */
+const LABELLED_CAUSES = ['pids-limit', 'docker-engine'] as const;
+const CAUSE_LABEL = 'mesoctl.failure-cause';
+
+export type LabelledCause = (typeof LABELLED_CAUSES)[number];
+export type FailureCause = LabelledCause | 'memory-limit' | 'disk-limit' | 'launch';
+
+const CAUSES_BY_REASON: Readonly<Partial<Record<mesos.TaskStatus_Reason, FailureCause>>> = {
+  REASON_CONTAINER_LIMITATION_MEMORY: 'memory-limit',
+  REASON_CONTAINER_LIMITATION_DISK: 'disk-limit',
+  REASON_CONTAINER_LAUNCH_FAILED: 'launch',
+};
+
+export function failureCauseLabel(cause: LabelledCause): mesos.Label {
+  return { key: CAUSE_LABEL, value: cause };
+}
+
+export function failureCauseOf({
+  labels,
+  reason,
+}: Pick<mesos.TaskStatus, 'labels' | 'reason'>): FailureCause | undefined {
+  const value = labels?.labels?.find(({ key }) => key === CAUSE_LABEL)?.value;
+  return LABELLED_CAUSES.find((cause) => cause === value) ?? (reason && CAUSES_BY_REASON[reason]);
+}
