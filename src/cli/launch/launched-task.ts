@@ -8,11 +8,14 @@ import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { RoamingAgent } from '../../client/roaming-agent.js';
 import type { Address } from '../../net/address.js';
+import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { noticesIn } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
 import { askForFetch } from '../show/fetch-progress.js';
 import { LogRelay } from '../task/log-relay.js';
 import type { Output } from '../task/output.js';
+import { forcedKillText } from '../why/failure-remedy.js';
 import { LabelledLines } from './labelled-lines.js';
 import type { PlacedTask } from './launch-part.js';
 import type { TaskConsole } from './task-console.js';
@@ -52,6 +55,7 @@ export class LaunchedTask {
   #secondHandSinceMs: number | undefined;
   #isTellingOfFiles = false;
   #hasToldPorts = false;
+  readonly #printedNotices = new Set<string>();
   #relay: LogRelay | undefined;
   #agent: RoamingAgent | undefined;
   /** The console's word on whether it showed the output. */
@@ -80,6 +84,7 @@ export class LaunchedTask {
     const { message, state } = status;
     this.#options.debug(`${this.place.taskId} ${state}${message === undefined ? '' : `: ${message}`}`);
     if (state !== 'TASK_STAGING' && state !== 'TASK_STARTING') this.#isTellingOfFiles = false;
+    this.#printNotices(status);
     if (isDroppedAtLaunch(status)) return 'ended';
     if (!this.#hasBeenSeen && (state === 'TASK_DROPPED' || state === 'TASK_UNKNOWN' || state === 'TASK_GONE'))
       return 'never-there';
@@ -116,6 +121,24 @@ export class LaunchedTask {
     const nowMs = performance.now();
     this.#secondHandSinceMs ??= nowMs;
     return nowMs - this.#secondHandSinceMs < this.#options.ownWordMs;
+  }
+
+  #printNotices({ labels }: mesos.TaskStatus): void {
+    const { bypassedEntrypoint, killedAfterGraceSeconds: grace, unbackedVolumes } = noticesIn(labels);
+    const notices = [
+      bypassedEntrypoint &&
+        "the command bypasses the image's ENTRYPOINT; add --args to pass the words to it, as docker run does",
+      // A command that bypasses the ENTRYPOINT is rarely the server that the VOLUME is for.
+      !bypassedEntrypoint &&
+        unbackedVolumes.length > 0 &&
+        `warning: the image's VOLUME ${sanitize(unbackedVolumes.join(', '))} has no --volume, so its data is lost when the task exits`,
+      grace && `the task was ${forcedKillText(grace)}; --grace sets that period`,
+    ];
+    for (const notice of notices) {
+      if (!notice || this.#printedNotices.has(notice)) continue;
+      this.#printedNotices.add(notice);
+      this.say(notice);
+    }
   }
 
   #follow(status: mesos.TaskStatus): void {

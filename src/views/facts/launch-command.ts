@@ -2,7 +2,7 @@
 import { formatDuration } from '../../base/text/duration.js';
 import { formatExactSizes } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
-import { dockerSemanticsOf } from '../../wire/docker-semantics.js';
+import { dockerSemanticsLabels, dockerSemanticsOf } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSystemContainer, SYSTEM_RUNTIME } from '../../wire/system-container.js';
 
@@ -170,6 +170,10 @@ function lacksOf(
   { container, labels, limits, resources = [] }: mesos.Task,
   command: mesos.CommandInfo,
 ): readonly string[] {
+  const parameters = (dockerSemanticsOf({ container, labels })?.parameters ?? []).filter(
+    ({ key }) => IMAGE_FLAGS.has(key) || key === 'init',
+  );
+  const restored = dockerSemanticsLabels({ parameters, usesImageHealthCheck: true });
   const secrets = (command.environment?.variables ?? []).filter(({ value }) => value === undefined);
   const volumes = (container?.volumes ?? []).filter((volume) => volumeText(volume) === undefined);
   return [
@@ -178,6 +182,8 @@ function lacksOf(
     ...(container?.mesos?.image?.docker?.config === undefined ? [] : ['the credentials of its image']),
     ...(Object.keys(limits ?? {}).length === 0 ? [] : ['limits apart from what it was promised']),
     ...(resources.some(({ name }) => name === 'ports') && container?.network_infos === undefined ? ['its ports'] : []),
-    ...((labels?.labels ?? []).length === 0 ? [] : ['its labels']),
+    ...((labels?.labels ?? []).every(({ key, value }) => restored.some((one) => one.key === key && one.value === value))
+      ? []
+      : ['its labels']),
   ];
 }

@@ -6,6 +6,7 @@ import { taskInputOf } from '../../../../src/cli/launch/task-flags.js';
 import { parseTaskRequest, type TaskRequest } from '../../../../src/cli/launch/task-request.js';
 import TaskLaunch from '../../../../src/commands/task/launch.js';
 import { launchCommand } from '../../../../src/views/facts/launch-command.js';
+import { dockerSemanticsLabels } from '../../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 
 async function requestOf(words: readonly string[]): Promise<TaskRequest> {
@@ -33,6 +34,7 @@ function taskOf({ amounts, healthCheck, killPolicy, name, onLoan, user, ...reque
     resources,
     user,
     container,
+    labels: request.dockerSemantics && { labels: dockerSemanticsLabels(request.dockerSemantics) },
     health_check: healthCheck,
     kill_policy: killPolicy,
   };
@@ -51,6 +53,8 @@ describe('the command that launches it again', () => {
     ['--cpus 2 --mem 1536 --disk 100 --name train -- "python3 train.py | tee log"'],
     ['--gpus 1 --revocable --role web/front --user ops -- train --fast'],
     ['--image alpine:3.20 --pull always -- sh -c "echo it\'s"'],
+    ['--image redis --args --user 70:70 --workdir /srv --stop-signal INT --shm-size 1G -- --port 1'],
+    ['--image alpine --image-semantics mesos -- ls /'],
     ['--runtime docker --image nginx --publish 80 --docker-param shm-size=1g --hostname web1'],
     ['--runtime docker --image nginx --network host -- nginx -g "daemon off;"'],
     ['--runtime lxc --image /srv/debian --grace 45secs'],
