@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
+import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { ContainerizerName } from './containerizer-names.js';
 import type { ProjectCounts } from './disk/projects.js';
@@ -176,6 +177,8 @@ export interface ContainerTermination {
     | undefined;
   /** Why it was killed although it kept to its limits, for people. */
   readonly cause?: string | undefined;
+  /** The same cause for programs, if it has a code. */
+  readonly failureCause?: LabelledCause | undefined;
   /** undefined although `finishedAtMs` is set: the task's first instruction never ran. */
   readonly startedAtMs?: number | undefined;
   readonly finishedAtMs?: number | undefined;
@@ -295,6 +298,8 @@ export interface Containerizer {
   usage(containerId: string): Promise<mesos.ResourceStatistics | undefined>;
   /** From `starting` on. */
   status(containerId: string): Promise<mesos.ContainerStatus | undefined>;
+  /** Returns what impairs a container that has not terminated, if anything is known to. */
+  diagnose?(containerId: string): Promise<LabelledCause | undefined>;
   /** Stops watching; containers keep running. */
   close(): Promise<void>;
 }

@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
+import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type {
   Confinement,
@@ -117,6 +118,10 @@ export class Containerizers implements Containerizer {
 
   status(containerId: string): Promise<mesos.ContainerStatus | undefined> {
     return this.#of(containerId).status(containerId);
+  }
+
+  async diagnose(containerId: string): Promise<LabelledCause | undefined> {
+    return await this.#of(containerId).diagnose?.(containerId);
   }
 
   async close(): Promise<void> {

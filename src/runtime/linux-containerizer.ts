@@ -8,9 +8,11 @@ import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../base/error.js';
 import type { Address } from '../net/address.js';
+import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { isSystemContainer } from '../wire/system-container.js';
 import { Cgroup } from './cgroups/cgroup.js';
+import { hasRefusedFork } from './cgroups/pids.js';
 import { findMemoryRecord } from './cgroups/read-memory.js';
 import { isContainerId } from './cgroups/root.js';
 import { confine } from './confinement.js';
@@ -275,6 +277,10 @@ class RunningContainerizer implements LinuxContainerizer {
     const { containerId } = container.within;
     const around = this.#outers.find(containerId) ?? this.#running.get(containerId);
     return innerLimitStatistics(own, measured, limitsOf(around?.resources));
+  }
+
+  async diagnose(containerId: string): Promise<LabelledCause | undefined> {
+    return hasRefusedFork(await this.#find(containerId)?.cgroup?.find('pids.events')) ? 'pids-limit' : undefined;
   }
 
   async status(containerId: string): Promise<mesos.ContainerStatus | undefined> {

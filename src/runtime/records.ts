@@ -49,6 +49,8 @@ export interface ContainerStatusRecord {
   /** undefined: the task was killed together with its init, which alone could tell. */
   readonly maxRssKb?: number | undefined;
   readonly memory?: MemoryRecord | undefined;
+  /** True if a fork or a new thread failed because of pids.max. */
+  readonly hasRefusedFork?: true | undefined;
 }
 
 function parsePairs(text: string): ReadonlyMap<string, string> | undefined {
@@ -129,6 +131,7 @@ export function parseStatusRecord(text: string): ContainerStatusRecord | undefin
     cpuTimeMs: numbers.cpu_us / 1000,
     maxRssKb: numbers.max_rss_kb === 0 ? undefined : numbers.max_rss_kb,
     memory: parseMemory(pairs),
+    hasRefusedFork: pairs.has('refused_fork') || undefined,
   };
 }
 

@@ -5,6 +5,10 @@ import type { Limitation } from './isolators/isolator.js';
 import type { ContainerStatusRecord, MemoryRecord } from './records.js';
 
 const SIGKILL = 9;
+const PIDS_LIMIT = {
+  cause: "it had reached the limit of processes and threads (the agent's --pids-limit)",
+  failureCause: 'pids-limit',
+} as const;
 
 /** A complete record: the program ran, or proof that it never did. */
 export function terminationOf(
@@ -13,11 +17,13 @@ export function terminationOf(
   limitation: Limitation | undefined = memoryLimitation(record.memory),
 ): ContainerTermination {
   if (!record.launched) return { containerId, finishedAtMs: record.finishedAtMs };
+  const cause = record.waitStatus === SIGKILL ? describeOutsideOom(record.memory) : undefined;
+  const isUnexplained = record.waitStatus !== 0 && limitation === undefined && cause === undefined;
   return {
     containerId,
     waitStatus: record.waitStatus,
     limitation,
-    cause: record.waitStatus === SIGKILL ? describeOutsideOom(record.memory) : undefined,
+    ...(isUnexplained && record.hasRefusedFork === true ? PIDS_LIMIT : { cause }),
     startedAtMs: record.startedAtMs,
     finishedAtMs: record.finishedAtMs,
     maxRssKb: record.maxRssKb,

@@ -18,10 +18,15 @@ export function failureCauseLabel(cause: LabelledCause): mesos.Label {
   return { key: CAUSE_LABEL, value: cause };
 }
 
+/** Undefined for a cause that only a later release knows. */
+export function parseLabelledCause(text: string | undefined): LabelledCause | undefined {
+  return LABELLED_CAUSES.find((cause) => cause === text);
+}
+
 export function failureCauseOf({
   labels,
   reason,
 }: Pick<mesos.TaskStatus, 'labels' | 'reason'>): FailureCause | undefined {
   const value = labels?.labels?.find(({ key }) => key === CAUSE_LABEL)?.value;
-  return LABELLED_CAUSES.find((cause) => cause === value) ?? (reason && CAUSES_BY_REASON[reason]);
+  return parseLabelledCause(value) ?? (reason && CAUSES_BY_REASON[reason]);
 }

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { diagnose } from '../../dist/test/vm/product.js';
 import { isAlive, StartedProcess, sweep } from '../harness/process.mjs';
+import { until } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestContainers, groupOf } from './guest-containers.mjs';
 
@@ -220,8 +221,11 @@ export function addContainerizerCases(runner) {
   add('a fork bomb stops at pids.max and its exit status is recorded', async () => {
     const stop = join(tmpdir(), `stop-${randomUUID()}`);
     const bomb = await launch(checks.HOGS.forks(stop), { mem: 256 });
+    const isDiagnosed = async () => (await containers.containerizer.diagnose(bomb.containerId)) === 'pids-limit';
+    await until('the limit is diagnosed', isDiagnosed, { deadlineMs: checks.SLOW_MS });
     const most = await checks.watchBomb(bomb.cgroup, stop);
     checkEqual((await endOf(bomb)).waitStatus, 42 << 8, 'wait status');
+    checkEqual((await endOf(bomb)).failureCause, 'pids-limit', 'failure cause');
     await checks.checkGone(bomb);
     return `${most} processes seen`;
   });

@@ -3,6 +3,7 @@
 import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { failedCheckCauseOf } from '../../services/core/failed-check.js';
+import { taskIdsOf } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { outdatedText, rolloutText } from '../../views/facts/app.js';
@@ -12,6 +13,7 @@ import { sentence } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { explainLaunch } from '../task/explain-launch.js';
 import { remedyFor } from '../why/failure-remedy.js';
+import { explainImpairedTasks } from '../why/impaired-tasks.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
@@ -54,11 +56,28 @@ async function explainApp(report: AppReport, session: ServicesSession, signal: A
   const { id, wait } = report;
   const ofVolumes = explainVolumes(report);
   if (ofVolumes !== undefined) return ofVolumes;
-  if (wait === undefined || wait.delayLeftMs > 0)
-    return explainState(report, await findSilentAgents(session.cluster.client, report, signal));
+  if (wait === undefined || wait.delayLeftMs > 0) return explainPlaced(report, session, signal);
   const answer = await askForApp(session, report, signal);
   const what = `${formatCounted(wait.count, 'instance')} of ${nameOfApp(id)} ${wait.count === 1 ? 'waits' : 'wait'} for an agent`;
   return { ...answer, summary: `${what}. ${leavingText(report)}${answer.summary}` };
+}
+
+async function explainPlaced(
+  report: AppReport,
+  { cluster: { client } }: ServicesSession,
+  signal: AbortSignal,
+): Promise<WhyAnswer> {
+  const { id, instances = [], spec } = report;
+  const silent = await findSilentAgents(client, report, signal);
+  const taskIds = instances
+    .filter(
+      ({ isAgentAway, phase, place }) =>
+        phase === 'running' && isAgentAway !== true && !silent.includes(place?.agentId ?? ''),
+    )
+    .flatMap(taskIdsOf);
+  const impaired = await explainImpairedTasks(client, { ...spec, name: nameOfApp(id), taskIds }, signal);
+  const answer = explainState(report, silent);
+  return impaired === undefined ? answer : { ...impaired, summary: `${answer.summary} ${impaired.summary}` };
 }
 
 /** All may be ready while others wait: they are their replacements. */

@@ -9,6 +9,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
 import { askWhyUnplaced } from '../why/ask-why.js';
+import { explainImpairedTasks } from '../why/impaired-tasks.js';
 import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags, taskQuestion } from '../why/why-request.js';
 import { findJob } from './job-name.js';
@@ -34,12 +35,14 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
   });
 }
 
-/** undefined: it waits for no agent. */
+/** Asks the master about a run that waits, and the agent about one that runs. Undefined if neither adds anything. */
 async function askForJob(
   { runs: [run], spec }: JobReport,
   { cluster, nowMs }: ServicesSession,
   signal: AbortSignal,
 ): Promise<WhyAnswer | undefined> {
+  if (run?.state === 'running')
+    return explainImpairedTasks(cluster.client, { ...spec.run, name: spec.id, taskIds: [run.taskId] }, signal);
   if (run?.state !== 'waiting' || (run.notBefore ?? 0) > nowMs()) return undefined;
   const { cpus, disk, gpus, mem, role } = spec.run;
   const question = taskQuestion({ cpus: String(cpus), mem: String(mem), disk: String(disk), gpus: String(gpus), role });

@@ -352,6 +352,7 @@ class RunningAgent implements AgentHandle {
       findView: () => this.#findView(),
       findExecutors: () => (this.#core?.view.recovered === true ? this.#shell?.executors : undefined),
       usage: async (containerId) => this.#containerizer?.usage(containerId),
+      diagnose: async (containerId) => this.#containerizer?.diagnose?.(containerId),
       status: async (containerId) => this.#containerizer?.status(containerId),
       signal: async (containerId, signalNumber) => this.#containerizer?.signal(containerId, signalNumber),
       findUsage: (containerId) => this.#shell?.usage.find(containerId) ?? [],

@@ -5,3 +5,8 @@ import type { CgroupWrite } from './cgroup.js';
 export function pidsWrites(limit: number): readonly CgroupWrite[] {
   return [{ file: 'pids.max', value: String(limit) }];
 }
+
+/** `events` is the content of pids.events, or undefined if the cgroup has no pids controller. */
+export function hasRefusedFork(events: string | undefined): boolean {
+  return /^max [1-9]/m.test(events ?? '');
+}

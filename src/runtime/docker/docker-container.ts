@@ -169,7 +169,9 @@ export class DockerContainer {
     closing.throwIfAborted();
     const wasKilled = this.#killing.signal.aborted;
     if (wasSeen) return terminationOf(this.containerId, this.found, { nowMs: clock.now().unixMs, wasKilled });
-    return wasKilled ? killedTermination(this.containerId, undefined) : { containerId: this.containerId };
+    return wasKilled
+      ? killedTermination(this.containerId, undefined)
+      : { containerId: this.containerId, cause: 'the Docker engine does not answer', failureCause: 'docker-engine' };
   }
 
   /** What an image calls its stop signal stands for SIGTERM. */

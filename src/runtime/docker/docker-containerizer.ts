@@ -11,6 +11,7 @@ import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Address } from '../../net/address.js';
+import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { memoryRefusal } from '../cgroups/memory.js';
 import { isContainerId } from '../cgroups/root.js';
@@ -35,12 +36,12 @@ import { AGENT_LABEL, containerConfig, containerIdOf } from './container-config.
 import { changedResources, loweredMemory } from './container-resources.js';
 import { DockerContainer, type DockerContainerSurroundings, removeContainer } from './docker-container.js';
 import type { EngineContainer } from './engine/engine.js';
-import { EngineAbsence, patienceOf } from './engine-absence.js';
+import { EngineAbsence, isAway, patienceOf } from './engine-absence.js';
 import { engineCheckpoint } from './engine-checkpoint.js';
 import { makeLaunchFiles } from './launch-files.js';
 import { networkInfosOf } from './network-infos.js';
 import { populateVolumes } from './populate-volumes.js';
-import { memoryInUseOf, statisticsOf } from './statistics.js';
+import { isAtPidsLimit, memoryInUseOf, statisticsOf } from './statistics.js';
 
 export interface DockerContainerizerOptions
   extends Omit<DockerContainerSurroundings, 'absence' | 'closing' | 'warnings'> {
@@ -202,6 +203,15 @@ export class DockerContainerizer implements OtherContainerizer {
       executor_pid: found?.State.Pid,
       network_infos: networks && [...networks],
     });
+  }
+
+  async diagnose(containerId: string): Promise<LabelledCause | undefined> {
+    const container = this.#containers.get(containerId);
+    if (container === undefined) return undefined;
+    return await this.#options.engine.stats(container.name, patienceOf(USAGE_PATIENCE_MS)).then(
+      (stats) => (isAtPidsLimit(stats) ? 'pids-limit' : undefined),
+      (error: unknown) => (isAway(error) ? 'docker-engine' : undefined),
+    );
   }
 
   async close(): Promise<void> {

@@ -55,3 +55,8 @@ export function patienceOf(ms: number): AbortSignal {
 export function isAway(error: unknown): error is MesoError {
   return error instanceof MesoError && error.code === 'ENGINE_AWAY';
 }
+
+/** Returns whether the error, or one that it wraps, says that no Docker Engine answers. */
+export function isCausedByAbsence(error: unknown): boolean {
+  return isAway(error) || (error instanceof Error && isCausedByAbsence(error.cause));
+}

@@ -87,3 +87,9 @@ function secondsIn(part: Part, name: string): number | undefined {
   const nanoseconds = numberIn(part, name);
   return nanoseconds === undefined ? undefined : nanoseconds / NSEC_PER_SEC;
 }
+
+/** Returns whether the container cannot start another process or thread now. */
+export function isAtPidsLimit(stats: unknown): boolean {
+  const pids = partOf(partOf(stats).pids_stats);
+  return (numberIn(pids, 'current') ?? 0) >= (numberIn(pids, 'limit') || Number.POSITIVE_INFINITY);
+}

@@ -84,6 +84,12 @@ int cgroup_remove(const char *path, bool with_containers) {
   return remove_below(AT_FDCWD, path, MAX_DEPTH, with_containers);
 }
 
+bool cgroup_refused_fork(int dir) {
+  char text[256];
+  uint64_t refused;
+  return read_file_at(dir, "pids.events", text, sizeof text) >= 0 && find_number(text, "max", &refused) && refused > 0;
+}
+
 int64_t cgroup_cpu_us(int dir) {
   char text[1024];
   uint64_t usage;

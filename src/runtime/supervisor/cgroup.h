@@ -33,6 +33,8 @@ int cgroup_descendants(int dir);
 int cgroup_remove(const char *path, bool with_containers);
 /* cpu.stat usage, microseconds; -1 when unknown. */
 int64_t cgroup_cpu_us(int dir);
+/* Returns whether a fork or a new thread has failed because of pids.max. */
+bool cgroup_refused_fork(int dir);
 /* Counters of kills, and the sizes of memory.stat unless the kernel has already freed them. */
 void cgroup_read_memory(int dir, struct memory_facts *facts);
 /* `events` is the file that tells: memory.events, or memory.events.local for what happens in it and not below. */

@@ -485,6 +485,7 @@ static void finish(struct container *c) {
     status->cpu_us = (usage->ru_utime.tv_sec + usage->ru_stime.tv_sec) * 1000000 + usage->ru_utime.tv_usec +
                      usage->ru_stime.tv_usec;
   if (c->cgroup >= 0) cgroup_read_memory(c->cgroup, &c->memory.facts);
+  status->refused_fork = c->cgroup >= 0 && cgroup_refused_fork(c->cgroup);
   status->memory = c->memory.facts;
   outer_explain(&c->outer, &status->memory, status->wait_status == SIGKILL);
   /* A full disk may have room again; without the record the exit status would be lost. */

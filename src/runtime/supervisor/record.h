@@ -23,6 +23,7 @@ struct status_record {
   int64_t started_ms, finished_ms, cpu_us;
   long max_rss_kb;
   struct memory_facts memory;
+  bool refused_fork;
 };
 
 /* Makes the directory, 0700, and opens it; -1 with errno. */

@@ -40,9 +40,12 @@ export const Call_PruneImages: MessageType<Call_PruneImages> = messageType('meso
 
 export interface Call_ContainerUsage {
   container_id: mesos.ContainerID;
+  /** also return `problem` */
+  diagnose?: boolean | undefined;
 }
 export const Call_ContainerUsage: MessageType<Call_ContainerUsage> = messageType('mesoctl.agent.v1.Call.ContainerUsage', () => [
   { no: 1, name: "container_id", label: 'required', kind: 'message', message: mesos.ContainerID },
+  { no: 2, name: "diagnose", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface Call_ReadOutput {
@@ -72,6 +75,8 @@ export interface Response {
   /** oldest first, at most 120 however long it lived; none: this agent process has not seen it */
   usage?: UsagePoint[] | undefined;
   output?: Output | undefined;
+  /** CONTAINER_USAGE: what impairs the container: pids-limit or docker-engine */
+  problem?: string | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -80,6 +85,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Res
   { no: 4, name: "networks", label: 'repeated', kind: 'message', message: Network },
   { no: 5, name: "usage", label: 'repeated', kind: 'message', message: UsagePoint },
   { no: 6, name: "output", label: 'optional', kind: 'message', message: Output },
+  { no: 7, name: "problem", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Output {

@@ -126,7 +126,7 @@ class AgentSteps implements AgentCore {
         onLaunched(context, event.containerId, event);
         break;
       case 'container-launch-failed':
-        onLaunchFailed(context, event.containerId, event.message, event.isUserUnknown);
+        onLaunchFailed(context, event);
         break;
       case 'container-terminated':
         onTerminated(context, event.termination);

@@ -42,7 +42,13 @@ async function answer(
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
     const view = site.findView();
-    return (view && refuseDeed(exchange, view, 'view', id)) ?? { type, usage: findUsage(id.value).map(describePoint) };
+    return (
+      (view && refuseDeed(exchange, view, 'view', id)) ?? {
+        type,
+        usage: findUsage(id.value).map(describePoint),
+        problem: container_usage?.diagnose === true ? await site.diagnose?.(id.value) : undefined,
+      }
+    );
   }
   if (type === 'READ_OUTPUT' && read_output !== undefined) return readOutput(site, read_output, exchange);
   if (type === 'PRUNE_IMAGES') {

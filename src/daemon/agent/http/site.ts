@@ -38,6 +38,7 @@ export interface AgentSite {
   /** Numbers and status of one container; undefined when it does not run. */
   usage: Containerizer['usage'];
   status: Containerizer['status'];
+  diagnose?: Containerizer['diagnose'];
   signal: Containerizer['signal'];
   /** What a container used over its life; none: it is not known. */
   findUsage(containerId: string): readonly UsagePoint[];

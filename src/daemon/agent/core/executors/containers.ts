@@ -6,6 +6,7 @@ import { toContainerRow } from '../model/container-row.js';
 import type { ContainerRun } from '../model/container-run.js';
 import { hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
+import type { AgentEvent } from '../protocol.js';
 import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import {
@@ -82,9 +83,12 @@ function memberRuns(context: TaskContext, tasks: readonly TaskRun[]): void {
 
 export function onLaunchFailed(
   context: TaskContext,
-  containerId: string,
-  message: string,
-  isUserUnknown = false,
+  {
+    containerId,
+    failureCause,
+    isUserUnknown = false,
+    message,
+  }: Extract<AgentEvent, { kind: 'container-launch-failed' }>,
 ): void {
   const container = context.state.liveContainers.get(containerId);
   if (container?.phase !== 'launching') return;
@@ -94,7 +98,7 @@ export function onLaunchFailed(
   const outcome = isDropped
     ? outcomeOfUnknownUser(message, isPartitionAware(context, container))
     : failedLaunch(context, container, message);
-  endContainer(context, container, outcome);
+  endContainer(context, container, { ...outcome, failureCause });
 }
 
 export function onTerminated(context: TaskContext, termination: ContainerTermination): void {
@@ -131,7 +135,7 @@ export function endTerminated(
           killedAfterGraceSeconds: expiredGraceSeconds(termination, kill),
         })
       : outcomeOfExecutorEnd(termination, kill, isAware);
-  endContainer(context, container, outcome, termination.waitStatus);
+  endContainer(context, container, { ...outcome, failureCause: termination.failureCause }, termination.waitStatus);
 }
 
 /** It may have run and left no trace. A boot ends tasks in one way, whatever was to become of them. */

@@ -3,6 +3,7 @@
  * source, reason and message. See docs/protocol.md#how-tasks-end.
  */
 import type { ContainerTermination } from '../../../../runtime/containerizer.js';
+import type { LabelledCause } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { KillIntent } from '../model/container-run.js';
 import { describeWaitStatus, isSuccess } from './wait-status.js';
@@ -15,6 +16,7 @@ export interface Outcome {
   readonly message?: string | undefined;
   readonly limitation?: mesos.TaskResourceLimitation | undefined;
   readonly data?: Uint8Array | undefined;
+  readonly failureCause?: LabelledCause | undefined;
   /** See `TaskNotices`. */
   readonly killedAfterGraceSeconds?: number | undefined;
 }
@@ -44,7 +46,11 @@ export function outcomeOfTermination(
   const { cause, limitation, waitStatus } = termination;
   if (limitation !== undefined) return outcomeOfLimitation(limitation);
   if (waitStatus === undefined)
-    return { state: 'TASK_FAILED', source: 'SOURCE_EXECUTOR', message: `Failed to get exit status for ${what}` };
+    return {
+      state: 'TASK_FAILED',
+      source: 'SOURCE_EXECUTOR',
+      message: withCause(`Failed to get exit status for ${what}`, cause),
+    };
   const message = withCause(`${what} ${describeWaitStatus(waitStatus)}`, cause);
   if (kill?.cause === 'MAX_COMPLETION_TIME')
     return {

@@ -6,6 +6,7 @@ import { present } from '../../../../base/assert.js';
 import { merged } from '../../../../base/merged.js';
 import { bringsOwnImage } from '../../../../runtime/containerizer-names.js';
 import { ownNetworks } from '../../../../runtime/own-networks.js';
+import { failureCauseLabel } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withIgnoredFields } from '../../../../wire/ignored-fields.js';
 import { noticeLabels } from '../../../../wire/task-notices.js';
@@ -29,6 +30,8 @@ export function report(context: TaskContext, task: TaskRun, happened: Outcome): 
     bypassedEntrypoint: task.image?.bypassed_entrypoint === true,
     unbackedVolumes: task.image?.unbacked_volumes ?? [],
   });
+  if (happened.failureCause !== undefined && status.state === 'TASK_FAILED')
+    labels.push(failureCauseLabel(happened.failureCause));
   if (labels.length > 0) status.labels = { labels };
   record(context, task, status);
 }

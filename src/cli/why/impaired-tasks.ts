@@ -1,0 +1,66 @@
+/** Asks agents about problems that produce no status update: a task at its pids limit, or in a Docker Engine that has stopped, stays TASK_RUNNING. */
+import { sh } from '../../base/text/shell-word.js';
+import { openAgent } from '../../client/agent-place.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { containerOf } from '../../views/facts/task-detail.js';
+import { type LabelledCause, parseLabelledCause } from '../../wire/failure-cause.js';
+import { remedyFor } from './failure-remedy.js';
+import type { WhyAnswer } from './why-answer.js';
+
+type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
+
+interface RunningWorkload {
+  readonly name: string;
+  readonly mem: number;
+  readonly disk: number;
+  readonly taskIds: readonly string[];
+}
+
+const MAX_TASKS = 20;
+/** Longer than an agent waits for the statistics of its Docker Engine. */
+const AGENT_TIMEOUT_MS = 6_000;
+const SYMPTOMS: Readonly<Record<LabelledCause, string>> = {
+  'pids-limit': 'could not start a process or thread',
+  'docker-engine': 'may be down: its Docker engine does not answer',
+};
+
+/** Undefined if no agent reports a problem. An agent that does not answer, or that the caller may not ask, reports none. */
+export async function explainImpairedTasks(
+  client: Client,
+  workload: RunningWorkload,
+  signal: AbortSignal,
+): Promise<WhyAnswer | undefined> {
+  const results = await Promise.all(
+    workload.taskIds.slice(0, MAX_TASKS).map((id) => diagnose(client, id, signal).catch(() => undefined)),
+  );
+  const found = results.find((result) => result !== undefined);
+  if (found === undefined) return undefined;
+  const { cause, host } = found;
+  return {
+    summary: `A task of ${workload.name} on ${host} ${SYMPTOMS[cause]}.`,
+    first_step: remedyFor(cause, { ...workload, host }),
+    commands: [sh`mesoctl agent show ${host}`],
+  };
+}
+
+async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
+  const { matches: [match] = [] } = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }, { signal });
+  const container_id = match && containerOf(match);
+  const agent = match?.agent;
+  if (container_id === undefined || agent?.ip === undefined || agent.port === undefined) return undefined;
+  const connection = openAgent(
+    client,
+    { agentId: agent.agent_id.value, host: agent.ip, port: agent.port },
+    { timeoutMs: AGENT_TIMEOUT_MS },
+  );
+  try {
+    const { problem } = await connection.callExtension(
+      { type: 'CONTAINER_USAGE', container_usage: { container_id, diagnose: true } },
+      signal,
+    );
+    const cause = parseLabelledCause(problem);
+    return cause && { cause, host: agent.hostname ?? agent.ip };
+  } finally {
+    connection.close();
+  }
+}
