@@ -49,7 +49,7 @@ export const SYSTEM_TIERS = [
     name: 'containers',
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
-      ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins'],
+      ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
       ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
     ],
     sources: ['src/runtime/', 'src/daemon/agent/'],

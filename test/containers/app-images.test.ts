@@ -24,6 +24,14 @@ describe('apps in images', () => {
       { path: 'etc/release', data: 'web 1.0\n' },
     ]);
     writeFileSync(join(images, 'web:1.0.tar'), tar(savedFiles({ 'web:1.0': { layers: [shell] } })));
+    const config = {
+      User: '1234',
+      Entrypoint: ['/bin/busybox'],
+      Cmd: ['sleep', '1000'],
+      Volumes: { '/data': {} },
+      Healthcheck: { Test: ['CMD', '/bin/busybox', 'true'], Interval: 1e9 },
+    };
+    writeFileSync(join(images, 'db:1.tar'), tar(savedFiles({ 'db:1': { layers: [shell], config } })));
     const [port = 0] = await freePorts(1);
     api = `http://127.0.0.1:${port}`;
     cluster = await startCluster({
@@ -51,14 +59,49 @@ describe('apps in images', () => {
     expect(shown).toMatchObject({ app: { container: { type: 'DOCKER', docker: { image: 'web:1.0' } } } });
   });
 
+  test("report the image's HEALTHCHECK, its VOLUME, and a kill after the grace period", async () => {
+    const started = await mesoctl(['app', 'run', 'db', '--image', 'db:1', '--mem', '32', '--grace', '1s'], env);
+    expect(started.stderr).toContain("db: warning: The image's VOLUME /data has no persistent volume");
+    expect(await (await ask(api, '/v2/apps/db')).json()).toMatchObject({ app: { tasksHealthy: 1 } });
+    // As process 1, sleep ignores SIGTERM.
+    expect((await mesoctl(['app', 'restart', 'db'], env)).stderr).toContain('SIGKILL after the grace period of 1s');
+  });
+
+  test('get the options of job run, and its words as arguments of the ENTRYPOINT', async () => {
+    const flags = ['--image', 'db:1', '--user', '70:71', '--workdir', '/etc', '--hostname', 'db1'];
+    const script = 'echo $(busybox id -u) $(busybox id -g) $PWD $(busybox hostname)';
+    expect(await mesoctl(['job', 'run', 'who', ...flags, '--', 'sh', '-c', script], env)).toMatchObject({
+      stdout: '70 71 /etc db1\n',
+    });
+  });
+
+  test('differ from task launch, which says that it bypasses the ENTRYPOINT unless it has --args', async () => {
+    const launch = (...words: string[]) => mesoctl(['task', 'launch', '--image', 'db:1', ...words, 'id', '-u'], env);
+    const notice = "bypasses the image's ENTRYPOINT";
+    expect(await launch('--', '/bin/busybox')).toMatchObject({
+      stdout: '1234\n',
+      stderr: expect.stringContaining(notice),
+    });
+    expect(await launch('--args', '--')).toMatchObject({
+      stdout: '1234\n',
+      stderr: expect.not.stringContaining(notice),
+    });
+  });
+
   test('wait for an engine where only that will do, and say so', async () => {
-    const docker = { image: 'web:1.0', parameters: [{ key: 'shm-size', value: '1g' }] };
-    await ask(api, '/v2/apps', { id: '/shm', cmd: 'true', cpus: 0.1, mem: 32, container: { type: 'DOCKER', docker } });
+    const docker = { image: 'web:1.0', parameters: [{ key: 'sysctl', value: 'net.core.somaxconn=1024' }] };
+    await ask(api, '/v2/apps', {
+      id: '/sysctl',
+      cmd: 'true',
+      cpus: 0.1,
+      mem: 32,
+      container: { type: 'DOCKER', docker },
+    });
     await until('why says what is missing', async () => {
-      const { stdout } = await mesoctl(['why', 'app', 'shm'], env);
+      const { stdout } = await mesoctl(['why', 'app', 'sysctl'], env);
       return stdout.includes('docker.parameters needs an agent with a Docker engine and --containerizers mesos,docker');
     });
-    const { app } = (await (await ask(api, '/v2/apps/shm')).json()) as { readonly app: object };
+    const { app } = (await (await ask(api, '/v2/apps/sysctl')).json()) as { readonly app: object };
     expect(app).toMatchObject({ tasksRunning: 0, tasksStaged: 0 });
     expect(app).not.toHaveProperty('lastTaskFailure');
   });
