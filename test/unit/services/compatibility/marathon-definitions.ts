@@ -1,4 +1,124 @@
-/** The keys of Marathon's apps, pods and groups, for docs/marathon-compatibility.md. */
-import type { Section } from './rows.js';
+/** The keys of Marathon's apps, pods and groups, and the variables of their tasks, for docs/marathon-compatibility.md. */
+import { APP_KEYS } from './marathon-app-keys.js';
+import { different, ignored, keys, supported, VERSION } from './marathon-keys.js';
+import { POD_KEYS, podOf } from './marathon-pod-keys.js';
+import type { Json, KeyRow, Row, Section } from './rows.js';
 
-export const sections: readonly Section[] = [];
+const APP = { id: 'web', cmd: 'serve' };
+
+export const GROUP_KEYS: readonly KeyRow[] = [
+  ...keys({ id: '/shop', apps: [APP] }, '', {
+    id: '/other',
+    apps: [],
+    groups: [{ id: 'front', apps: [APP] }],
+    dependencies: supported(['../data'], 'A relative id starts at the group itself, so `../data` is a sibling.'),
+    enforceRole: supported(true, '`app deploy` ignores it with a warning.'),
+    pods: ignored([podOf({})], 'Marathon ignores it, too. `app deploy` and `app import` do read it.'),
+  }),
+  ...keys({ id: '/data' }, '', {
+    scaleBy: 2,
+    version: different(
+      VERSION,
+      'Alone it restores that version. Other keys may accompany the current version, so a response can be sent back.',
+    ),
+  }),
+];
+
+const refusal = (name: string, example: Json, note: string) => ({ name, status: 'refused' as const, note, example });
+const image = { image: 'web' };
+const NEVER_STARTS = 'Its task could never start.';
+
+export const REFUSED_VALUES = [
+  ...['(a)\\1', 'a++', 'a(?!b).'].map((pattern) =>
+    refusal(
+      `LIKE ${pattern}`,
+      { ...APP, constraints: [['rack', 'LIKE', pattern]] },
+      'It needs a backtracking engine, with which one pattern could stall the scheduler.',
+    ),
+  ),
+  refusal('MAX_PER -1', { ...APP, constraints: [['rack', 'MAX_PER', '-1']] }, NEVER_STARTS),
+  refusal(
+    'env with an empty name or a NUL byte',
+    { ...APP, env: { '': '1' } },
+    'A process cannot have such a variable.',
+  ),
+  refusal(
+    'privileged with type MESOS',
+    { ...APP, container: { type: 'MESOS', docker: { ...image, privileged: true } } },
+    'The task would lack the privileges. Use type `DOCKER`.',
+  ),
+  refusal(
+    'linuxInfo with type DOCKER',
+    { ...APP, container: { docker: image, linuxInfo: { seccomp: { unconfined: true } } } },
+    'A Docker Engine would not apply it. Use `docker.parameters`.',
+  ),
+  refusal(
+    'check with type DOCKER',
+    { ...APP, container: { docker: image }, check: { tcp: {} } },
+    'Such a container runs only `healthChecks`.',
+  ),
+  refusal(
+    'a MESOS_* check of a port that the app lacks',
+    { ...APP, healthChecks: [{ protocol: 'MESOS_TCP', portIndex: 3 }] },
+    'The check could never pass.',
+  ),
+  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](services.md#bounds).'),
+  refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
+  refusal(
+    'a pod check whose timeout is not below its interval',
+    podOf({ check: { exec: { command: { shell: 'true' } }, intervalSeconds: 5 } }),
+    "Marathon's rule for `healthCheck` also applies to `check`.",
+  ),
+  refusal(
+    'a pod backoffFactor below 1',
+    podOf({}, { scheduling: { backoff: { backoffFactor: 0.5 } } }),
+    'A failing pod would restart ever faster.',
+  ),
+];
+
+const variables = (name: string, note: string, status: Row['status'] = 'supported'): Row => ({ name, status, note });
+
+/** In a name, `*` stands for any suffix. */
+export const VARIABLES: readonly Row[] = [
+  variables(
+    'HOST, MESOS_TASK_ID, MARATHON_APP_ID, MARATHON_APP_VERSION, MARATHON_APP_ENFORCE_GROUP_ROLE, MARATHON_APP_LABELS, MARATHON_APP_LABEL_*',
+    'Apps and pods.',
+  ),
+  variables('MARATHON_APP_RESOURCE_*, MARATHON_APP_DOCKER_IMAGE', 'Apps. The image is set for type `DOCKER`.'),
+  variables('PORT0, PORT_*', 'Apps: the host port by index, number and name. Without a host port, the container port.'),
+  variables(
+    'PORT, PORTS',
+    'Apps: host ports, then container ports that were picked at launch. An app that an earlier release stored with a mapping without a host port lists that, too.',
+  ),
+  variables(
+    'MARATHON_CONTAINER_ID, MARATHON_CONTAINER_RESOURCE_*, ENDPOINT_*, EP_HOST_*, EP_CONTAINER_*, MESOS_CONTAINER_IP',
+    'Pods.',
+  ),
+  variables('MESOS_SANDBOX, MESOS_EXECUTOR_ID, MESOS_ALLOCATION_ROLE, LIBPROCESS_IP', 'Apps and pods.'),
+  variables(
+    'MESOS_DIRECTORY, MESOS_FRAMEWORK_ID, MESOS_SLAVE_ID, MESOS_SLAVE_PID, MESOS_AGENT_ENDPOINT, MESOS_CHECKPOINT, MESOS_RECOVERY_TIMEOUT, MESOS_SUBSCRIPTION_BACKOFF_MAX, MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD, MESOS_HTTP_COMMAND_EXECUTOR, LIBPROCESS_PORT',
+    "Apps, as from Mesos' command executor.",
+  ),
+  variables(
+    'PATH, HOME',
+    "The agent sets [defaults](protocol.md#task-environment). Nothing is inherited from the agent's own environment.",
+    'different',
+  ),
+];
+
+export const sections: readonly Section[] = [
+  {
+    title: 'Marathon apps',
+    introduction: [
+      'Enumerations are read in any case. An unknown key, such as `maintainer`, is ignored with a warning; in a file, a likely typo is an error.',
+      'A key that does not apply, such as `portMappings` on the host network, gets a warning, too. A default value gets none.',
+      "Validation errors have Marathon's format, but their texts and some paths differ.",
+    ].join('\n'),
+    column: 'key',
+    rows: APP_KEYS,
+  },
+  { title: 'Marathon pods', column: 'key', rows: POD_KEYS },
+  { title: 'Marathon groups', column: 'key', rows: GROUP_KEYS },
+  { title: 'Refused values of supported keys', column: 'value', rows: REFUSED_VALUES },
+  { title: 'Task environment', column: 'variable', rows: VARIABLES },
+];

@@ -1,0 +1,227 @@
+/** Every key of `App` in Marathon's RAML, and our extensions. */
+import {
+  ARTIFACT,
+  CHECK_TIMES,
+  CPUS,
+  different,
+  extension,
+  HEALTH_TIMES,
+  INSTANCE_POLICIES,
+  ignored,
+  keys,
+  LABELS,
+  LIMITS,
+  MOUNT_DISK,
+  NO_SECRETS,
+  networkKeys,
+  PERSISTENT,
+  PLAIN_HTTP,
+  PORT_LABELS,
+  PULL_CONFIG,
+  ROLE,
+  readOnly,
+  refused,
+  rolloutKeys,
+  SECCOMP,
+  supported,
+  UNREACHABLE,
+  UPGRADE,
+  VERSION,
+} from './marathon-keys.js';
+import type { Json, KeyRow } from './rows.js';
+
+const APP = { id: '/web', cmd: 'serve' };
+const SCALED = { ...APP, instances: 2, unreachableStrategy: UNREACHABLE };
+const PORTS = { ...APP, portDefinitions: [{ name: 'http-api', port: 31_001 }, { name: 'admin' }] };
+const DOCKER = { ...APP, container: { docker: { image: 'web', parameters: [{ key: 'label', value: 'a=b' }] } } };
+const MESOS = { ...APP, container: { type: 'MESOS' } };
+const OWN_ADDRESS = { ...APP, ipAddress: { networkName: 'front', discovery: { ports: [{ name: 'http' }] } } };
+const withVolume = (volume: Json) => ({
+  ...APP,
+  container: { type: 'MESOS', volumes: [{ containerPath: 'data', ...volume }] },
+});
+const AS_IN_MARATHON = 'Marathon 1.11 ignores it, too.';
+
+function mappingKeys(prefix: string, container: Json): KeyRow[] {
+  const base = { ...APP, networks: [{ name: 'front' }], container };
+  return [
+    ...keys(base, prefix, { containerPort: 81, hostPort: 0, protocol: 'udp', name: 'http' }),
+    ...keys({ ...base, networks: [{ name: 'front' }, { name: 'back' }] }, prefix, { networkNames: ['back'] }),
+    ...keys(base, prefix, { servicePort: 9000 }, 'service ports'),
+    ...keys(base, prefix, { labels: PORT_LABELS }),
+  ];
+}
+
+export const APP_KEYS: readonly KeyRow[] = [
+  ...keys({ id: '/web', args: ['serve'] }, '', { args: ['serve', '-v'] }),
+  ...keys(APP, '', {
+    cmd: 'other',
+    instances: 2,
+    mem: 64,
+    disk: 10,
+    gpus: 1,
+    tty: true,
+    taskKillGracePeriodSeconds: 7,
+    id: different('/other', 'At most 200 characters. Two apps cannot have the same [DNS name](services.md#dns).'),
+    cpus: CPUS,
+    user: different(
+      'www',
+      'An empty user means the default and is not returned. With [Docker semantics](containers.md#images) it is a user of the image.',
+    ),
+    role: ROLE,
+    acceptedResourceRoles: different(['shop'], 'Without `role`, a role in this list becomes the role of the app.'),
+    executor: supported('/bin/executor', '`//cmd` is returned as the empty string, which means the same.'),
+    executorResources: ignored({ cpus: 1 }, 'A custom executor shares the resources of its task.'),
+    labels: supported(LABELS, 'Labels for other programs, such as `HAPROXY_*` and `DCOS_*`, are only passed on.'),
+    constraints: different(
+      [['hostname', 'LIKE', '(?!a).*']],
+      'Patterns are RE2, plus lookbehind, lookahead at the start, `((?!X).)*` and classes such as `\\p{Alpha}`.',
+    ),
+    env: supported(
+      { MODE: 'live' },
+      'A DC/OS host name (`*.thisdcos.directory`) in a value or a command gets a warning.',
+    ),
+    'env.*.secret': refused('s', NO_SECRETS),
+    secrets: refused({ s: { source: '/s' } }, NO_SECRETS),
+    uris: supported(['/a.tgz'], 'An empty URI is dropped with a warning.'),
+    storeUrls: ignored(['/a'], AS_IN_MARATHON),
+    residency: ignored({ taskLostBehavior: 'RELAUNCH_AFTER_TIMEOUT' }, AS_IN_MARATHON),
+  }),
+  ...keys(APP, 'resourceLimits.', LIMITS),
+  ...keys({ ...APP, fetch: [{ uri: '/a.tgz' }] }, 'fetch[].', ARTIFACT),
+  ...keys(APP, '', { backoffSeconds: 4, backoffFactor: 3, maxLaunchDelaySeconds: 0 }, 'failures'),
+  ...keys(SCALED, '', { dependencies: ['/data/db'], ...INSTANCE_POLICIES }, 'instances'),
+  ...keys(SCALED, 'upgradeStrategy.', UPGRADE, 'update'),
+  ...networkKeys(APP),
+  ...keys(APP, '', { ports: [0, 0] }),
+  ...keys(PORTS, '', { requirePorts: true }),
+  ...keys(PORTS, 'portDefinitions[].', {
+    name: 'http',
+    protocol: 'udp',
+    port: different(9000, 'In an update, 0 keeps the service port that the app has. Marathon may pick a new one.'),
+    labels: PORT_LABELS,
+  }),
+  ...keys(OWN_ADDRESS, 'ipAddress.', {
+    labels: LABELS,
+    networkName: different('back', '`mesos-bridge` is an ordinary name. For the bridge use mode `container/bridge`.'),
+    groups: ignored(['web'], AS_IN_MARATHON),
+  }),
+  ...keys(OWN_ADDRESS, 'ipAddress.discovery.ports[].', {
+    number: 80,
+    name: 'web',
+    protocol: 'udp',
+    labels: PORT_LABELS,
+  }),
+  ...keys({ ...APP, container: { docker: { image: 'web' } } }, '', {
+    'container.type': different(
+      'MESOS',
+      'An agent without a Docker Engine runs type `DOCKER` [by itself](containers.md#images).',
+    ),
+    imageSemantics: extension('mesos'),
+    hostUser: extension('www'),
+  }),
+  ...keys(DOCKER, 'container.docker.', {
+    image: 'other',
+    forcePullImage: true,
+    network: 'BRIDGE',
+    privileged: supported(true, 'It needs an agent with a Docker Engine.'),
+    'parameters[].key': different(
+      'env',
+      'Some parameters need a Docker Engine, and [a few are refused](containers.md#docker).',
+    ),
+    'parameters[].value': 'a=c',
+    pullConfig: PULL_CONFIG,
+    credential: refused({ principal: 'me' }, 'Marathon refuses it, too.'),
+  }),
+  ...mappingKeys('container.docker.portMappings[].', {
+    type: 'MESOS',
+    docker: { image: 'web', portMappings: [{ containerPort: 80 }] },
+  }),
+  ...mappingKeys('container.portMappings[].', { type: 'MESOS', portMappings: [{ containerPort: 80 }] }),
+  ...keys(MESOS, 'container.linuxInfo.seccomp.', SECCOMP),
+  ...keys(MESOS, 'container.linuxInfo.ipcInfo.', { mode: 'PRIVATE', shmSize: 16 }),
+  ...keys(withVolume({ hostPath: '/a' }), 'container.volumes[].', {
+    containerPath: '/data',
+    hostPath: '/b',
+    mode: 'RO',
+    secret: refused('s', NO_SECRETS),
+  }),
+  ...keys(withVolume({ persistent: MOUNT_DISK }), 'container.volumes[].persistent.', PERSISTENT),
+  ...keys(
+    withVolume({ external: { name: 'v', provider: 'dvdi', options: { 'dvdi/driver': 'ebs' } } }),
+    'container.volumes[].external.',
+    {
+      name: 'w',
+      size: 2,
+      options: different({ 'dvdi/driver': 'nfs' }, 'Options without the prefix `dvdi/` are passed to the driver, too.'),
+      provider: refused(
+        'csi',
+        'Only `dvdi` is accepted. Agents have no CSI plugins, so `csi` and its options are refused.',
+      ),
+      shared: ignored(
+        false,
+        'The scheduler does not limit a volume to one app or instance. That is left to the driver.',
+      ),
+    },
+  ),
+  ...keys({ ...APP, healthChecks: [{ protocol: 'COMMAND', command: { value: 'true' } }] }, 'healthChecks[].', {
+    'command.value': supported(
+      'false',
+      'As in Marathon, only the first `COMMAND` or `MESOS_*` check runs. The others get a warning.',
+    ),
+  }),
+  ...keys({ ...PORTS, ...DOCKER, healthChecks: [{ protocol: 'MESOS_HTTP' }] }, 'healthChecks[].', {
+    protocol: 'MESOS_TCP',
+    path: '/health',
+    ipProtocol: 'IPv6',
+    ...HEALTH_TIMES,
+    portIndex: supported(1, 'Responses always show the default, 0.'),
+    port: different(80, 'On a bridge it is [a port of the container](services.md#where-health-checks-probe).'),
+    ignoreHttp1xx: ignored(true, AS_IN_MARATHON),
+  }),
+  ...keys({ ...PORTS, check: { http: {} } }, 'check.', {
+    ...CHECK_TIMES,
+    'http.port': 80,
+    'http.portIndex': 1,
+    'http.path': '/up',
+    'http.scheme': ignored('HTTPS', PLAIN_HTTP),
+  }),
+  ...keys({ ...PORTS, check: { tcp: {} } }, 'check.tcp.', { port: 80, portIndex: 1 }),
+  ...keys({ ...APP, check: { exec: { command: { shell: 'true' } } } }, 'check.exec.', {
+    command: supported({ argv: ['true'] }, 'It has `shell` or `argv`.'),
+  }),
+  ...keys(
+    { ...PORTS, readinessChecks: [{}] },
+    'readinessChecks[].',
+    {
+      name: 'migrated',
+      protocol: 'HTTPS',
+      path: '/ready',
+      portName: 'admin',
+      intervalSeconds: 40,
+      timeoutSeconds: 20,
+      httpStatusCodesForReady: [204],
+      preserveLastResponse: true,
+    },
+    'readiness',
+  ),
+  ...rolloutKeys(SCALED),
+  ...keys(APP, '', {
+    version: readOnly(VERSION, 'A PUT that has only an earlier version restores that version.'),
+    ...Object.fromEntries(
+      [
+        'versionInfo',
+        'tasks',
+        'tasksStaged',
+        'tasksRunning',
+        'tasksHealthy',
+        'tasksUnhealthy',
+        'taskStats',
+        'tasksStats',
+        'deployments',
+        'lastTaskFailure',
+        'readinessCheckResults',
+      ].map((key) => [key, readOnly(1)]),
+    ),
+  }),
+];

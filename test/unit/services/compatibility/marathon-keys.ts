@@ -1,0 +1,96 @@
+/** Builders of key rows, and the rows of the parts that apps and pods share. */
+import type { Json, KeyRow, Status } from './rows.js';
+
+class Annotated {
+  constructor(readonly row: Pick<KeyRow, 'along' | 'note' | 'status' | 'value'>) {}
+}
+
+const annotate = (status: Status) => (value: unknown, note?: string, along?: Json) =>
+  new Annotated({ status, value, note, along });
+export const supported = annotate('supported');
+export const different = annotate('different');
+export const ignored = annotate('ignored');
+export const refused = annotate('refused');
+export const readOnly = annotate('read-only');
+
+/** Makes a row of each entry of `values`. A plain value means that the key is supported. */
+export function keys(base: Json, prefix: string, values: Json, scenario?: string): KeyRow[] {
+  return Object.entries(values).map(([key, value]) => ({
+    name: prefix + key,
+    base,
+    scenario,
+    ...(value instanceof Annotated ? value : supported(value)).row,
+  }));
+}
+
+export const LABELS = { team: 'shop' };
+export const VERSION = '2026-01-02T10:00:00.000Z';
+export const NO_SECRETS = 'There is no secret store.';
+export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
+export const extension = (value: unknown) => supported(value, 'An [extension](services.md#files) of mesoctl.');
+
+export const CPUS = different(
+  0,
+  'A task with less than 0.001 is launched with 0.001, because the master refuses a task without resources.',
+);
+export const ROLE = different(
+  'shop',
+  'Any role is allowed unless the group enforces one. The default is `*`, or `marathon` with persistent volumes.',
+);
+export const PORT_LABELS = different(
+  LABELS,
+  'They are published with the task. `VIP_0` and similar labels have no effect and get a warning: only DC/OS has virtual IPs. Use [DNS](services.md#dns).',
+);
+export const PULL_CONFIG = refused(
+  { secret: 's' },
+  `${NO_SECRETS} Give the agent [registry credentials](containers.md#registries).`,
+);
+export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache: true, destPath: 'b' };
+export const LIMITS = { cpus: 'unlimited', mem: 512 };
+export const CHECK_TIMES = { intervalSeconds: 50, timeoutSeconds: 5, delaySeconds: 1 };
+export const HEALTH_TIMES = { ...CHECK_TIMES, gracePeriodSeconds: 10, maxConsecutiveFailures: 1 };
+export const SECCOMP = { profileName: 'strict.json', unconfined: true };
+export const MOUNT_DISK = { type: 'mount', size: 100 };
+export const PERSISTENT = {
+  type: 'root',
+  size: 600,
+  maxSize: 200,
+  profileName: 'fast',
+  constraints: [['path', 'LIKE', '/large']],
+};
+export const UPGRADE = { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
+export const UNREACHABLE = { inactiveAfterSeconds: 3, expungeAfterSeconds: 6 };
+export const INSTANCE_POLICIES = {
+  killSelection: 'OLDEST_FIRST',
+  unreachableStrategy: different(
+    'disabled',
+    'An app with the label `MARATHON_SINGLE_INSTANCE_APP` defaults to `disabled`.',
+  ),
+  'unreachableStrategy.inactiveAfterSeconds': 1,
+  'unreachableStrategy.expungeAfterSeconds': 9,
+};
+
+export function networkKeys(base: Json): KeyRow[] {
+  return [
+    ...keys(base, 'networks[].', { mode: 'container/bridge' }),
+    ...keys({ ...base, networks: [{ name: 'front' }] }, 'networks[].', {
+      labels: LABELS,
+      name: different('back', 'Mode `container` needs a name: there is no `--default_network_name`.'),
+    }),
+  ];
+}
+
+export function rolloutKeys(base: Json): KeyRow[] {
+  const having = (rollout: Json) => ({ ...base, rollout: { minHealthySeconds: 0, ...rollout } });
+  const late = having({ minHealthySeconds: 3, deadlineSeconds: 1, onFailure: 'rollback' });
+  return [
+    ...keys(
+      having({}),
+      'rollout.',
+      { canary: extension(1), minHealthySeconds: extension(2), drainSeconds: extension(1) },
+      'update',
+    ),
+    ...keys(having({ canary: 1 }), 'rollout.', { autoPromote: extension(true) }, 'update'),
+    ...keys(late, 'rollout.', { deadlineSeconds: extension(60), onFailure: extension('none') }, 'update'),
+  ];
+}

@@ -1,0 +1,150 @@
+/** Every key of `Pod` in Marathon's RAML, and our extensions. */
+import {
+  ARTIFACT,
+  CHECK_TIMES,
+  CPUS,
+  different,
+  extension,
+  HEALTH_TIMES,
+  INSTANCE_POLICIES,
+  ignored,
+  keys,
+  LABELS,
+  LIMITS,
+  MOUNT_DISK,
+  NO_SECRETS,
+  networkKeys,
+  PERSISTENT,
+  PLAIN_HTTP,
+  PORT_LABELS,
+  PULL_CONFIG,
+  ROLE,
+  readOnly,
+  refused,
+  rolloutKeys,
+  SECCOMP,
+  supported,
+  UNREACHABLE,
+  UPGRADE,
+  VERSION,
+} from './marathon-keys.js';
+import type { Json, KeyRow } from './rows.js';
+
+export const podOf = (container: Json, others: Json = {}): Json => ({
+  id: '/web',
+  containers: [{ name: 'main', resources: {}, exec: { command: { shell: 'serve' } }, ...container }],
+  ...others,
+});
+
+const POD = podOf({});
+const endpoints = [{ name: 'http' }, { name: 'admin' }];
+const SCALED = podOf({ endpoints }, { instances: 2, scheduling: { unreachableStrategy: UNREACHABLE } });
+const mounts = (...names: string[]) => ({ volumeMounts: names.map((name, i) => ({ name, mountPath: `/m${i}` })) });
+const VOLUMES = podOf(mounts('a', 'a', 'b'), { volumes: [{ name: 'a' }, { name: 'b' }] });
+const inNetworks = (...names: string[]) =>
+  podOf({ endpoints: [{ name: 'http', containerPort: 80 }] }, { networks: names.map((name) => ({ name })) });
+const NO_IPC = 'The containers of a pod share no IPC namespace';
+
+function checkRows(key: string, times: Json, scheme: unknown): KeyRow[] {
+  const rows = (check: Json, values: Json) => keys(podOf({ endpoints, [key]: check }), `containers[].${key}.`, values);
+  return [
+    ...rows(
+      { http: { endpoint: 'http' } },
+      { ...times, 'http.endpoint': 'admin', 'http.path': '/up', 'http.scheme': scheme },
+    ),
+    ...rows({ tcp: { endpoint: 'http' } }, { 'tcp.endpoint': 'admin' }),
+    ...rows({ exec: { command: { shell: 'true' } } }, { 'exec.command.shell': 'false' }),
+    ...rows({ exec: { command: { argv: ['true'] } } }, { 'exec.command.argv': ['false'] }),
+  ];
+}
+
+export const POD_KEYS: readonly KeyRow[] = [
+  ...keys(POD, '', {
+    id: '/other',
+    labels: LABELS,
+    user: 'www',
+    legacySharedCgroups: true,
+    environment: { MODE: 'live' },
+    'environment.*.secret': refused('s', NO_SECRETS),
+    secrets: refused({ s: { source: '/s' } }, NO_SECRETS),
+    role: ROLE,
+    linuxInfo: refused({ ipcInfo: { mode: 'PRIVATE' } }, `${NO_IPC}. Set it on each container.`),
+    version: readOnly(VERSION),
+    'scaling.instances': 2,
+    'scaling.kind': readOnly('fixed', 'It is always `fixed`.'),
+  }),
+  ...keys(POD, 'executorResources.', { cpus: 0.05, mem: 64, disk: 20 }),
+  ...networkKeys(POD),
+  ...keys(VOLUMES, 'volumes[].', {
+    name: supported('c', undefined, podOf(mounts('c', 'c', 'b'))),
+    host: '/srv',
+    secret: refused('s', NO_SECRETS),
+  }),
+  ...keys(
+    podOf(mounts('a'), { volumes: [{ name: 'a', persistent: MOUNT_DISK }] }),
+    'volumes[].persistent.',
+    PERSISTENT,
+  ),
+  ...keys(POD, 'scheduling.backoff.', { backoff: 4, backoffFactor: 3, maxLaunchDelay: 0 }, 'failures'),
+  ...keys(SCALED, 'scheduling.upgrade.', UPGRADE, 'update'),
+  ...keys(SCALED, 'scheduling.', { ...INSTANCE_POLICIES, unreachableStrategy: 'disabled' }, 'instances'),
+  ...keys(
+    podOf(
+      {},
+      {
+        role: 'shop',
+        scheduling: { placement: { constraints: [{ fieldName: 'hostname', operator: 'LIKE', value: 'a.*' }] } },
+      },
+    ),
+    'scheduling.placement.',
+    {
+      acceptedResourceRoles: ['shop'],
+      'constraints[].fieldName': 'rack',
+      'constraints[].operator': 'UNLIKE',
+      'constraints[].value': different('b.*', 'Patterns are the same as for apps.'),
+    },
+  ),
+  ...keys(POD, 'containers[].', {
+    name: 'other',
+    user: 'www',
+    labels: LABELS,
+    tty: true,
+    environment: { MODE: 'live' },
+    'environment.*.secret': refused('s', NO_SECRETS),
+    'lifecycle.killGracePeriodSeconds': 7,
+    'exec.command.shell': 'other',
+  }),
+  ...keys(podOf({ image: { id: 'web' }, exec: { command: { argv: ['serve'] } } }), 'containers[].', {
+    'exec.command.argv': ['other'],
+    'exec.overrideEntrypoint': true,
+    'image.id': 'other',
+    'image.forcePull': true,
+    'image.kind': readOnly('DOCKER', 'It is always `DOCKER`.'),
+    'image.labels': ignored(LABELS, 'Marathon 1.11 ignores them, too.'),
+    'image.pullConfig': PULL_CONFIG,
+  }),
+  ...keys(POD, 'containers[].resources.', { cpus: CPUS, mem: 64, disk: 10, gpus: 1 }),
+  ...keys(POD, 'containers[].resourceLimits.', LIMITS),
+  ...keys(inNetworks('front', 'back'), 'containers[].endpoints[].', { networkNames: ['back'] }),
+  ...keys(inNetworks('front'), 'containers[].endpoints[].', {
+    name: 'web',
+    hostPort: 0,
+    containerPort: supported(81, 'In a pod without `networks` it is dropped with a warning.'),
+    protocol: different(
+      ['http'],
+      'Any text is published with the task; the default is `tcp`. Port mappings and DNS treat everything but `udp` as TCP.',
+    ),
+    labels: PORT_LABELS,
+  }),
+  ...keys(VOLUMES, 'containers[].volumeMounts[].', { name: 'b', mountPath: '/data', readOnly: true }),
+  ...keys(podOf({ artifacts: [{ uri: '/a.tgz' }] }), 'containers[].artifacts[].', ARTIFACT),
+  ...checkRows('healthCheck', HEALTH_TIMES, 'HTTPS'),
+  ...checkRows('check', CHECK_TIMES, ignored('HTTPS', PLAIN_HTTP)),
+  ...keys(POD, 'containers[].linuxInfo.seccomp.', SECCOMP),
+  ...keys(POD, 'containers[].linuxInfo.ipcInfo.', {
+    shmSize: 16,
+    mode: different('PRIVATE', `${NO_IPC}, so \`SHARE_PARENT\` is refused.`),
+  }),
+  ...keys(SCALED, '', { instances: extension(3), dependencies: extension(['/data/db']) }, 'instances'),
+  ...rolloutKeys(SCALED),
+];
