@@ -20,6 +20,17 @@ export class ByteReader {
     return this.#position;
   }
 
+  async isAtEnd(): Promise<boolean> {
+    return !(await this.#more());
+  }
+
+  /** Returns exactly `length` bytes. Unlike `take`, it treats the end of the stream as an error. */
+  async require(length: number): Promise<Buffer> {
+    const bytes = length === 0 ? Buffer.alloc(0) : await this.take(length);
+    if (bytes === undefined) throw new ArchiveFailure('the archive is cut off');
+    return bytes;
+  }
+
   /** Exactly `length` bytes; undefined: the stream is over. The caller bounds `length`. */
   async take(length: number): Promise<Buffer | undefined> {
     if (this.#chunk.length === 0 && !(await this.#more())) return undefined;

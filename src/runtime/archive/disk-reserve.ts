@@ -7,6 +7,7 @@ const BYTES_BETWEEN_LOOKS = 1 << 20;
 const FILES_BETWEEN_LOOKS = 64;
 const LEAST_BYTES = { usual: 32 << 20, small: 2 << 20 };
 const LEAST_INODES = { usual: 2_000, small: 256 };
+const BLOCK_BYTES = 4096;
 const LEAST_PART = 0.02;
 
 export class NoRoom extends ArchiveFailure {}
@@ -26,7 +27,8 @@ export class DiskReserve {
 
   /** Before they are written. Throws NoRoom where they would take what stays free. */
   spend(bytes: number, files: number): void {
-    this.#bytes += bytes;
+    // Each tiny segment of a sparse file can take a whole block.
+    this.#bytes += Math.max(bytes, BLOCK_BYTES);
     this.#files += files;
     if (this.#bytes < BYTES_BETWEEN_LOOKS && this.#files < FILES_BETWEEN_LOOKS) return;
     this.#bytes = 0;

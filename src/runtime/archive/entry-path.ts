@@ -2,7 +2,7 @@
 import { ArchiveFailure } from './archive-failure.js';
 import { namesInPath } from './raw-name.js';
 
-const MAX_DEPTH = 256;
+export const MAX_DEPTH = 256;
 const MAX_SHOWN_CHARS = 100;
 
 /**

@@ -9,16 +9,19 @@ import { startProcess } from '../process/start-process.js';
 import { reasonOf } from '../reason-of.js';
 import { ArchiveFailure } from './archive-failure.js';
 import type { Bytes } from './byte-reader.js';
+import { splitZstdFrames } from './zstd-frames.js';
 
 export type Packing = 'gzip' | 'bzip2' | 'xz' | 'zstd';
 
 /** So many of the first bytes tell. */
-export const HEAD_BYTES = 6;
-const MAGIC: readonly (readonly [hex: string, packing: Packing])[] = [
-  ['1f8b', 'gzip'],
-  ['425a68', 'bzip2'],
-  ['fd377a585a00', 'xz'],
-  ['28b52ffd', 'zstd'],
+export const HEAD_BYTES = 10;
+const MAGIC: readonly (readonly [hex: RegExp, packing: Packing])[] = [
+  [/^1f8b/, 'gzip'],
+  // "BZh" alone could be the first file name of a tar archive, so the magic number of the first block is included.
+  [/^425a683[1-9](314159265359|177245385090)/, 'bzip2'],
+  [/^fd377a585a00/, 'xz'],
+  // The second form is a skippable frame.
+  [/^(28b52ffd|5.2a4d18)/, 'zstd'],
 ];
 const CHUNK_BYTES = 256 * 1024;
 /** xz would take as much memory as an archive asks for. */
@@ -30,7 +33,7 @@ export class MissingProgram extends ArchiveFailure {}
 /** undefined: they are as they are. */
 export function packingOf(head: Buffer): Packing | undefined {
   const hex = head.toString('hex', 0, HEAD_BYTES);
-  return MAGIC.find(([magic]) => hex.startsWith(magic))?.[1];
+  return MAGIC.find(([magic]) => magic.test(hex))?.[1];
 }
 
 /** Throws MissingProgram before the first byte, ArchiveFailure for what cannot be unpacked, and what `source` throws. */
@@ -38,8 +41,9 @@ export function unpacked(source: Bytes, packing: Packing | undefined): Bytes {
   if (packing === undefined) return source;
   const unpacker =
     packing === 'gzip' ? zlib.createGunzip({ chunkSize: CHUNK_BYTES }) : packing === 'zstd' ? createZstd() : undefined;
+  if (unpacker === undefined) return unpackedBy(packing, source);
   // Its failure comes out of the stream itself.
-  return unpacker === undefined ? unpackedBy(packing, source) : pipeline(source, unpacker, () => undefined);
+  return pipeline(packing === 'zstd' ? splitZstdFrames(source) : source, unpacker, () => undefined);
 }
 
 /** Node has it from 22.15 on. */

@@ -30,17 +30,14 @@ const NOTHING: ReadonlyMap<string, string> = new Map();
 export function parseTarHeader(block: Buffer): TarHeader | undefined {
   const sums = sumsOf(block);
   if (sums.unsigned === 8 * 32) return undefined;
-  const sum = octalOf(textAt(block, 148, 8).trim());
-  if (sum !== sums.unsigned && sum !== sums.signed) throw new ArchiveFailure('it is no tar archive, or damaged');
-  const isUstar = block.toString('latin1', 257, 263) === 'ustar\0';
-  const prefix = isUstar ? textAt(block, 345, 155) : '';
+  if (!matchesChecksum(block, sums)) throw new ArchiveFailure('it is no tar archive, or damaged');
+  const prefix = prefixOf(block);
   const name = textAt(block, 0, 100);
   const type = String.fromCharCode(block[156] || 0x30);
   // Others have anything there.
   const isDevice = type === '3' || type === '4';
   return {
-    // Old archives mark directories by a slash only.
-    type: type === '0' && name.endsWith('/') ? '5' : type,
+    type,
     path: prefix === '' ? name : `${prefix}/${name}`,
     linkPath: textAt(block, 157, 100),
     size: countAt(block, 124, 12),
@@ -53,41 +50,80 @@ export function parseTarHeader(block: Buffer): TarHeader | undefined {
   };
 }
 
-/** The attribute of a sparse file, whatever more it has of them. */
+/** Whether a file that starts with these bytes is a tar archive, possibly a damaged one. */
+export function startsTarArchive(block: Buffer): boolean {
+  return block.toString('latin1', 257, 262) === 'ustar' || matchesChecksum(block, sumsOf(block));
+}
+
+export function isGnuHeader(block: Buffer): boolean {
+  return block.toString('latin1', 257, 265) === 'ustar  \0';
+}
+
+function matchesChecksum(block: Buffer, { signed, unsigned }: ReturnType<typeof sumsOf>): boolean {
+  const sum = octalAt(block, 148, 8);
+  return sum === unsigned || sum === signed;
+}
+
+function prefixOf(block: Buffer): string {
+  if (block.toString('latin1', 257, 263) === 'ustar\0') {
+    const isStar = block.toString('latin1', 508, 512) === 'tar\0';
+    return textAt(block, 345, isStar ? 131 : 155);
+  }
+  // GNU headers have timestamps here, but Go before 1.8, and so Docker, wrote a prefix over them.
+  const text = isGnuHeader(block) ? textAt(block, 345, 155) : '';
+  return /^[ -~]+$/.test(text) && /[^0-7 ]/.test(text) ? text : '';
+}
+
+/** The prefix of the pax records that describe a sparse file. */
 export const SPARSE = 'GNU.sparse.';
 /** What comes before the name of an extended attribute of the file. */
 const EXTENDED = 'SCHILY.xattr.';
-const KNOWN: readonly string[] = ['path', 'linkpath', 'size', 'mtime', 'uid', 'gid', SPARSE];
+const KNOWN: readonly string[] = [
+  'path',
+  'linkpath',
+  'size',
+  'mtime',
+  'uid',
+  'gid',
+  ...['major', 'name', 'size', 'realsize', 'map'].map((name) => `${SPARSE}${name}`),
+];
+/** Sparse format 0.0 repeats these two records for each segment. Their values are joined into the map of format 0.1. */
+const SPARSE_SEGMENT: readonly string[] = [`${SPARSE}offset`, `${SPARSE}numbytes`];
 
 /** `LENGTH NAME=VALUE\n`, again and again. Only what is used is kept: an archive may have any number of others. */
 export function parsePaxRecords(data: Buffer, withExtended = false): TarAttributes {
   const records = new Map<string, string>();
-  for (let at = 0; at < data.length; ) {
+  const sparseMap: string[] = [];
+  for (let at = 0; at < data.length && data[at] !== 0; ) {
     const blank = data.indexOf(0x20, at);
     const length = blank < 0 || blank - at > 10 ? 0 : Number(data.toString('latin1', at, blank));
     const record = textOfName(data.subarray(blank + 1, at + length - 1));
     const equals = record.indexOf('=');
     const isWhole = Number.isInteger(length) && at + length <= data.length && data[at + length - 1] === 0x0a;
-    if (length <= blank - at || !isWhole || equals < 1) throw new ArchiveFailure('an extended header is damaged');
-    const name = record.startsWith(SPARSE) ? SPARSE : record.slice(0, equals);
-    if (KNOWN.includes(name) || (withExtended && name.startsWith(EXTENDED)))
-      records.set(name, record.slice(equals + 1));
+    if (blank < 0 || length <= blank - at || !isWhole || equals < 1)
+      throw new ArchiveFailure('an extended header is damaged');
+    const [name, value] = [record.slice(0, equals), record.slice(equals + 1)];
+    if (SPARSE_SEGMENT.includes(name)) sparseMap.push(value);
+    else if (KNOWN.includes(name) || (withExtended && name.startsWith(EXTENDED))) records.set(name, value);
     at += length;
   }
+  if (sparseMap.length > 0) records.set(`${SPARSE}map`, sparseMap.join());
   return records;
 }
 
+/** Applies pax records to a header. A record with an empty value leaves the header's own field in effect. */
 export function withAttributes(header: TarHeader, attributes: TarAttributes): TarHeader {
   if (attributes.size === 0) return header;
   const extended = [...attributes].filter(([name]) => name.startsWith(EXTENDED));
+  const get = (name: string) => attributes.get(name) || undefined;
   return {
     ...header,
-    path: attributes.get('path') ?? header.path,
-    linkPath: attributes.get('linkpath') ?? header.linkPath,
-    size: countOf(attributes.get('size')) ?? header.size,
-    uid: countOf(attributes.get('uid')) ?? header.uid,
-    gid: countOf(attributes.get('gid')) ?? header.gid,
-    mtimeSecs: Number(attributes.get('mtime') ?? header.mtimeSecs) || 0,
+    path: get(`${SPARSE}name`) ?? get('path') ?? header.path,
+    linkPath: get('linkpath') ?? header.linkPath,
+    size: countOf(get('size')) ?? header.size,
+    uid: Number(get('uid') ?? header.uid),
+    gid: Number(get('gid') ?? header.gid),
+    mtimeSecs: Number(get('mtime') ?? header.mtimeSecs) || 0,
     extended: new Map(extended.map(([name, value]) => [name.slice(EXTENDED.length), value])),
   };
 }
@@ -124,7 +160,7 @@ function ownerAt(block: Buffer, start: number): number {
   }
 }
 
-function countAt(block: Buffer, start: number, length: number): number {
+export function countAt(block: Buffer, start: number, length: number): number {
   const value = numberAt(block, start, length);
   if (value < 0) throw senseless();
   return value;
@@ -136,7 +172,7 @@ function numberAt(block: Buffer, start: number, length: number): number {
   const value =
     first === 0x80 || first === 0xff
       ? Number(BigInt.asIntN(8 * (length - 1), BigInt(`0x${block.toString('hex', start + 1, start + length)}`)))
-      : octalOf(textAt(block, start, length).trim());
+      : octalAt(block, start, length);
   if (!Number.isSafeInteger(value)) throw senseless();
   return value;
 }
@@ -145,7 +181,11 @@ function senseless(): ArchiveFailure {
   return new ArchiveFailure('a number in it makes no sense');
 }
 
-function octalOf(text: string): number {
+/** Writers pad numbers with spaces or NULs, on either side. */
+function octalAt(block: Buffer, start: number, length: number): number {
+  let padding = 0;
+  while (padding < length && block[start + padding] === 0) padding++;
+  const text = textAt(block, start + padding, length - padding).trim();
   if (text === '') return 0;
   return /^[0-7]+$/.test(text) ? Number.parseInt(text, 8) : Number.NaN;
 }

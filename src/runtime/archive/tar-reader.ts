@@ -6,10 +6,10 @@
 import { ArchiveFailure } from './archive-failure.js';
 import { ByteReader, type Bytes } from './byte-reader.js';
 import { textOfName } from './raw-name.js';
+import { readSparseMap } from './sparse-map.js';
 import {
   parsePaxRecords,
   parseTarHeader,
-  SPARSE,
   TAR_BLOCK_BYTES,
   type TarAttributes,
   type TarHeader,
@@ -18,16 +18,25 @@ import {
 
 /** An extended header is held in memory. */
 const MAX_EXTENSION_BYTES = 1 << 20;
-/** After the last entry; tar itself fills up to 10 KB. */
-const MAX_PADDING_BYTES = 1 << 20;
-/** Files; no data follows others, whatever size they give. */
-const WITH_DATA: readonly string[] = ['0', '7'];
+/** Limit on the padding after the last entry. tar fills its last record, which has 10 KB unless `--blocking-factor` is set. */
+const MAX_PADDING_BYTES = 64 << 20;
+/** Links, devices, directories and FIFOs. No data follows them, whatever size they state. */
+const HEADER_ONLY: readonly string[] = ['1', '2', '3', '4', '5', '6'];
+/** Contiguous and sparse files are regular files, and the dump directories of incremental archives are directories. */
+const TYPE_ALIASES: Readonly<Record<string, string>> = { 7: '0', S: '0', D: '5' };
+
+export interface TarEntry extends TarHeader {
+  /** The number of data bytes in the archive. It is less than `size` for a file with holes. */
+  readonly storedBytes: number;
+}
 
 export class TarReader {
   readonly #reader: ByteReader;
   #ofAll: TarAttributes = new Map();
   /** Of the last entry, with what fills its last block. */
   #unread = { bytes: 0, padding: 0 };
+  /** Alternating offsets and lengths of the current entry's data. */
+  #segments: readonly number[] = [];
 
   constructor(
     source: Bytes,
@@ -42,14 +51,16 @@ export class TarReader {
   }
 
   /** undefined: that was all. What is left of the data of the last entry is skipped. */
-  async next(): Promise<TarHeader | undefined> {
+  async next(): Promise<TarEntry | undefined> {
     const attributes = new Map<string, string>();
     for (;;) {
       await this.#skipRest();
       const block = await this.#reader.take(TAR_BLOCK_BYTES);
       const header = block === undefined ? undefined : parseTarHeader(block);
-      if (header === undefined) return undefined;
+      if (block === undefined || header === undefined) return undefined;
       switch (header.type) {
+        // Solaris uses the capital letter.
+        case 'X':
         case 'x':
           for (const [name, value] of await this.#records(header, this.withExtended)) attributes.set(name, value);
           break;
@@ -62,17 +73,33 @@ export class TarReader {
         case 'K':
           attributes.set('linkpath', untilNul(await this.#extension(header)));
           break;
+        // Solaris ACLs and volume labels are not files.
+        case 'A':
+        case 'V':
+          await this.#extension(header);
+          break;
+        case 'M':
+          throw new ArchiveFailure('multi-volume archives are not supported');
         default:
-          return this.#open(complete(header, this.#ofAll, attributes));
+          return this.#open(
+            header,
+            block,
+            this.#ofAll.size === 0 ? attributes : new Map([...this.#ofAll, ...attributes]),
+          );
       }
     }
   }
 
-  /** Of the entry that `next` gave. Read it to its end, or not at all. */
-  async *data(): AsyncGenerator<Buffer> {
-    const { bytes } = this.#unread;
+  /** Passes the current entry's data to `write`, with its positions in the file. Holes are skipped, including one at the end. */
+  async readData(write: (data: Buffer, position: number) => void): Promise<void> {
     this.#unread = { ...this.#unread, bytes: 0 };
-    yield* this.#reader.stream(bytes);
+    for (let i = 0; i < this.#segments.length; i += 2) {
+      let position = this.#segments[i] ?? 0;
+      for await (const data of this.#reader.stream(this.#segments[i + 1] ?? 0)) {
+        write(data, position);
+        position += data.length;
+      }
+    }
   }
 
   /** After the last entry: whether a packed stream was whole is known at its end. */
@@ -85,16 +112,24 @@ export class TarReader {
     await this.#reader.close();
   }
 
-  #open(header: TarHeader): TarHeader {
-    const bytes = WITH_DATA.includes(header.type) ? header.size : 0;
-    this.#unread = { bytes, padding: paddingOf(bytes) };
-    return header;
+  async #open(raw: TarHeader, block: Buffer, attributes: TarAttributes): Promise<TarEntry> {
+    const header = withAttributes(raw, attributes);
+    // Old archives mark a directory only by a slash. The full name decides, because a truncated one can end in a slash too.
+    const type = header.type === '0' && header.path.endsWith('/') ? '5' : header.type;
+    const hasData = !HEADER_ONLY.includes(type);
+    const sparse = hasData ? await readSparseMap(header, block, attributes, this.#reader) : undefined;
+    const storedBytes = sparse?.storedBytes ?? (hasData ? header.size : 0);
+    this.#unread = { bytes: storedBytes, padding: paddingOf(storedBytes) };
+    this.#segments = sparse?.segments ?? [0, storedBytes];
+    return { ...header, type: TYPE_ALIASES[type] ?? type, size: sparse?.size ?? storedBytes, storedBytes };
   }
 
   async #skipRest(): Promise<void> {
     const { bytes, padding } = this.#unread;
     this.#unread = { bytes: 0, padding: 0 };
-    if (bytes + padding > 0) await this.#reader.skip(bytes + padding);
+    if (bytes > 0) await this.#reader.skip(bytes);
+    // Go accepts an archive that ends right after the data of its last file, so such layers exist.
+    if (padding > 0 && !(await this.#reader.isAtEnd())) await this.#reader.skip(padding);
   }
 
   async #records(header: TarHeader, withExtended: boolean): Promise<TarAttributes> {
@@ -103,18 +138,10 @@ export class TarReader {
 
   async #extension({ size }: TarHeader): Promise<Buffer> {
     if (size > MAX_EXTENSION_BYTES) throw new ArchiveFailure('an extended header is too large');
-    const data = size === 0 ? Buffer.alloc(0) : await this.#reader.take(size);
+    const data = await this.#reader.require(size);
     await this.#reader.skip(paddingOf(size));
-    if (data === undefined) throw new ArchiveFailure('the archive is cut off');
     return data;
   }
-}
-
-function complete(header: TarHeader, ofAll: TarAttributes, own: TarAttributes): TarHeader {
-  const attributes = ofAll.size === 0 ? own : new Map([...ofAll, ...own]);
-  const isSparse = header.type === 'S' || attributes.has(SPARSE);
-  if (isSparse) throw new ArchiveFailure(`${JSON.stringify(header.path)} is a sparse file: pack it without --sparse`);
-  return withAttributes(header, attributes);
 }
 
 function paddingOf(size: number): number {

@@ -1,17 +1,32 @@
 /**
  * Writes into a sandbox and nowhere else, whatever names an archive or a server gives. Every name is opened relative to the open directory
- * it is in, and no link is ever followed: neither one of the same archive, nor one of an earlier archive, nor one that somebody makes
- * meanwhile. Links may point anywhere; nothing is written through them.
+ * it is in, and the kernel never follows a link. Links may point anywhere, but only relative links that stay in the sandbox are written
+ * through (links.ts).
  *
  * Synchronous on purpose: it runs in a process of its own, and a thread for each of the many small calls would cost more than they do.
  */
-import { constants, fchmodSync, futimesSync, linkSync, openSync, symlinkSync, unlinkSync, writeSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import {
+  constants,
+  fchmodSync,
+  futimesSync,
+  linkSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  rmdirSync,
+  symlinkSync,
+  unlinkSync,
+  writeSync,
+} from 'node:fs';
 import { DirectoryStack } from '../archive/directory-stack.js';
 import { DiskReserve } from '../archive/disk-reserve.js';
 import { componentsIn, noFileName, shortName } from '../archive/entry-path.js';
+import { isSameFile, resolveDirectory } from '../archive/links.js';
 import { bytesOfPath } from '../archive/raw-name.js';
 import { reasonOf } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
+import { makeFifo } from './make-fifo.js';
 import { onPassed } from './passing-bytes.js';
 
 const SANDBOX = 'sandbox';
@@ -51,24 +66,38 @@ export class SandboxTree {
   /** Its owner can always enter it. */
   makeDirectory(path: string, mode: number): void {
     const components = componentsIn(SANDBOX, path);
-    if (components.length > 0) fchmodSync(this.#enter(this.#written, components), (mode & 0o755) | 0o700);
+    if (components.length === 0) return;
+    const place = this.#locate(path);
+    if (lstatSync(place, { throwIfNoEntry: false })?.isFile() === true) unlinkSync(place);
+    const directory = this.#enter(this.#written, components);
+    // A link can lead back to the sandbox itself, whose mode an archive must not change.
+    if (directory !== this.#written.root) fchmodSync(directory, (mode & 0o755) | 0o700);
   }
 
-  /** `target` is not looked at: nobody here follows it. */
+  /** The FIFO gets a temporary name first, because a program argument cannot hold a name that is not UTF-8. */
+  async makeFifo(path: string, mode: number): Promise<void> {
+    const temporary = `.fifo-${randomUUID()}`;
+    await makeFifo(this.#written.root, temporary, (mode & 0o755) | 0o600);
+    try {
+      this.makeSecondName(path, temporary);
+    } finally {
+      this.remove(temporary);
+    }
+  }
+
+  /** Creates a symbolic link with any target. */
   makeLink(path: string, target: string): void {
     this.#make(path, (place) => symlinkSync(bytesOfPath(target), place));
   }
 
   /** A second name of a file in the sandbox. */
   makeSecondName(path: string, existing: string): void {
-    const [parents, name] = splitPath(existing);
-    const source = this.#named.place(this.#enter(this.#named, parents), name);
-    this.#make(path, (place) => linkSync(source, place));
+    const source = this.#locate(existing, this.#named);
+    if (!isSameFile(source, this.#locate(path))) this.#make(path, (place) => linkSync(source, place));
   }
 
   remove(path: string): void {
-    const [parents, name] = splitPath(path);
-    unlinkSync(this.#written.place(this.#enter(this.#written, parents), name));
+    unlinkSync(this.#locate(path));
   }
 
   close(): void {
@@ -76,10 +105,15 @@ export class SandboxTree {
     this.#named.close();
   }
 
-  #make<T>(path: string, make: (place: Buffer) => T): T {
+  #locate(path: string, stack = this.#written): Buffer {
     const [parents, name] = splitPath(path);
+    return stack.place(this.#enter(stack, parents), name);
+  }
+
+  /** Replaces a file, a link or an empty directory of that name. */
+  #make<T>(path: string, make: (place: Buffer) => T): T {
     this.#reserve.spend(0, 1);
-    const place = this.#written.place(this.#enter(this.#written, parents), name);
+    const place = this.#locate(path);
     try {
       return makeAnew(place, make);
     } catch (error) {
@@ -90,7 +124,7 @@ export class SandboxTree {
   #enter(stack: DirectoryStack, components: readonly string[]): number {
     const beforeMaking = stack === this.#written ? () => this.#reserve.spend(0, 1) : undefined;
     try {
-      return stack.enter(components, beforeMaking);
+      return stack.enter(resolveDirectory(stack, components, { isRootFileSystem: false }), beforeMaking);
     } catch (error) {
       throw new FetchFailure(`cannot enter ${shortName(components.join('/'))}: ${reasonOf(error)}`, error);
     }
@@ -115,7 +149,8 @@ function makeAnew<T>(place: Buffer, make: (place: Buffer) => T): T {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
   }
-  unlinkSync(place);
+  if (lstatSync(place).isDirectory() && readdirSync(place).length === 0) rmdirSync(place);
+  else unlinkSync(place);
   return make(place);
 }
 

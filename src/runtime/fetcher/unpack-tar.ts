@@ -1,8 +1,7 @@
-/** Unpacks a tar archive as it comes. What is neither file, directory nor link, as a device, is refused. */
-import { closeSync } from 'node:fs';
+/** Unpacks a tar archive as it comes. Devices are refused. */
+import { closeSync, ftruncateSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
-import type { TarHeader } from '../archive/tar-header.js';
-import { TarReader } from '../archive/tar-reader.js';
+import { type TarEntry, TarReader } from '../archive/tar-reader.js';
 import { FetchFailure } from './fetch-failure.js';
 import { type SandboxTree, setModified } from './sandbox-tree.js';
 
@@ -17,31 +16,30 @@ export async function unpackTar(source: Bytes, tree: SandboxTree): Promise<void>
   }
 }
 
-async function unpackEntry(entry: TarHeader, reader: TarReader, tree: SandboxTree): Promise<void> {
+async function unpackEntry(entry: TarEntry, reader: TarReader, tree: SandboxTree): Promise<void> {
   switch (entry.type) {
-    case '0':
-    case '7':
-      return unpackFile(entry, reader, tree);
-    // No data follows these, whatever size they give.
     case '1':
       return tree.makeSecondName(entry.path, entry.linkPath);
     case '2':
       return tree.makeLink(entry.path, entry.linkPath);
     case '5':
       return tree.makeDirectory(entry.path, entry.mode);
+    case '6':
+      return tree.makeFifo(entry.path, entry.mode);
+    case '3':
+    case '4':
+      throw new FetchFailure(`${JSON.stringify(entry.path)} is a device, which is not allowed in a sandbox`);
     default:
-      throw new FetchFailure(`${JSON.stringify(entry.path)} is a device or something else that no sandbox gets`);
+      // POSIX requires that unknown types are extracted as regular files.
+      return unpackFile(entry, reader, tree);
   }
 }
 
-async function unpackFile(entry: TarHeader, reader: TarReader, tree: SandboxTree): Promise<void> {
+async function unpackFile(entry: TarEntry, reader: TarReader, tree: SandboxTree): Promise<void> {
   const file = tree.createFile(entry.path, entry.mode & 0o777);
   try {
-    let position = 0;
-    for await (const piece of reader.data()) {
-      tree.write(file, piece, position);
-      position += piece.length;
-    }
+    await reader.readData((data, position) => tree.write(file, data, position));
+    if (entry.storedBytes < entry.size) ftruncateSync(file, entry.size);
     setModified(file, entry.mtimeSecs);
   } finally {
     closeSync(file);

@@ -4,6 +4,8 @@ import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32, createInflateRaw, inflateRawSync } from 'node:zlib';
 import type { Bytes } from '../archive/byte-reader.js';
+import { type Packing, unpacked } from '../archive/packing.js';
+import { textOfName } from '../archive/raw-name.js';
 import { FetchFailure } from './fetch-failure.js';
 import { bytesOf } from './fetch-source.js';
 import { type SandboxTree, setModified } from './sandbox-tree.js';
@@ -11,7 +13,12 @@ import { findZipData, readPart, readZipDirectory, type ZipEntry } from './zip-di
 
 const KIND = 0o170000;
 const LINK = 0o120000;
-const PLAIN_KINDS: readonly number[] = [0, 0o100000, 0o040000, LINK];
+/** Info-ZIP gives this type to a regular file whose content it read from a pipe. */
+const FIFO = 0o010000;
+const PLAIN_KINDS: readonly number[] = [0, 0o100000, 0o040000, LINK, FIFO];
+const COMPRESSION_BY_METHOD: Readonly<Record<number, Packing>> = { 12: 'bzip2', 93: 'zstd', 95: 'xz' };
+const LZMA_METHOD = 14;
+const LZMA_HEADER_BYTES = 9;
 const MAX_LINK_BYTES = 4096;
 const SMALL_BYTES = 1 << 20;
 /** Small files wait for nothing: so many at once, then the process hears whether its agent still lives. */
@@ -25,7 +32,7 @@ export async function unpackZip(file: number, fileSize: number, tree: SandboxTre
     if (entry.isEncrypted) throw new FetchFailure(`${name} is encrypted`);
     if (!PLAIN_KINDS.includes(entry.mode & KIND))
       throw new FetchFailure(`${name} is a device or something else that no sandbox gets`);
-    if (entry.path.endsWith('/')) tree.makeDirectory(entry.path, entry.mode || 0o755);
+    if (entry.isDirectory) tree.makeDirectory(entry.path, entry.mode || 0o755);
     else if ((entry.mode & KIND) === LINK) tree.makeLink(entry.path, await readLinkTarget(file, fileSize, entry));
     else await unpackFile(file, fileSize, entry, tree);
   }
@@ -49,7 +56,7 @@ async function readLinkTarget(file: number, fileSize: number, entry: ZipEntry): 
   if (entry.size > MAX_LINK_BYTES) throw new FetchFailure(`${JSON.stringify(entry.path)} is no link`);
   const pieces: Buffer[] = [];
   for await (const piece of contentOf(file, fileSize, entry)) pieces.push(piece);
-  return Buffer.concat(pieces).toString('utf8');
+  return textOfName(Buffer.concat(pieces));
 }
 
 /** Checked: of the size and with the sum that the directory gives. */
@@ -76,9 +83,22 @@ function inflated(file: number, fileSize: number, entry: ZipEntry): Bytes {
     return inflateSmall(readPart(file, start, entry.packedSize), entry);
   const packed = bytesOf(file, start, start + entry.packedSize);
   if (entry.method === 0) return packed;
-  if (entry.method !== 8) throw new FetchFailure(`${JSON.stringify(entry.path)} is packed in a way that is not known`);
+  if (entry.method === LZMA_METHOD) return unpacked(asLzmaFile(file, start, entry), 'xz');
+  if (entry.method in COMPRESSION_BY_METHOD) return unpacked(packed, COMPRESSION_BY_METHOD[entry.method]);
+  if (entry.method !== 8)
+    throw new FetchFailure(
+      `${JSON.stringify(entry.path)} uses the unsupported zip compression method ${entry.method}: pack it with deflate`,
+    );
   // Its failure comes out of the stream itself.
   return pipeline(packed, createInflateRaw(), () => undefined);
+}
+
+/** Converts an entry to the .lzma format, which xz reads: five bytes of properties, the size or -1, and the data. */
+async function* asLzmaFile(file: number, start: number, entry: ZipEntry): AsyncGenerator<Buffer> {
+  const size = Buffer.alloc(8);
+  size.writeBigInt64LE(BigInt(entry.hasEndMarker ? -1 : entry.size));
+  yield Buffer.concat([readPart(file, start, LZMA_HEADER_BYTES).subarray(-5), size]);
+  yield* bytesOf(file, start + LZMA_HEADER_BYTES, start + entry.packedSize);
 }
 
 /** A stream for each of thousands of small files would cost more than they do. */

@@ -1,12 +1,14 @@
 /** Archives and packed files, told apart by their first bytes: names lie. */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
-import { HEAD_BYTES, type Packing, packingOf, unpacked } from '../archive/packing.js';
+import { type Packing, packingOf, unpacked } from '../archive/packing.js';
+import { startsTarArchive, TAR_BLOCK_BYTES } from '../archive/tar-header.js';
 import { FetchFailure } from './fetch-failure.js';
 import { bytesOf } from './fetch-source.js';
 import type { SandboxTree } from './sandbox-tree.js';
 import { unpackTar } from './unpack-tar.js';
 import { unpackZip } from './unpack-zip.js';
+import { hasZipDirectory } from './zip-directory.js';
 
 /** An open file; its own position is at the beginning. */
 export interface OpenFile {
@@ -16,7 +18,7 @@ export interface OpenFile {
 
 const ZIP: readonly string[] = ['504b0304', '504b0506'];
 
-/** Into the sandbox itself. Throws MissingProgram before anything was written. */
+/** Into the sandbox itself. Throws MissingProgram if a decompressor is not installed. */
 export async function unpackArchive(file: OpenFile, tree: SandboxTree): Promise<void> {
   const format = formatOf(file);
   if (format === 'zip') await unpackZip(file.descriptor, file.size, tree);
@@ -29,8 +31,10 @@ export function gunzipped(file: OpenFile): Bytes {
   return unpacked(bytesOf(file.descriptor), 'gzip');
 }
 
-function formatOf({ descriptor }: OpenFile): Packing | 'zip' | undefined {
-  const head = Buffer.alloc(HEAD_BYTES);
+function formatOf({ descriptor, size }: OpenFile): Packing | 'zip' | undefined {
+  const head = Buffer.alloc(TAR_BLOCK_BYTES);
   readSync(descriptor, head, 0, head.length, 0);
-  return ZIP.includes(head.toString('hex', 0, 4)) ? 'zip' : packingOf(head);
+  if (ZIP.includes(head.toString('hex', 0, 4))) return 'zip';
+  // A self-extracting zip archive starts with a program.
+  return packingOf(head) ?? (!startsTarArchive(head) && hasZipDirectory(descriptor, size) ? 'zip' : undefined);
 }

@@ -3,14 +3,18 @@
  * file before anything is read by it.
  */
 import { isUtf8 } from 'node:buffer';
-import { readSync } from 'node:fs';
+import { constants, readSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
 import { FetchFailure } from './fetch-failure.js';
 
 export interface ZipEntry {
   readonly path: string;
-  /** 0: stored; 8: deflated. */
+  readonly isDirectory: boolean;
+  /** The compression method (APPNOTE 4.4.5). */
   readonly method: number;
   readonly isEncrypted: boolean;
+  /** Whether LZMA data ends with an end marker. */
+  readonly hasEndMarker: boolean;
   readonly crc: number;
   readonly packedSize: number;
   readonly size: number;
@@ -21,9 +25,11 @@ export interface ZipEntry {
   readonly mtimeSecs: number;
 }
 
-interface Place {
+interface DirectoryLocation {
   readonly start: number;
   readonly size: number;
+  /** The length of data that was put in front of the archive without adjusting its offsets. */
+  readonly prefixBytes: number;
 }
 
 const END = 0x06054b50;
@@ -39,10 +45,14 @@ const HEADER_BYTES = 30;
 const MAX_COMMENT_BYTES = 0xffff;
 const MAX_DIRECTORY_BYTES = 64 << 20;
 const IN_64 = 0xffff_ffff;
-const UNIX = 3;
+const DIGITAL_SIGNATURE = 0x05054b50;
+/** The host systems that store a file mode: Unix and macOS. */
+const UNIX_HOSTS: readonly number[] = [3, 19];
+const DOS_DIRECTORY = 0x10;
 /** Extra fields. */
 const SIZES_64 = 1;
 const UNIX_TIMES = 0x5455;
+const UNICODE_PATH = 0x7075;
 
 /** Bytes from 128 on in code page 437. */
 const LETTERS_OF_DOS =
@@ -51,11 +61,12 @@ const LETTERS_OF_DOS =
 const DAMAGED = 'the zip archive is damaged';
 
 export function* readZipDirectory(file: number, fileSize: number): Generator<ZipEntry> {
-  const { start, size } = findDirectory(file, fileSize);
+  const { prefixBytes, start, size } = findDirectory(file, fileSize);
   if (size > MAX_DIRECTORY_BYTES) throw new FetchFailure('the zip archive has too many entries');
   const directory = readPart(file, start, size);
   let packedTotal = 0;
   for (let at = 0; at + ENTRY_BYTES <= directory.length; ) {
+    if (directory.readUInt32LE(at) === DIGITAL_SIGNATURE) return;
     if (directory.readUInt32LE(at) !== ENTRY) throw new FetchFailure(DAMAGED);
     const length = ENTRY_BYTES + [28, 30, 32].reduce((sum, field) => sum + directory.readUInt16LE(at + field), 0);
     if (at + length > directory.length) throw new FetchFailure(DAMAGED);
@@ -63,7 +74,7 @@ export function* readZipDirectory(file: number, fileSize: number): Generator<Zip
     // Small archives that become huge let many entries share their data.
     packedTotal += entry.packedSize;
     if (packedTotal > fileSize) throw new FetchFailure(DAMAGED);
-    yield entry;
+    yield { ...entry, offset: prefixBytes + entry.offset };
     at += length;
   }
 }
@@ -77,29 +88,56 @@ export function findZipData(file: number, fileSize: number, { offset, packedSize
   return start;
 }
 
-function findDirectory(file: number, fileSize: number): Place {
-  const tailSize = Math.min(fileSize, END_BYTES + MAX_COMMENT_BYTES);
-  const tail = readPart(file, fileSize - tailSize, tailSize);
-  let at = tail.length - END_BYTES;
-  while (at >= 0 && tail.readUInt32LE(at) !== END) at--;
-  if (at < 0) throw new FetchFailure('the zip archive is cut off');
-  const end = fileSize - tailSize + at;
-  const place =
-    findDirectory64(file, end) ?? ({ start: tail.readUInt32LE(at + 16), size: tail.readUInt32LE(at + 12) } as const);
-  if (place.start + place.size > end) throw new FetchFailure(DAMAGED);
-  return place;
+export function hasZipDirectory(file: number, fileSize: number): boolean {
+  return findEndRecords(file, fileSize).some((end) => locateDirectory(file, end) !== undefined);
 }
 
-/** undefined: the archive has none. */
-function findDirectory64(file: number, end: number): Place | undefined {
-  if (end < LOCATOR_64_BYTES + END_64_BYTES) return undefined;
+function findDirectory(file: number, fileSize: number): DirectoryLocation {
+  const ends = findEndRecords(file, fileSize);
+  for (const end of ends) {
+    const location = locateDirectory(file, end);
+    if (location !== undefined) return location;
+  }
+  throw new FetchFailure(ends.length === 0 ? 'the zip archive is cut off' : DAMAGED);
+}
+
+/** Returns the positions of all end signatures, last first. The archive's comment can contain one. */
+function findEndRecords(file: number, fileSize: number): readonly number[] {
+  const start = Math.max(0, fileSize - END_BYTES - MAX_COMMENT_BYTES);
+  const tail = readPart(file, start, fileSize - start);
+  const positions: number[] = [];
+  for (let at = tail.length - END_BYTES; at >= 0; at--) if (tail.readUInt32LE(at) === END) positions.push(start + at);
+  return positions;
+}
+
+/** Returns undefined if the end record points to no directory. */
+function locateDirectory(file: number, end: number): DirectoryLocation | undefined {
+  const end64 = findEndRecord64(file, end);
+  const record = end64 === undefined ? readPart(file, end, END_BYTES) : readPart(file, end64, END_64_BYTES);
+  const size = end64 === undefined ? record.readUInt32LE(12) : numberOf(record.readBigUInt64LE(40));
+  const offset = end64 === undefined ? record.readUInt32LE(16) : numberOf(record.readBigUInt64LE(48));
+  const gap = (end64 ?? end) - size - offset;
+  if (gap < 0) return undefined;
+  const prefixBytes = [0, gap].find((shift) => (size === 0 ? gap === 0 : signatureAt(file, offset + shift) === ENTRY));
+  if (prefixBytes === undefined) return undefined;
+  // A truncated archive can end with an archive that it contains, which must not be taken for the whole.
+  if (prefixBytes > 0 && signatureAt(file, 0) === HEADER) return undefined;
+  return { start: offset + prefixBytes, size, prefixBytes };
+}
+
+/** Returns the position of the ZIP64 end record, if there is one. After a prefix, the position that its locator states is wrong. */
+function findEndRecord64(file: number, end: number): number | undefined {
+  const adjacent = end - LOCATOR_64_BYTES - END_64_BYTES;
+  if (adjacent < 0) return undefined;
   const locator = readPart(file, end - LOCATOR_64_BYTES, LOCATOR_64_BYTES);
   if (locator.readUInt32LE(0) !== LOCATOR_64) return undefined;
-  const at = numberOf(locator.readBigUInt64LE(8));
-  if (at + END_64_BYTES > end) throw new FetchFailure(DAMAGED);
-  const end64 = readPart(file, at, END_64_BYTES);
-  if (end64.readUInt32LE(0) !== END_64) throw new FetchFailure(DAMAGED);
-  return { start: numberOf(end64.readBigUInt64LE(48)), size: numberOf(end64.readBigUInt64LE(40)) };
+  return [numberOf(locator.readBigUInt64LE(8)), adjacent].find(
+    (at) => at <= adjacent && signatureAt(file, at) === END_64,
+  );
+}
+
+function signatureAt(file: number, position: number): number {
+  return readPart(file, position, 4).readUInt32LE();
 }
 
 function parseEntry(data: Buffer): ZipEntry {
@@ -114,18 +152,31 @@ function parseEntry(data: Buffer): ZipEntry {
   const size = sizeAt(24);
   const packedSize = sizeAt(20);
   const offset = sizeAt(42);
+  const name = data.subarray(ENTRY_BYTES, nameEnd);
+  // Some Windows programs write backslashes.
+  const path = textOf(unicodeNameOf(name, findExtra(extra, UNICODE_PATH)) ?? name).replaceAll('\\', '/');
+  const attributes = data.readUInt32LE(38);
+  const mode = UNIX_HOSTS.includes(data.readUInt8(5)) ? attributes >>> 16 : 0;
+  const hasDirectoryType =
+    mode === 0 ? (attributes & DOS_DIRECTORY) !== 0 : (mode & constants.S_IFMT) === constants.S_IFDIR;
   return {
-    // Some programs of Windows write its own separator.
-    path: textOf(data.subarray(ENTRY_BYTES, nameEnd)).replaceAll('\\', '/'),
+    path,
+    isDirectory: path.endsWith('/') || (hasDirectoryType && size === 0),
     method: data.readUInt16LE(10),
     isEncrypted: (data.readUInt16LE(8) & 1) !== 0,
+    hasEndMarker: (data.readUInt16LE(8) & 2) !== 0,
     crc: data.readUInt32LE(16),
     packedSize,
     size,
     offset,
-    mode: data[5] === UNIX ? data.readUInt32LE(38) >>> 16 : 0,
+    mode,
     mtimeSecs: unixTimeIn(findExtra(extra, UNIX_TIMES)) ?? localTimeOf(data.readUInt16LE(14), data.readUInt16LE(12)),
   };
+}
+
+/** Info-ZIP's Unicode path field is valid only while its checksum matches the entry's name. */
+function unicodeNameOf(name: Buffer, field: Buffer): Buffer | undefined {
+  return field.length > 5 && field[0] === 1 && field.readUInt32LE(1) === crc32(name) ? field.subarray(5) : undefined;
 }
 
 /** Names are UTF-8, whether they say so or not, or in the letters of MS-DOS. */

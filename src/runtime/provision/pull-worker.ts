@@ -10,7 +10,7 @@ import { openArchiveImage } from './archive/open-archive-image.js';
 import { ImageFailure, type ImageSource } from './image-source.js';
 import { copyLayers } from './layers/copy-layers.js';
 import { runPullJob } from './pull-job.js';
-import type { ImagePlace, PulledImage, PullJob, PullOrder, PullReport } from './pull-messages.js';
+import type { PulledImage, PullJob, PullOrder, PullReport } from './pull-messages.js';
 import { openRegistryImage } from './registry/open-registry-image.js';
 
 const REPORT_INTERVAL_MS = 500;
@@ -24,12 +24,12 @@ function send(report: PullReport): void {
   if (process.connected) process.send?.(report);
 }
 
-function openImage(place: ImagePlace): ImageSource {
-  return place.kind === 'registry' ? openRegistryImage(place) : openArchiveImage(place);
+function openImage({ place, stagingDir }: PullJob): ImageSource {
+  return place.kind === 'registry' ? openRegistryImage(place) : openArchiveImage(place, stagingDir);
 }
 
 function pull(job: PullJob): Promise<PulledImage> {
-  return runPullJob(job, openImage(job.place), {
+  return runPullJob(job, openImage(job), {
     onProgress: (bytes, totalBytes) => {
       progress = { kind: 'progress', bytes, totalBytes };
     },

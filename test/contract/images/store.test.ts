@@ -148,10 +148,11 @@ describe('an image', () => {
 });
 
 describe('an archive', () => {
-  test('may not be packed as a whole', async () => {
-    writeFileSync(join(scratch, 'archives/app.tar'), gzipSync(tar(savedFiles({ app }))));
-    const refused = (await open()).provide(request('c1', 'app'), never);
-    await expect(refused).rejects.toEqual(failure(/^image app has an archive that is packed with gzip$/));
+  test('may be compressed as a whole, and may have a layer with megabytes of padding', async () => {
+    const padded = { layers: [Buffer.concat([base, Buffer.alloc(3 << 20)])] };
+    writeFileSync(join(scratch, 'archives/app.tar'), gzipSync(tar(savedFiles({ app: padded }))));
+    await (await open()).pull({ name: 'app', cached: false }, never);
+    expect(inStore('layers')).toHaveLength(1);
   });
 });
 

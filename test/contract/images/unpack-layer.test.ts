@@ -14,8 +14,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { copyLayers } from '../../../src/runtime/provision/layers/copy-layers.js';
 import { LayerTree } from '../../../src/runtime/provision/layers/layer-tree.js';
 import type { NodeMaker } from '../../../src/runtime/provision/layers/node-maker.js';
+import { writeLayerFacts } from '../../../src/runtime/provision/store/layer-facts.js';
 import { pax, type TarEntry, tar } from '../../unit/fetcher/archives.js';
 import { unpackInto } from './unpack-into.js';
 
@@ -110,6 +112,57 @@ describe('a layer', () => {
 
 const to = (target: string): TarEntry => ({ path: 'way', type: '2', linkPath: target });
 
+describe('layer variants that containerd accepts', () => {
+  test.each(['usr/lib', '/usr/lib', '../usr/lib', 'usr/up/usr/lib'])(
+    'follows a link to %s within the layer',
+    async (target) => {
+      const { opaque } = await unpack(
+        tar([
+          { path: 'usr/lib/', type: '5' },
+          { path: 'usr/up', type: '2', linkPath: '..' },
+          to(target),
+          { path: 'way/file', data: 'x' },
+          { path: 'way/dir/', type: '5', mode: 0o750 },
+          { path: 'way/dir/.wh..wh..opq' },
+          { path: 'way/.wh.gone' },
+          { path: 'second', type: '1', linkPath: 'way/file' },
+        ]),
+      );
+      expect([look('usr/lib/file').nlink, look('usr/lib/dir').mode]).toEqual([2, 0o40750]);
+      expect([look('way').isSymbolicLink(), isWhiteout('usr/lib/gone')]).toEqual([true, true]);
+      expect(opaque).toEqual(['usr/lib/dir']);
+    },
+  );
+
+  test('creates the missing target of an absolute link inside the layer', async () => {
+    const outside = join(scratch, 'outside');
+    await unpack(tar([extended({ linkpath: outside }), to(''), { path: 'way/new', data: 'x' }]));
+    expect([readdirSync(join(layer, outside)), readdirSync(outside)]).toEqual([['new'], ['kept']]);
+  });
+
+  test('accepts a name with an inner .. and a hard link to itself', async () => {
+    await unpack(
+      tar([
+        { path: 'a/../file', data: 'x' },
+        { path: 'file', type: '1', linkPath: './file' },
+      ]),
+    );
+    expect(readFileSync(join(layer, 'file'), 'utf8')).toBe('x');
+  });
+
+  test('keeps the holes of a sparse file, also in a copy of the layer', async () => {
+    const [tree, target] = [join(layer, 'tree'), join(scratch, 'copy')];
+    for (const directory of [tree, target]) mkdirSync(directory);
+    const sparse = extended({ 'GNU.sparse.size': '8000000', 'GNU.sparse.map': '5000000,4' });
+    writeLayerFacts(layer, await unpackInto(tree, tar([sparse, { path: 'lastlog', data: 'data' }])));
+    await copyLayers({ layersDir: scratch, layers: ['layer'], directories: [], target });
+    for (const file of [join(tree, 'lastlog'), join(target, 'lastlog')]) {
+      expect([statSync(file).size, readFileSync(file).indexOf('data')]).toEqual([8_000_000, 5_000_000]);
+      expect(statSync(file).blocks * 512).toBeLessThan(1_000_000);
+    }
+  });
+});
+
 describe('an archive that is made to do harm changes nothing outside of its layer', () => {
   test.each<[string, readonly TarEntry[], RegExp | undefined]>([
     ['a name that climbs', [{ path: '../outside/new', data: 'x' }], /leads out of the layer/],
@@ -156,7 +209,7 @@ describe('an archive that is made to do harm changes nothing outside of its laye
     ['a file in the place of the layer', [{ path: './', data: 'x', type: '7' }], /is no name of a file/],
     ['an owner that nobody can be', [extended({ uid: '4294967295' }), { path: 'a' }], /owner/],
     ['a kind that nobody knows', [{ path: 'a', type: 'Z' }], /of no kind/],
-    ['a sparse file', [extended({ 'GNU.sparse.major': '1' }), { path: 'a' }], /sparse/],
+    ['a sparse file without a map', [extended({ 'GNU.sparse.major': '1' }), { path: 'a' }], /sparse/],
     ['an extended header without an end', [{ path: 'p', type: 'x', size: 1 << 30 }], /too large/],
     ['an extended header that is none', [{ path: 'p', type: 'x', data: '99 a=b\n' }, { path: 'a' }], /damaged/],
     ['a header with a wrong sum', [{ path: 'a', brokenSum: true }], /no tar archive/],

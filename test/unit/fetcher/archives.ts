@@ -17,6 +17,7 @@ export interface TarEntry {
   readonly gid?: number;
   readonly mtimeSecs?: number;
   readonly device?: { readonly major: number; readonly minor: number };
+  readonly magic?: string;
   readonly brokenSum?: boolean;
 }
 
@@ -44,7 +45,7 @@ function tarEntry(entry: TarEntry, encoding: BufferEncoding): Buffer {
   octal(entry.mtimeSecs ?? 1_000_000_000, 136, 12);
   header.write(entry.type ?? '0', 156);
   header.write(entry.linkPath ?? '', 157, 100, encoding);
-  header.write('ustar\x0000', 257, 'latin1');
+  header.write(entry.magic ?? 'ustar\x0000', 257, 'latin1');
   if (entry.device !== undefined) {
     octal(entry.device.major, 329, 8);
     octal(entry.device.minor, 337, 8);
@@ -75,20 +76,26 @@ export interface ZipEntry {
   readonly offset?: number;
   readonly crc?: number;
   readonly flags?: number;
+  /** Extra fields in the central directory. */
+  readonly extra?: Buffer;
+  readonly compressed?: { readonly method: number; readonly bytes: Buffer };
 }
 
-export function zip(entries: readonly ZipEntry[], { directorySize }: { directorySize?: number } = {}): Buffer {
+export function zip(
+  entries: readonly ZipEntry[],
+  { comment = '', directorySize }: { comment?: string; directorySize?: number } = {},
+): Buffer {
   const parts: Buffer[] = [];
   const directory: Buffer[] = [];
   let offset = 0;
   for (const entry of entries) {
     const data = Buffer.from(entry.data ?? '');
-    const packed = entry.isStored === true ? data : deflateRawSync(data);
+    const packed = entry.compressed?.bytes ?? (entry.isStored === true ? data : deflateRawSync(data));
     const name = Buffer.from(entry.path);
     const common = Buffer.alloc(26);
     common.writeUInt16LE(20, 0);
     common.writeUInt16LE(entry.flags ?? 0, 2);
-    common.writeUInt16LE(entry.isStored === true ? 0 : 8, 4);
+    common.writeUInt16LE(entry.compressed?.method ?? (entry.isStored === true ? 0 : 8), 4);
     common.writeUInt32LE(entry.crc ?? crc32(data), 10);
     common.writeUInt32LE(entry.packedSize ?? packed.length, 14);
     common.writeUInt32LE(entry.size ?? data.length, 18);
@@ -96,8 +103,10 @@ export function zip(entries: readonly ZipEntry[], { directorySize }: { directory
     const tail = Buffer.alloc(14);
     tail.writeUInt32LE(((entry.mode ?? 0o100644) << 16) >>> 0, 6);
     tail.writeUInt32LE(entry.offset ?? offset, 10);
-    directory.push(Buffer.from('PK\x01\x02\x14\x03', 'latin1'), common, tail, name);
     const local = Buffer.concat([Buffer.from('PK\x03\x04'), common, name, packed]);
+    const { extra = Buffer.alloc(0) } = entry;
+    common.writeUInt16LE(extra.length, 24);
+    directory.push(Buffer.from('PK\x01\x02\x14\x03', 'latin1'), common, tail, name, extra);
     parts.push(local);
     offset += local.length;
   }
@@ -108,5 +117,15 @@ export function zip(entries: readonly ZipEntry[], { directorySize }: { directory
   end.writeUInt16LE(entries.length, 10);
   end.writeUInt32LE(directorySize ?? listed.length, 12);
   end.writeUInt32LE(offset, 16);
-  return Buffer.concat([...parts, listed, end]);
+  end.writeUInt16LE(comment.length, 20);
+  return Buffer.concat([...parts, listed, end, Buffer.from(comment)]);
+}
+
+export const SKIPPABLE_ZSTD_FRAME = Buffer.from('502a4d1803000000616263', 'hex');
+
+/** A zstd frame with one uncompressed block of at most 128 KiB. */
+export function zstdFrame(data: Buffer): Buffer {
+  const header = Buffer.from('28b52ffd0038000000', 'hex');
+  header.writeUIntLE((data.length << 3) | 1, 6, 3);
+  return Buffer.concat([header, data]);
 }

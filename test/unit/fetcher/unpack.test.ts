@@ -238,7 +238,7 @@ test.each([10, 20_000, 400_000, 3_000_000])(
 test('of the attributes in an extended header only those are kept that mean something here', () => {
   const records = ['path', 'comment', 'SCHILY.xattr.user.a', 'GNU.sparse.major', 'GNU.sparse.name'];
   const kept = parsePaxRecords(Buffer.from(records.map((name) => pax(name, 'x')).join('')));
-  expect([...kept.keys()]).toEqual(['path', 'GNU.sparse.']);
+  expect([...kept.keys()]).toEqual(['path', 'GNU.sparse.major', 'GNU.sparse.name']);
 });
 
 test('files of a zip are as old as it says', async () => {
@@ -326,13 +326,13 @@ const WRONG: readonly (readonly [what: string, archive: () => Buffer, message: R
     /a link is in the place/,
   ],
   ['a device', () => tar([{ path: 'sda', type: '4' }]), /is a device/],
-  ['a pipe', () => tar([{ path: 'pipe', type: '6' }]), /is a device or something else/],
+  ['the continuation of another volume', () => tar([{ path: 'a', type: 'M' }]), /multi-volume/],
   ['a size beyond all disks', () => tar([{ path: 'a', size: HUGE }]), /makes no sense|cut off/],
   ['a negative size', () => tar([{ path: 'a', size: NEGATIVE, data: 'x' }]), /makes no sense/],
   ['less data than it says', () => tar([{ path: 'a', size: 1_000_000, data: 'x' }]), /cut off/],
   ['more data than it says', () => tar([{ path: 'a', size: 1, data: Buffer.alloc(2_000, 'x') }]), /damaged/],
   ['a wrong sum', () => tar([{ path: 'a', brokenSum: true }]), /damaged/],
-  ['a sparse file', () => tar([{ path: 'a', type: 'S' }]), /sparse/],
+  ['a sparse file without a GNU header', () => tar([{ path: 'a', type: 'S' }]), /sparse/],
   ['a huge extended header', () => tar([{ path: 'x', type: 'x', size: 1 << 30 }]), /too large/],
   ['a damaged extended header', () => tar([{ path: 'x', type: 'x', data: '99 path=a\n' }, { path: 'a' }]), /damaged/],
   ['gzip that breaks off', () => gzipSync(tar([{ path: 'a', data: 'x' }])).subarray(0, 60), /unexpected end/],

@@ -1,5 +1,5 @@
 /** An image in an archive of this machine: `<directory>/<name>.tar` as in Mesos, or a directory `<directory>/<name>`. */
-import { openSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
 import { type FoundImage, ImageFailure, type ImageSource, type LayerPlace } from '../image-source.js';
@@ -17,20 +17,23 @@ export interface ArchivePlace {
   readonly reference: ImageReference;
 }
 
-export function openArchiveImage(place: ArchivePlace): ImageSource {
-  return new ArchiveImage(place);
+export function openArchiveImage(place: ArchivePlace, stagingDir: string): ImageSource {
+  return new ArchiveImage(place, stagingDir);
 }
 
 class ArchiveImage implements ImageSource {
   #files: ArchiveFiles | undefined;
   #image: ArchivedImage | undefined;
 
-  constructor(private readonly place: ArchivePlace) {}
+  constructor(
+    private readonly place: ArchivePlace,
+    private readonly stagingDir: string,
+  ) {}
 
   async resolve(): Promise<FoundImage> {
     const { directory, reference } = this.place;
     const name = canonicalName(reference);
-    this.#files = await openFiles(directory, name);
+    this.#files = await openFiles(directory, name, this.stagingDir);
     this.#image = await readArchive(this.#files, reference);
     const { digest } = this.#image;
     if (reference.digest !== undefined && reference.digest !== digest)
@@ -57,9 +60,9 @@ async function readArchive(files: ArchiveFiles, reference: ImageReference): Prom
   return image;
 }
 
-async function openFiles(directory: string, name: string): Promise<ArchiveFiles> {
+async function openFiles(directory: string, name: string, stagingDir: string): Promise<ArchiveFiles> {
   const archive = join(directory, `${name}.tar`);
-  if (isThere(archive)) return TarFiles.open(openSync(archive, 'r'));
+  if (isThere(archive)) return TarFiles.open(archive, stagingDir);
   const unpacked = join(directory, name);
   if (isThere(unpacked)) return new DirectoryFiles(unpacked);
   throw new ImageFailure(`is not in ${directory}`, `docker save ${name} -o ${archive}`);

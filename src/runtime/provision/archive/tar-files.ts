@@ -1,8 +1,9 @@
 /** The files in a tar on the disk, found by one look at its headers. */
-import { closeSync, fstatSync, readSync } from 'node:fs';
-import { posix } from 'node:path';
+import { appendFileSync, closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { HEAD_BYTES, packingOf } from '../../archive/packing.js';
+import { DiskReserve } from '../../archive/disk-reserve.js';
+import { HEAD_BYTES, packingOf, unpacked } from '../../archive/packing.js';
 import type { TarHeader } from '../../archive/tar-header.js';
 import { TarReader } from '../../archive/tar-reader.js';
 import { bytesOf } from '../../fetcher/fetch-source.js';
@@ -22,10 +23,10 @@ export class TarFiles implements ArchiveFiles {
     private readonly entries: ReadonlyMap<string, Entry>,
   ) {}
 
-  /** `descriptor`: of a file; closed with the result, or here if this throws. */
-  static async open(descriptor: number): Promise<TarFiles> {
+  /** A compressed archive is first decompressed into `stagingDir`, because its files are read in any order. */
+  static async open(path: string, stagingDir: string): Promise<TarFiles> {
+    const descriptor = openSync(await decompressIfNeeded(path, stagingDir), 'r');
     try {
-      refusePacked(descriptor);
       return new TarFiles(descriptor, await indexOf(descriptor));
     } catch (error) {
       closeSync(descriptor);
@@ -47,13 +48,25 @@ export class TarFiles implements ArchiveFiles {
   }
 }
 
-/** Its layers may be packed. What is packed as a whole had to be read from its beginning for each of them. */
-function refusePacked(descriptor: number): void {
-  const head = Buffer.alloc(HEAD_BYTES);
-  readSync(descriptor, head, 0, head.length, 0);
-  const packing = packingOf(head);
-  if (packing !== undefined)
-    throw new ImageFailure(`has an archive that is packed with ${packing}`, `unpack it: ${packing} -d < OLD > NEW`);
+/** Returns the path of the uncompressed archive. */
+async function decompressIfNeeded(path: string, stagingDir: string): Promise<string> {
+  const descriptor = openSync(path, 'r');
+  try {
+    const head = Buffer.alloc(HEAD_BYTES);
+    readSync(descriptor, head, 0, head.length, 0);
+    const compression = packingOf(head);
+    if (compression === undefined) return path;
+    const target = join(stagingDir, 'image.tar');
+    const reserve = new DiskReserve(stagingDir);
+    writeFileSync(target, '', { mode: 0o600 });
+    for await (const chunk of unpacked(bytesOf(descriptor), compression)) {
+      reserve.spend(chunk.length, 0);
+      appendFileSync(target, chunk);
+    }
+    return target;
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 async function indexOf(descriptor: number): Promise<ReadonlyMap<string, Entry>> {
@@ -62,6 +75,8 @@ async function indexOf(descriptor: number): Promise<ReadonlyMap<string, Entry>> 
   const reader = new TarReader(new SkippingBytes(descriptor));
   for (let header = await reader.next(); header !== undefined; header = await reader.next()) {
     if (entries.size >= MAX_FILES) throw new ImageFailure(`has an archive of more than ${MAX_FILES} files`);
+    if (header.storedBytes < header.size)
+      throw new ImageFailure('has an archive that stores a blob as a sparse file', 'pack it without --sparse');
     if (reader.position + header.size > size) throw new ImageFailure('has an archive that is cut off');
     const entry = entryOf(header, reader.position);
     if (entry !== undefined) entries.set(posix.normalize(header.path), entry);
@@ -70,7 +85,7 @@ async function indexOf(descriptor: number): Promise<ReadonlyMap<string, Entry>> 
 }
 
 function entryOf({ linkPath, path, size, type }: TarHeader, start: number): Entry | undefined {
-  if (type === '0' || type === '7') return { start, size };
+  if (type === '0') return { start, size };
   if (type === '1') return { target: posix.normalize(linkPath) };
   if (type === '2') return { target: posix.join(posix.dirname(path), linkPath) };
   return undefined;

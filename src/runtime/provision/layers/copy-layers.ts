@@ -1,5 +1,5 @@
 /** One directory that holds what an overlay of layers would show: for machines that have no overlay there. */
-import { lstatSync, readdirSync, readlinkSync, type Stats } from 'node:fs';
+import { createReadStream, ftruncateSync, lstatSync, readdirSync, readlinkSync, type Stats } from 'node:fs';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { textOfName } from '../../archive/raw-name.js';
 import {
@@ -11,6 +11,8 @@ import {
 } from '../store/layer-facts.js';
 import { isWhiteout, LayerTree, type NodeFacts } from './layer-tree.js';
 import { NodeMaker } from './node-maker.js';
+
+const ZEROS = Buffer.alloc(256 << 10);
 
 export interface CopyJob {
   readonly layersDir: string;
@@ -89,9 +91,25 @@ class LayerCopy {
     if (isWhiteout(stats)) this.target.remove(path);
     else if (firstName !== undefined) this.target.makeSecondName(path, firstName);
     else if (stats.isSymbolicLink()) this.target.makeLink(path, textOfName(readlinkSync(place, 'buffer')), facts);
+    else if (stats.size - stats.blocks * 512 > ZEROS.length) await this.#copySparseFile(path, place, stats);
     else if (stats.isFile()) this.target.copyFile(path, place, stats.size, facts);
     else await this.target.makeDevice(path, { mode: stats.mode, ...numbersOf(stats.rdev) }, facts);
     this.#firstNames.set(stats.ino, path);
+  }
+
+  /** An ordinary copy would fill the holes, which can be larger than the disk. */
+  async #copySparseFile(path: string, source: Buffer, stats: Stats): Promise<void> {
+    const file = this.target.createFile(path);
+    try {
+      let position = 0;
+      for await (const chunk of createReadStream(source, { highWaterMark: ZEROS.length }) as AsyncIterable<Buffer>) {
+        if (!chunk.equals(ZEROS)) this.target.write(file, chunk, position);
+        position += chunk.length;
+      }
+      ftruncateSync(file, stats.size);
+    } finally {
+      this.target.closeFile(file, factsOf(stats));
+    }
   }
 }
 

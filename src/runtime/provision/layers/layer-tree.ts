@@ -19,13 +19,15 @@ import {
   rmSync,
   type Stats,
   symlinkSync,
-  writeSync,
 } from 'node:fs';
+import { posix } from 'node:path';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { DiskReserve } from '../../archive/disk-reserve.js';
 import { componentsIn, noFileName, shortName } from '../../archive/entry-path.js';
+import { isSameFile, resolveDirectory } from '../../archive/links.js';
 import { bytesOfPath } from '../../archive/raw-name.js';
+import { writeAt } from '../../fetcher/sandbox-tree.js';
 import { reasonOf } from '../../reason-of.js';
 import type { FileAttribute, LayerFacts, Ownership } from '../store/layer-facts.js';
 import type { Device, NodeMaker } from './node-maker.js';
@@ -58,14 +60,21 @@ export class LayerTree {
     this.#reserve = new DiskReserve(`/proc/self/fd/${this.#written.root}`);
   }
 
+  /** Normalizes an entry's name and resolves this layer's symbolic links in its parent directories. The other methods follow no links. */
+  resolve(path: string): string {
+    const components = componentsOf(posix.normalize(path));
+    const parents = resolveDirectory(this.#written, components.slice(0, -1), { isRootFileSystem: true });
+    return [...parents, ...components.slice(-1)].join('/') || '.';
+  }
+
   /** Its data follows by `write`; `closeFile` ends it. */
   createFile(path: string): number {
     return this.#make(path, (place) => openSync(place, O_CREAT | O_EXCL | O_NOFOLLOW | O_WRONLY, 0o600));
   }
 
-  write(file: number, data: Uint8Array): void {
+  write(file: number, data: Uint8Array, position: number): void {
     this.#reserve.spend(data.length, 0);
-    for (let done = 0; done < data.length; ) done += writeSync(file, data, done);
+    writeAt(file, data, position);
   }
 
   closeFile(file: number, facts: NodeFacts | undefined): void {
@@ -100,7 +109,7 @@ export class LayerTree {
     if (existing !== undefined && isWhiteout(existing)) await this.#makeOpaque(components);
   }
 
-  /** `target` is not looked at: nobody here follows it. */
+  /** Creates a symbolic link with any target. */
   makeLink(path: string, target: string, { gid, mtimeSecs, uid }: NodeFacts): void {
     this.#make(path, (place) => {
       symlinkSync(bytesOfPath(target), place);
@@ -112,9 +121,12 @@ export class LayerTree {
   /** A second name of a file of this layer. */
   makeSecondName(path: string, existing: string): void {
     const [parents, name] = splitPath(existing);
-    const place = this.#free(path);
+    const source = () => this.#named.place(this.#named.enter(parents), name);
     try {
-      linkSync(this.#named.place(this.#named.enter(parents), name), place);
+      if (isSameFile(source(), this.#placeOf(componentsOf(path)))) return;
+      // Freeing the name closes the directories of the source.
+      const place = this.#free(path);
+      linkSync(source(), place);
     } catch (error) {
       throw failureOf('link to', existing, error);
     }

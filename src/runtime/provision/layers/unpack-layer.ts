@@ -1,9 +1,8 @@
 /** Unpacks the plain tar of a layer as it comes: what the entries of images mean (OCI image specification, "layer"). */
-import { constants } from 'node:fs';
+import { constants, ftruncateSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import type { Bytes } from '../../archive/byte-reader.js';
-import type { TarHeader } from '../../archive/tar-header.js';
-import { TarReader } from '../../archive/tar-reader.js';
+import { type TarEntry, TarReader } from '../../archive/tar-reader.js';
 import type { LayerFacts } from '../store/layer-facts.js';
 import type { LayerTree, NodeFacts } from './layer-tree.js';
 
@@ -28,7 +27,7 @@ export async function unpackLayer(source: Bytes, tree: LayerTree): Promise<Layer
   let bytes = 0;
   try {
     for (let entry = await reader.next(); entry !== undefined; entry = await reader.next()) {
-      bytes += await unpackEntry(entry, reader, tree);
+      bytes += await unpackEntry({ ...entry, path: tree.resolve(entry.path) }, reader, tree);
     }
     await reader.finish();
     return { ...tree.finish(), bytes };
@@ -37,7 +36,7 @@ export async function unpackLayer(source: Bytes, tree: LayerTree): Promise<Layer
   }
 }
 
-async function unpackEntry(entry: TarHeader, reader: TarReader, tree: LayerTree): Promise<number> {
+async function unpackEntry(entry: TarEntry, reader: TarReader, tree: LayerTree): Promise<number> {
   const [parent, name] = splitName(entry.path);
   if (name === OPAQUE) await tree.hideBelow(parent);
   else if (NOTE.test(entry.path)) return 0;
@@ -51,16 +50,15 @@ async function unpackWhiteout(parent: string, name: string, tree: LayerTree): Pr
   await tree.makeWhiteout(`${parent}/${name}`);
 }
 
-async function unpackNode(entry: TarHeader, reader: TarReader, tree: LayerTree): Promise<number> {
+async function unpackNode(entry: TarEntry, reader: TarReader, tree: LayerTree): Promise<number> {
   const facts = factsOf(entry);
   switch (entry.type) {
     case '0':
-    case '7':
       await unpackFile(entry, reader, tree, facts);
       await setAttributes(entry, tree);
-      return entry.size;
+      return entry.storedBytes;
     case '1':
-      tree.makeSecondName(entry.path, entry.linkPath);
+      tree.makeSecondName(entry.path, tree.resolve(entry.linkPath));
       return 0;
     case '2':
       tree.makeLink(entry.path, entry.linkPath, facts);
@@ -79,18 +77,19 @@ async function unpackNode(entry: TarHeader, reader: TarReader, tree: LayerTree):
   }
 }
 
-async function unpackFile(entry: TarHeader, reader: TarReader, tree: LayerTree, facts: NodeFacts): Promise<void> {
+async function unpackFile(entry: TarEntry, reader: TarReader, tree: LayerTree, facts: NodeFacts): Promise<void> {
   const file = tree.createFile(entry.path);
   let isWhole = false;
   try {
-    for await (const piece of reader.data()) tree.write(file, piece);
+    await reader.readData((data, position) => tree.write(file, data, position));
+    if (entry.storedBytes < entry.size) ftruncateSync(file, entry.size);
     isWhole = true;
   } finally {
     tree.closeFile(file, isWhole ? facts : undefined);
   }
 }
 
-async function unpackDevice(entry: TarHeader, tree: LayerTree, facts: NodeFacts): Promise<void> {
+async function unpackDevice(entry: TarEntry, tree: LayerTree, facts: NodeFacts): Promise<void> {
   const { major, minor } = entry.device;
   const isHarmless = HARMLESS.includes(`${entry.type} ${major}:${minor}`);
   if (isHarmless) {
@@ -100,21 +99,20 @@ async function unpackDevice(entry: TarHeader, tree: LayerTree, facts: NodeFacts)
 }
 
 /** Only those that mean something in a container. Those of overlay file systems would lead out of the layer. */
-async function setAttributes({ extended, path }: TarHeader, tree: LayerTree): Promise<void> {
+async function setAttributes({ extended, path }: TarEntry, tree: LayerTree): Promise<void> {
   for (const [name, value] of extended) {
     const isKept = name === 'security.capability' || (name.startsWith('user.') && !name.startsWith('user.overlay.'));
     if (isKept) await tree.setAttribute(path, name, value);
   }
 }
 
-function factsOf({ gid, mode, mtimeSecs, path, uid }: TarHeader): NodeFacts {
-  const isOwned = [uid, gid].every((id) => id >= 0 && id <= MAX_ID);
+function factsOf({ gid, mode, mtimeSecs, path, uid }: TarEntry): NodeFacts {
+  const isOwned = [uid, gid].every((id) => Number.isInteger(id) && id >= 0 && id <= MAX_ID);
   if (!isOwned) throw new ArchiveFailure(`the owner of ${JSON.stringify(path)} makes no sense`);
   return { mode: mode & 0o7777, uid, gid, mtimeSecs: Math.min(Math.max(0, mtimeSecs), LATEST_SECS) };
 }
 
 function splitName(path: string): readonly [parent: string, name: string] {
-  const trimmed = path.replace(/\/+$/, '');
-  const slash = trimmed.lastIndexOf('/');
-  return [trimmed.slice(0, Math.max(0, slash)), trimmed.slice(slash + 1)];
+  const slash = path.lastIndexOf('/');
+  return [path.slice(0, Math.max(0, slash)), path.slice(slash + 1)];
 }

@@ -1,0 +1,24 @@
+/** Creates FIFOs, for which Node has no call. It runs `mkfifo`, because the task's user may have no access to the supervisor's file. */
+import { once } from 'node:events';
+import { lastWordsOf, startProcess } from '../process/start-process.js';
+import { reasonOf } from '../reason-of.js';
+import { FetchFailure } from './fetch-failure.js';
+
+const TIMEOUT_MS = 60_000;
+const MAX_STDERR_CHARS = 200;
+
+/** Creates `name` in the open `directory`. Throws FetchFailure. */
+export async function makeFifo(directory: number, name: string, mode: number): Promise<void> {
+  const child = startProcess('mkfifo', ['-m', mode.toString(8), `/proc/self/fd/3/${name}`], {
+    stdio: ['ignore', 'ignore', 'pipe', directory],
+    environment: { PATH: process.env.PATH ?? '/usr/bin:/bin' },
+  });
+  const stderr = lastWordsOf(child, MAX_STDERR_CHARS);
+  try {
+    await once(child, 'close', { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  } catch (error) {
+    child.kill('SIGKILL');
+    throw new FetchFailure(`cannot run mkfifo to create a FIFO: ${reasonOf(error)}`, error);
+  }
+  if (child.exitCode !== 0) throw new FetchFailure(`cannot create a FIFO: ${stderr()}`);
+}
