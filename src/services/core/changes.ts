@@ -20,6 +20,10 @@ import { tell } from './tell.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 
+/** Clients match this text of Marathon. */
+export const LOCKED_MESSAGE =
+  "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
+
 interface Plan {
   /** null: to go. */
   readonly specs: ReadonlyMap<string, AppSpec | null>;
@@ -33,6 +37,17 @@ interface Plan {
 
 /** `cancels`: a deployment that ends even if the request changes none of its apps. */
 export function changeApps(context: Context, request: AppsChange, by: ChangeNote, cancels?: string): Answer {
+  const answer = tryChange(context, request, by, cancels);
+  if (request.isDryRun !== true && (answer.type === 'locked' || answer.type === 'refused'))
+    tell(context, 'group_change_failed', {
+      groupId: groupOf(request),
+      version: new Date(context.now.unixMs).toISOString(),
+      reason: answer.type === 'locked' ? LOCKED_MESSAGE : answer.message,
+    });
+  return answer;
+}
+
+function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancels: string | undefined): Answer {
   const { books } = context;
   if (request.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
@@ -119,15 +134,14 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
     return { type: 'deployed', deploymentId: running.id, version: running.version };
   const steps = stepsOf(outcomes, depths);
   const affectedApps = outcomes.map(({ appId }) => appId);
-  const groupId = groupOf(affectedApps);
-  tell(context, 'group_change_success', { groupId, version });
+  tell(context, 'group_change_success', { groupId: groupOf(change), version });
   beginDeployment(context, { id, version, affectedApps, steps, step: 0, original, originalGroups });
   return { type: 'deployed', deploymentId: id, version };
 }
 
-/** The one that all of them are in. */
-function groupOf(appIds: readonly string[]): string {
-  const [first = '/', ...others] = appIds.map((id) => id.split('/').slice(0, -1));
+/** Returns the deepest group that contains every app and group of the request. */
+function groupOf({ apps, groups = [] }: AppsChange): string {
+  const [first = '/', ...others] = [...apps, ...groups].map(({ id }) => id.split('/').slice(0, -1));
   if (typeof first === 'string') return first;
   const length = first.findIndex((part, i) => others.some((other) => other[i] !== part));
   return (length === -1 ? first : first.slice(0, length)).join('/') || '/';

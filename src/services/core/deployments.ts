@@ -7,6 +7,7 @@
 
 import type { AppOutcome } from './change-app.js';
 import type { Context } from './context.js';
+import { publishCheckChanges } from './health-check-events.js';
 import type { Deployment, DeploymentAction } from './model.js';
 import { release } from './reservations.js';
 import { beginRollout, hasEnded, setRollout } from './rollouts.js';
@@ -34,8 +35,18 @@ export function stepsOf(outcomes: readonly AppOutcome[], depths: ReadonlyMap<str
 
 export function beginDeployment(context: Context, deployment: Deployment): void {
   context.books.addDeployment(deployment);
-  tellDeployment(context, 'deployment_info', deployment, { step: deployment.steps[0] ?? [] });
+  publishStep(context, 'deployment_info', deployment);
+  for (const id of deployment.affectedApps) {
+    const app = context.books.apps.get(id);
+    if (app !== undefined) publishCheckChanges(context, deployment.original[id] ?? undefined, app);
+  }
   runStep(context, deployment);
+}
+
+/** Publishes an event about the current step. A deployment that affects no task has no steps. */
+function publishStep(context: Context, type: string, deployment: Deployment): void {
+  const step = deployment.steps[deployment.step];
+  if (step !== undefined) tellDeployment(context, type, deployment, { step });
 }
 
 /** Begins what the present step asks for; goes on at once where that is nothing. */
@@ -73,10 +84,11 @@ export function checkDeployment(context: Context, id: string): void {
     return;
   }
   if (!actions.every(({ app, action }) => isDone(context, deployment, app, action))) return;
-  if (actions.length > 0) tellDeployment(context, 'deployment_step_success', deployment, { step: actions });
+  publishStep(context, 'deployment_step_success', deployment);
   if (deployment.step + 1 < deployment.steps.length) {
     const next = { ...deployment, step: deployment.step + 1 };
     context.books.deployments.set(id, next);
+    publishStep(context, 'deployment_info', next);
     runStep(context, next);
     return;
   }
@@ -100,6 +112,7 @@ function failDeployment(context: Context, deployment: Deployment, reason: string
     if (book?.rollout?.deploymentId === deployment.id && book.rollout.state === 'blocked')
       setRollout(context, book, { ...book.rollout, reason });
   }
+  publishStep(context, 'deployment_step_failure', deployment);
   tellDeployment(context, 'deployment_failed', deployment, { reason });
 }
 

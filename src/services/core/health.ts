@@ -4,10 +4,12 @@
  *
  * Every kill for a failed probe first passes the guard against mass kills (`probed-tasks.ts`).
  */
+
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import { isAgentCheck } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
+import { publishFailedCheck } from './health-check-events.js';
 import { healthChecksOf, IMAGE_CHECK } from './image-notices.js';
 import { put, stop } from './instances.js';
 import { type HealthResult, type Instance, taskIdOf } from './model.js';
@@ -73,8 +75,11 @@ export function handleHealth(
   const outcome = finding.probe && outcomeOf(finding.probe);
   if (outcome !== undefined && !finding.isGood && isEarly && !before.isAlive) {
     if (instance.hasBeenReady === true) context.books.probed.record(instance, outcome);
+    // As in Marathon, the task is reported as not alive although the failure is not counted.
+    if (instance.health.length === 0) put(context, book, { ...instance, health: checks.map(() => NO_RESULT) });
     return;
   }
+  if (!finding.isGood) publishFailedCheck(context, spec, instance.id, how);
   const after = resultAfter(before, finding, at);
   // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
   const sharesResult = (other: HealthCheck) => spec.pod === undefined && isAgentCheck(how) && isAgentCheck(other);

@@ -5,11 +5,13 @@
  * Invariants: whoever has a task is in the store before its ACCEPT leaves, and as "stopping" before its KILL; whether it is ready is there, too. An
  * instance leaves the store when its last task has ended.
  */
+
 import type { AppSpec } from '../spec/app-spec.js';
 import { graceSecondsOf } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
 import { standingOf } from './census.js';
 import { delegatedCheckOf } from './check-targets.js';
+import { conditionOf } from './condition.js';
 import type { Context } from './context.js';
 import { drainSecondsOf } from './draining.js';
 import { instanceIdOf } from './instance-id.js';
@@ -25,7 +27,7 @@ export function put(context: Context, book: AppBook, instance: Instance): Instan
   book.replace(instance);
   if (before === undefined || before.version !== instance.version || standingOf(before) !== standingOf(instance))
     context.changed.add(instance.appId);
-  if (before?.phase !== instance.phase) tellInstance(context, instance);
+  if (before === undefined || conditionOf(before) !== conditionOf(instance)) tellInstance(context, instance);
   // A successor goes on with what was ready: load balancers would find nobody until all are checked again.
   if (before !== undefined && before.isReady !== instance.isReady) {
     context.outbox.put({ kind: 'instance', instance });
@@ -123,13 +125,10 @@ export function stop(context: Context, book: AppBook, instance: Instance, drainM
   const out = { isReady: false, health: [], isHealthy: undefined } as const;
   const stopping = put(context, book, { ...instance, ...out, phase: 'stopping', phaseSince });
   context.outbox.put({ kind: 'instance', instance: stopping });
-  if (!isDraining) {
-    kill(context, book, stopping);
-    return;
-  }
-  // marathon-lb and Traefik reload after a status update, and the agent sends none until the drain is over.
+  // marathon-lb and Traefik reload after a status update, and the agent sends none until the task has terminated.
   for (const value of taskIdsOf(stopping)) tellStatus(context, stopping, { task_id: { value }, state: 'TASK_KILLING' });
-  killLater(context, book, stopping, drainMs);
+  if (isDraining) killLater(context, book, stopping, drainMs);
+  else kill(context, book, stopping);
 }
 
 /** Also for one that a predecessor was stopping: who sends it requests may have heard of that from nobody. */

@@ -22,7 +22,7 @@ import { type Instance, taskIdsOf } from './model.js';
 import { beginProbes, endProbes } from './probes.js';
 import { hasEnded } from './rollouts.js';
 import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
-import { tell, tellStatus } from './tell.js';
+import { tell, tellInstance, tellStatus } from './tell.js';
 import { breaksConstraintOnReturn } from './victims.js';
 
 export function handleStatus(context: Context, status: mesos.TaskStatus): void {
@@ -67,7 +67,7 @@ function endUnknown(context: Context, status: mesos.TaskStatus): void {
     context.kills.ended(context, taskId);
     const instanceId = parseTaskId(taskId)?.instanceId;
     if (instanceId === undefined || context.books.instance(instanceId) !== undefined) return;
-    const body = { instanceId, runSpecId: appIdOf(instanceId), condition: status.state };
+    const body = { instanceId, runSpecId: appIdOf(instanceId), condition: conditionOfEnd(status.state) };
     tell(context, 'unknown_instance_terminated_event', body);
     return;
   }
@@ -275,6 +275,7 @@ function handleEnd(context: Context, book: AppBook, instance: Instance, status: 
     forget(context, book, ended, conditionOfEnd(status.state));
     return;
   }
+  tellInstance(context, ended, conditionOfEnd(status.state));
   if (isOwnFault(status)) backOff(context, book, ended, spec);
   else waitAgain(context, book, ended, undefined);
 }
@@ -297,9 +298,9 @@ function rememberFailure(context: Context, book: AppBook, instance: Instance, st
   };
 }
 
-/** "TASK_GONE_BY_OPERATOR" is Gone, as for Marathon. */
+/** Returns Marathon's condition for a terminal task state. */
 function conditionOfEnd(state: mesos.TaskState): string {
-  if (state === 'TASK_GONE_BY_OPERATOR') return 'Gone';
+  if (state === 'TASK_GONE_BY_OPERATOR' || state === 'TASK_LOST') return 'Gone';
   const word = state.slice('TASK_'.length).toLowerCase();
   return `${word.slice(0, 1).toUpperCase()}${word.slice(1)}`;
 }

@@ -92,7 +92,7 @@ function writeVolume(volume: AppVolume): object {
 }
 
 /** 1xx is a matter of HTTP checks that are made here. */
-function writeHealthCheck({ ignoreHttp1xx, ...check }: HealthCheck): object {
+export function writeHealthCheck({ ignoreHttp1xx, ...check }: HealthCheck): object {
   const isHttp = check.protocol === 'HTTP' || check.protocol === 'HTTPS';
   return given({ ...check, ignoreHttp1xx: isHttp || ignoreHttp1xx ? ignoreHttp1xx : undefined });
 }

@@ -2,7 +2,9 @@
  * Asks the core for a change that was worked out from what there is. Where that is another by now it is worked out again, a bounded number of
  * times: each time somebody else's change went through.
  */
+
 import { MesoError } from '../../../base/error.js';
+import { LOCKED_MESSAGE } from '../../core/changes.js';
 import type { Answer, Change } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
@@ -49,11 +51,7 @@ export function replyTo(answer: Settled): Reply {
     case 'done':
       return json({});
     case 'locked':
-      return new Refusal(
-        409,
-        "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.",
-        { deployments: answer.deployments.map((id) => ({ id })) },
-      );
+      return new Refusal(409, LOCKED_MESSAGE, { deployments: answer.deployments.map((id) => ({ id })) });
     case 'unknown':
       return new Refusal(404, answer.what);
     case 'refused':

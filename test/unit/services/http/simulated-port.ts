@@ -1,0 +1,58 @@
+/** The real HTTP port, core and placement over one simulated agent, in virtual time. */
+import { type Instance, taskIdsOf } from '../../../../src/services/core/model.js';
+import type { ProbeResult, Told } from '../../../../src/services/core/protocol.js';
+import { Desk } from '../../../../src/services/shell/desk.js';
+import type { TaskState } from '../../../../src/wire/gen/mesos.js';
+import { ROLE } from '../../../sim/services/reserving-cluster.js';
+import { ResidentWorld } from '../../../sim/services/resident-world.js';
+import { startPort } from './fixture.js';
+
+export const WEB = { id: '/shop/web', cmd: './serve', cpus: 0.1, role: ROLE, portDefinitions: [{ name: 'http' }] };
+export const POD = {
+  id: '/shop/pod',
+  role: ROLE,
+  containers: [{ name: 'main', exec: { command: { shell: './serve' } }, resources: { cpus: 0.1, mem: 32 } }],
+};
+
+export async function startSimulatedPort() {
+  const events: Told[] = [];
+  const world = new ResidentWorld({
+    onEffect: (effect) => {
+      if (effect.kind === 'answer') void desk.answer(effect);
+      if (effect.kind === 'tell' && !effect.event.isOurs) events.push(effect.event);
+    },
+  });
+  const desk: Desk = new Desk({
+    machine: world.core,
+    listedRoles: () => undefined,
+    post: (event) => {
+      world.post(event);
+      world.advance(1_000);
+    },
+  });
+  world.addAgent('a1');
+  world.settle();
+  const { ask, url } = await startPort({ services: () => desk });
+  const { view } = world.core;
+  const instances = (): Instance[] => [...view.apps.keys()].flatMap((id) => [...view.instancesOf(id).values()]);
+  return {
+    ask,
+    url,
+    world,
+    /** The core's events for Marathon's clients, oldest first. */
+    events,
+    bodiesOf: (type: string) => events.filter((event) => event.type === type).map(({ body }) => body),
+    get: async (path: string) => (await ask('GET', path)).json,
+    /** Moves every task to this state. */
+    report(state: TaskState): void {
+      for (const taskId of instances().flatMap(taskIdsOf)) world.cluster.update(taskId, state);
+      world.settle();
+    },
+    /** Delivers this check result for every instance. */
+    probe(result: Omit<ProbeResult, 'incarnation' | 'instanceId'>): void {
+      const results = instances().map(({ id, incarnation }) => ({ instanceId: id, incarnation, ...result }));
+      world.post({ kind: 'probed', results });
+      world.settle();
+    },
+  };
+}
