@@ -51,7 +51,12 @@ const GROUPS = {
   pods: [
     {
       id: '/pod',
-      containers: [{ name: 'a', exec: { command: { shell: 'sleep 1000' } }, resources: { cpus: 0.1, mem: 32 } }],
+      spec: {
+        id: '/pod',
+        containers: [{ name: 'a', exec: { command: { shell: 'sleep 1000' } }, resources: { cpus: 0.1, mem: 32 } }],
+      },
+      status: 'STABLE',
+      instances: [],
     },
   ],
   dependencies: [],

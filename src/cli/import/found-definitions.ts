@@ -55,6 +55,9 @@ function read(value: unknown, at: Surroundings): void {
   if (!isObject(value) || at.depth > MAX_DEPTH)
     throw new MesoError('BAD_INPUT', `${at.name} is no answer of /v2/groups, /v2/apps or /v1/jobs`);
   if (isObject(value.app)) read(value.app, at);
+  else if (Array.isArray(value['*'])) read(value['*'], at);
+  // The status of a pod has its definition under `spec`.
+  else if (isObject(value.spec) && 'containers' in value.spec) read(value.spec, at);
   else if ('apps' in value || 'pods' in value || 'groups' in value) readGroup(value, at);
   else if (typeof value.id !== 'string')
     throw new MesoError(

@@ -23,13 +23,14 @@ const INCOMPLETE = 6;
 /** Returns the exit status. */
 export async function importApps(from: string, flags: ImportFlags): Promise<number> {
   const timeoutMs = timeoutFrom(flags.timeout);
-  const { documents, name } = await withinTimeout(timeoutMs, 'the definitions', (signal) =>
+  const { documents, name, warnings } = await withinTimeout(timeoutMs, 'the definitions', (signal) =>
     readSource(from, { passwordFile: flags['password-file'], signal }),
   );
   const found = documents.flatMap((document) => findDefinitions(document, name));
-  if (found.length === 0) throw new MesoError('NOT_FOUND', `${name} has no apps and no jobs`);
+  if (found.length === 0) throw new MesoError('NOT_FOUND', [`${name} has no apps and no jobs`, ...warnings].join('. '));
   return withServices(flags, async (session) => {
     const { console, services } = session;
+    for (const warning of warnings) console.say(warning);
     const present = await withinTimeout(timeoutMs, 'what is here already', async (signal) => ({
       apps: await services.apps(signal),
       groups: await services.groups(signal),

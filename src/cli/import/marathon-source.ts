@@ -7,6 +7,8 @@ export interface MarathonSource {
   readonly name: string;
   /** Answers as they came: of groups, apps or jobs. */
   readonly documents: readonly unknown[];
+  /** What could not be read, although the import can continue. */
+  readonly warnings: readonly string[];
 }
 
 export interface SourceOptions {
@@ -17,6 +19,8 @@ export interface SourceOptions {
 const MAX_BYTES = 256 * 2 ** 20;
 /** Groups with all that is in them; jobs with their schedules. */
 const PATHS = ['/v2/groups', '/v1/jobs?embed=schedules'] as const;
+/** Marathon answers an unknown path with status 500 and this message. */
+const UNKNOWN_PATH = 'URI not found';
 
 /** `source`: an address with http:// or https://, or a file; `-` is stdin. */
 export async function readSource(source: string, options: SourceOptions): Promise<MarathonSource> {
@@ -26,7 +30,7 @@ export async function readSource(source: string, options: SourceOptions): Promis
   if (/^[^/\s]+:\d+$/.test(source))
     throw new MesoError('BAD_INPUT', `"${source}" is no file: an address begins with http:// or https://`);
   const name = source === STDIN ? 'stdin' : source;
-  return { name, documents: [parsed(await readFlagInput('SOURCE', source), name)] };
+  return { name, documents: [parsed(await readFlagInput('SOURCE', source), name)], warnings: [] };
 }
 
 async function askServer(source: string, { passwordFile, signal }: SourceOptions): Promise<MarathonSource> {
@@ -35,13 +39,19 @@ async function askServer(source: string, { passwordFile, signal }: SourceOptions
   const authorization = await authorizationOf(url, passwordFile);
   const base = `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
   const documents: unknown[] = [];
+  const warnings: string[] = [];
   for (const path of PATHS) {
-    const text = await get(`${base}${path}`, authorization, signal);
-    if (text !== undefined) documents.push(parsed(text, `${base}${path}`));
+    const target = `${base}${path}`;
+    const { ok, status, text } = await get(target, authorization, signal);
+    if (status === 404 || (status === 500 && text.includes(UNKNOWN_PATH))) continue;
+    if (ok) documents.push(parsed(text, target));
+    // The server has groups, so it is a Marathon. A proxy may have replaced the body of its error.
+    else if (status === 500 && documents.length > 0) warnings.push(`No jobs are imported: ${target} answered 500.`);
+    else throw errorOf(target, status);
   }
   if (documents.length === 0)
     throw new MesoError('NOT_FOUND', `${base} has neither apps nor jobs: it is no Marathon and no Metronome`);
-  return { name: base, documents };
+  return { name: base, documents, warnings };
 }
 
 async function authorizationOf(url: URL, passwordFile: string | undefined): Promise<string | undefined> {
@@ -57,16 +67,14 @@ async function authorizationOf(url: URL, passwordFile: string | undefined): Prom
   return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }
 
-/** undefined: there is nothing of that kind. */
-async function get(url: string, authorization: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+async function get(url: string, authorization: string | undefined, signal: AbortSignal) {
   const headers = {
     Accept: 'application/json',
     ...(authorization === undefined ? {} : { Authorization: authorization }),
   };
-  let response: Response;
   try {
-    response = await fetch(url, { headers, signal });
-    if (response.ok) return await textOf(response, url);
+    const response = await fetch(url, { headers, signal });
+    return { ok: response.ok, status: response.status, text: await textOf(response, url) };
   } catch (error) {
     if (signal.aborted || error instanceof MesoError) throw error;
     const cause = (error as Error).cause ?? error;
@@ -75,13 +83,13 @@ async function get(url: string, authorization: string | undefined, signal: Abort
       suggestions: isOfTrust(cause) ? ['NODE_EXTRA_CA_CERTS=ca.pem mesoctl app import ...'] : [],
     });
   }
-  await response.body?.cancel();
-  if (response.status === 404) return undefined;
-  if (response.status === 401 || response.status === 403)
-    throw new MesoError('NOT_ALLOWED', `${url} wants another login (${response.status}): write http://USER@HOST:PORT`, {
-      suggestions: ['mesoctl app import http://USER@HOST:PORT --password-file FILE'],
-    });
-  throw new MesoError('PROTOCOL', `${url} answered ${response.status}`);
+}
+
+function errorOf(url: string, status: number): MesoError {
+  if (status !== 401 && status !== 403) return new MesoError('PROTOCOL', `${url} answered ${status}`);
+  return new MesoError('NOT_ALLOWED', `${url} wants another login (${status}): write http://USER@HOST:PORT`, {
+    suggestions: ['mesoctl app import http://USER@HOST:PORT --password-file FILE'],
+  });
 }
 
 async function textOf({ body }: Response, url: string): Promise<string> {
