@@ -28,6 +28,8 @@ export interface WantedApp {
   readonly previous: Rollout | undefined;
 }
 
+type PlannedApp = Omit<WantedApp, 'by' | 'deploymentId'>;
+
 /** undefined: it is as it should be. */
 export function changeApp(context: Context, wanted: WantedApp): AppOutcome | undefined {
   const { appId, spec } = wanted;
@@ -38,6 +40,14 @@ export function changeApp(context: Context, wanted: WantedApp): AppOutcome | und
   const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
   if (isUntouched && isSame(before.app.spec, spec)) return undefined;
   return updateApp(context, before, wanted, spec);
+}
+
+/** Returns what `changeApp` would return for an app that the request changes, without changing it. */
+export function predictOutcome(book: AppBook | undefined, wanted: PlannedApp): AppOutcome {
+  const { appId, spec } = wanted;
+  if (spec === null) return { appId, isNew: false, action: 'StopApplication' };
+  if (book === undefined) return { appId, isNew: true, action: 'ScaleApplication' };
+  return { appId, isNew: false, action: planUpdate(book, wanted, spec).action };
 }
 
 function deleteApp(context: Context, book: AppBook, version: string): AppOutcome {
@@ -64,12 +74,23 @@ function createApp(context: Context, { appId, version, by, deploymentId }: Wante
   return { appId, isNew: true, action: 'ScaleApplication' };
 }
 
-function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: AppSpec): AppOutcome {
-  const { appId, version, by, deploymentId, previous } = wanted;
+function planUpdate(book: AppBook, wanted: PlannedApp, spec: AppSpec) {
   const { app: before } = book;
-  const unfinished = previous?.state === 'returned' ? undefined : previous;
-  const configuration = wanted.restarts ? version : configurationOf(book, spec, wanted);
+  const unfinished = wanted.previous?.state === 'returned' ? undefined : wanted.previous;
+  const configuration = wanted.restarts ? wanted.version : configurationOf(book, spec, wanted);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
+  const isReconfigured = configuration !== before.lastConfigChangeAt;
+  const replacesTasks = isReconfigured || unfinished !== undefined;
+  let action: AppOutcome['action'];
+  if (replacesTasks && spec.instances > 0) action = 'RestartApplication';
+  else if (replacesTasks || isScaled) action = 'ScaleApplication';
+  return { action, configuration, isReconfigured, isScaled, unfinished };
+}
+
+function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: AppSpec): AppOutcome {
+  const { appId, version, by, deploymentId } = wanted;
+  const { app: before } = book;
+  const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(book, wanted, spec);
   const healthy = lastHealthyOf([before, ...book.older])?.lastConfigChangeAt;
   const after: App = {
     spec,
@@ -82,8 +103,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
     by,
   };
   putApp(context, after);
-  const isReconfigured = configuration !== before.lastConfigChangeAt;
-  if (!isReconfigured && !isScaled && unfinished === undefined) {
+  if (action === undefined) {
     book.rollout = undefined;
     storeApp(context, book);
     return { appId, isNew: false };
@@ -102,12 +122,11 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
     pausedFrom: continued?.state === 'paused' ? 'rolling' : undefined,
     progressAt: context.now.unixMs,
   });
-  const isRestart = (isReconfigured || unfinished !== undefined) && spec.instances > 0;
-  return { appId, isNew: false, action: isRestart ? 'RestartApplication' : 'ScaleApplication' };
+  return { appId, isNew: false, action };
 }
 
 /** That of tasks which run and are just what is asked for; else a new one. So who goes back gets the tasks that are still there. */
-function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: WantedApp): string {
+function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: PlannedApp): string {
   const known = [restores ?? book.app.lastConfigChangeAt, book.app.lastConfigChangeAt, ...book.census.versions()];
   const isIt = (candidate: string): boolean => {
     const app = book.appOf(candidate);

@@ -6,7 +6,7 @@
 import { isRejection } from '../../base/rejection.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { archiveGroup, trimArchive } from './archive.js';
-import { type AppOutcome, changeApp } from './change-app.js';
+import { type AppOutcome, changeApp, predictOutcome } from './change-app.js';
 import { isSame } from './configuration.js';
 import type { Context } from './context.js';
 import { Dependencies } from './dependencies.js';
@@ -57,7 +57,8 @@ function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancel
   if (clash !== undefined) return refuse(409, clash);
   const locks = conflictsOf(context, request);
   if (cancels !== undefined) locks.add(cancels);
-  if (locks.size > 0 && !request.force) return { type: 'locked', deployments: [...locks] };
+  const passesLocks = request.force || (request.isDryRun === true && request.ignoresLocks === true);
+  if (locks.size > 0 && !passesLocks) return { type: 'locked', deployments: [...locks] };
   // An unchanged app stays in its deployment. If that deployment is cancelled, the app continues in the new one.
   const continuing = ({ id }: AppChange): Deployment | undefined => {
     const lock = books.lockOf(id);
@@ -72,7 +73,7 @@ function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancel
   const depths = depthsOf(context, change, groups);
   if (typeof depths === 'string') return refuse(422, depths);
   // Assigning service ports takes them, so a dry run ends here.
-  if (request.isDryRun === true) return { type: 'done' };
+  if (request.isDryRun === true) return { type: 'planned', steps: stepsOf(predictOutcomes(context, change), depths) };
   const specs = giveServicePorts(context, change);
   if (typeof specs === 'string') return refuse(422, specs);
 
@@ -97,6 +98,20 @@ function isUnchanged({ books, options }: Context, { id, spec, restarts }: AppCha
   if (spec === null || restarts === true) return false;
   // A service port that the request leaves open keeps its number.
   return isSame(before.spec, options.giveServicePorts(spec, before.spec, new Set(), options.random));
+}
+
+function predictOutcomes(context: Context, { apps }: AppsChange): readonly AppOutcome[] {
+  const { books, options } = context;
+  // No stored configuration has this name, which is all that the prediction needs of a new version.
+  const version = 'dry-run';
+  return apps
+    .filter((app) => !isUnchanged(context, app))
+    .map(({ id: appId, spec: requested, restarts = false, restores }) => {
+      const book = books.book(appId);
+      const withPorts = requested && options.giveServicePorts(requested, book?.app.spec, new Set(), options.random);
+      const spec = isRejection(withPorts) ? requested : withPorts;
+      return predictOutcome(book, { appId, spec, restarts, restores, version, previous: book?.rollout });
+    });
 }
 
 /** Apps and pods share their ids, and neither becomes the other: clients of the one kind would not know its history. */

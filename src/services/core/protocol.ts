@@ -145,8 +145,10 @@ export type Change =
       readonly groups?: readonly GroupChange[] | undefined;
       /** Ends deployments that are in the way. */
       readonly force: boolean;
-      /** Changes nothing. The answer is `done` unless the change would be refused. */
+      /** Changes nothing. The answer is `planned` unless the change would be refused. */
       readonly isDryRun?: boolean | undefined;
+      /** Makes a dry run succeed although deployments are in the way. It has no effect on a real change. */
+      readonly ignoresLocks?: boolean | undefined;
     }
   /** `scale`: and want as many fewer, by a deployment. `wipe`: with their volumes. Else they start again. */
   | {
@@ -164,6 +166,8 @@ export type Change =
 export type Answer =
   | { readonly type: 'deployed'; readonly deploymentId: string; readonly version: string }
   | { readonly type: 'done' }
+  /** The result of a dry run. */
+  | { readonly type: 'planned'; readonly steps: Deployment['steps'] }
   | { readonly type: 'stale' }
   /** By these deployments. */
   | { readonly type: 'locked'; readonly deployments: readonly string[] }

@@ -26,7 +26,7 @@ export const OWN_PATHS: Paths<Way> = [
   [/^jobs\/([^/]+)\/suspend$/, { post: (request, id) => switchJob(request, id, false) }],
   [/^jobs\/([^/]+)\/resume$/, { post: (request, id) => switchJob(request, id, true) }],
   // Dry runs have their own paths, because an earlier release would ignore a query parameter and make the change.
-  [/^dry-run\/apps$/, { put: (request) => updateApps(withoutReceipt(request), { isDryRun: true }) }],
+  [/^dry-run\/apps$/, { put: (request) => updateApps(request, { isDryRun: true }) }],
   [/^dry-run\/jobs\/([^/]+)$/, { put: (request, id) => putJob(withoutReceipt(request), id, { isDryRun: true }) }],
 ];
 

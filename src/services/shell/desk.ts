@@ -36,7 +36,13 @@ interface Waiting {
 /** More would only wait for the store. */
 const MAX_WAITING = 10_000;
 /** The answers after which nothing has changed. */
-const REFUSALS: ReadonlySet<(Answer | JobAnswer)['type']> = new Set(['stale', 'locked', 'unknown', 'refused'] as const);
+const UNCHANGED: ReadonlySet<(Answer | JobAnswer)['type']> = new Set([
+  'planned',
+  'stale',
+  'locked',
+  'unknown',
+  'refused',
+] as const);
 const TOO_LARGE = 'is too large to be kept: 256 KiB as packed JSON is the most';
 
 export class Desk implements Services {
@@ -100,7 +106,7 @@ export class Desk implements Services {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     waiting?.resolve(answer);
-    if (REFUSALS.has(answer.type)) return undefined;
+    if (UNCHANGED.has(answer.type)) return undefined;
     return waiting
       ?.onAccepted?.()
       ?.then((receipt) => (receipt && this.#options.store?.addReceipt(receipt)) ?? new Map());

@@ -27,7 +27,7 @@ it('changes nothing in a dry run, and refuses what the change itself would be re
     world.advance(10);
     return world.answers.get(request);
   };
-  expect(check(null)).toEqual({ type: 'done' });
+  expect(check(null)).toMatchObject({ type: 'planned' });
   expect(world.core.view.apps.size).toBe(0);
   change(world, '/web', appSpec('/web'));
   expect(check(world.core.view.apps.get('/web')?.version ?? null)).toMatchObject({ type: 'locked' });

@@ -49,6 +49,7 @@ export function replyTo(answer: Settled): Reply {
         { headers: deploymentHeader(answer) },
       );
     case 'done':
+    case 'planned':
       return json({});
     case 'locked':
       return new Refusal(409, LOCKED_MESSAGE, { deployments: answer.deployments.map((id) => ({ id })) });

@@ -1,6 +1,8 @@
 /** Changing a tree of groups and apps: one deployment, or nothing of it happens. */
+
 import { isSame } from '../../core/configuration.js';
 import type { Group } from '../../core/model.js';
+import { isPodIn, writeStep } from '../../core/pod-actions.js';
 import type { AppChange, Change } from '../../core/protocol.js';
 import { isKept } from '../../core/reservation-book.js';
 import type { ServicesView } from '../../core/view.js';
@@ -10,11 +12,9 @@ import { type GroupNote, type GroupUpdate, readGroup } from '../../spec/read-gro
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, Fields } from '../api-request.js';
 import { HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
-import { invalid, isRefusal, Refusal, type Reply } from '../reply.js';
-import { withWarnings } from '../warning-header.js';
+import { invalid, isRefusal, json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
-import { change } from './change.js';
-import { dryRun } from './dry-run.js';
+import { change, replyTo } from './change.js';
 import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
 import { appsWithin, isThere, unknownGroup, versionOf } from './groups.js';
 
@@ -51,17 +51,18 @@ export function rollBackGroup(request: ApiRequest, id: string, version: string):
   return updateTree(request, { version }, id);
 }
 
-async function updateTree(request: ApiRequest, fields: Fields, base: string): Promise<Reply> {
+function updateTree(request: ApiRequest, fields: Fields, base: string): Promise<Reply> {
+  // Marathon plans a dry run without looking at running deployments.
+  const mode = request.flag('dryRun') ? { isDryRun: true, ignoresLocks: true } : {};
   const plan = (view: ServicesView): AppsChange | Refusal => {
     const tree = treeOf(request, view, fields, base);
-    return isRefusal(tree) ? tree : changeOf(request, view, tree);
+    return isRefusal(tree) ? tree : { ...changeOf(request, view, tree), ...mode };
   };
-  if (!request.flag('dryRun')) return change(request, plan);
-  const { view } = request.services;
-  const planned = plan(view);
-  return isRefusal(planned)
-    ? planned
-    : (request.authorize(planned) ?? withWarnings(dryRun(planned.apps, request), request.warnings));
+  return change(request, plan, (answer) => {
+    if (answer.type !== 'planned') return replyTo(answer);
+    const isPod = isPodIn(request.services.view, { original: {} });
+    return json({ steps: answer.steps.map((step) => writeStep(step, isPod)) });
+  });
 }
 
 /** Whether its apps have to take its role; nothing else can be changed so. */

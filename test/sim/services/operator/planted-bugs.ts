@@ -63,7 +63,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
       'a second rollback restores the version that failed',
       'change-app.ts',
       'const from = healthy ??',
-      'const from = previous?.from ?? healthy ??',
+      'const from = wanted.previous?.from ?? healthy ??',
     ),
     invariant: 'rollback target',
     scenario: after({ onFailure: 'rollback' }, deploy('sick'), SETTLE, deploy('sick')),

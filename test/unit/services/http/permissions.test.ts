@@ -124,6 +124,7 @@ it('keeps hidden apps out of the error for a dependency cycle', async () => {
   const hidden = message.replace('/secret', '(an app that you may not see)');
   const errorFor = async (authorization: string, path: string, body: object) =>
     (await port.ask('PUT', path, body, { authorization })).json.message;
+  services.answers.push({ type: 'refused', status: 422, message });
   expect(await errorFor('ann', '/v2/groups/mine?dryRun=true', { apps: [app] })).toBe(hidden);
   services.answers.push({ type: 'refused', status: 422, message }, { type: 'refused', status: 422, message });
   expect(await errorFor('ann', '/v2/apps', [app])).toBe(hidden);
