@@ -23,6 +23,10 @@ describe.each(['30911955'])('the state that %s stored', (commit) => {
 
   describe('is read back as the release reported it', () => {
     const reported = readRecorded('reported.json');
+    // The release left out the last task of the spare volume, which Marathon lists.
+    const { tasks } = reported.marathon['/v2/tasks'];
+    const spare = { appId: '/shop/db', state: 'TASK_KILLED', ports: [] };
+    tasks.splice(tasks.findIndex(({ appId }: Json) => appId === spare.appId) + 1, 0, spare);
     let copy: string;
     let master: Daemon | undefined;
     let today: Json;

@@ -315,6 +315,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
     '/metrics',
     '/metrics/prometheus',
     '/v2/info',
+    '/v2/plugins',
     '/v2/leader',
     '/info',
     '/leader',

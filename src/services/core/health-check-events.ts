@@ -18,7 +18,8 @@ export function publishCheckChanges(context: Context, before: App | undefined, a
 }
 
 export function publishFailedCheck(context: Context, spec: AppSpec, instanceId: string, check: HealthCheck): void {
-  if (spec.pod !== undefined) return;
+  // The settings of an image's HEALTHCHECK are known only to the agent.
+  if (spec.pod !== undefined || !spec.healthChecks.includes(check)) return;
   // In this event, Marathon's `taskId` holds the instance id.
   tell(context, 'failed_health_check_event', {
     appId: spec.id,

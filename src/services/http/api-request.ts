@@ -50,6 +50,12 @@ export class ApiRequest {
     return this.exchange.query;
   }
 
+  /** Returns the absolute URL of `path` for a Location header, or `path` itself if the request has no Host header. */
+  urlOf(path: string): string {
+    const host = this.exchange.header('host');
+    return host === undefined ? path : `${this.exchange.isEncrypted ? 'https' : 'http'}://${host}${path}`;
+  }
+
   /** Anything but "true" is false: clients write `force=undefined`, too. Those in Python write "True". */
   flag(name: string, otherwise = false): boolean {
     const value = this.query.get(name);

@@ -2,6 +2,8 @@
  * Changing apps. What a client sends is merged with the app as it is, judged as a whole, and given to the core with the version that it was
  * worked out from.
  */
+
+import { systemClock } from '../../../base/system/clock.js';
 import type { App } from '../../core/model.js';
 import type { AppChange, Change } from '../../core/protocol.js';
 import { withInstances } from '../../core/releases.js';
@@ -12,15 +14,14 @@ import { readApp } from '../../spec/read-app.js';
 import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { warningsAt } from '../../spec/warnings.js';
-import { writeApp } from '../../spec/write-app.js';
 import { type ApiRequest, type Fields, isFields } from '../api-request.js';
 import { belongsToOthers } from '../permissions.js';
 import { invalid, isRefusal, notAnObject, Refusal, type Reply, unknownApp } from '../reply.js';
-import { writeAppList } from './app-list.js';
-import type { AppTexts } from './app-texts.js';
+import { type AppTexts, writeVersion } from './app-texts.js';
 import { findApp } from './apps.js';
-import { change } from './change.js';
+import { change, deploymentHeader, replyTo } from './change.js';
 import { EVERYTHING_OF_ONE } from './embed.js';
+import { parseVersion } from './times.js';
 
 type AppsChange = Extract<Change, { readonly type: 'apps' }>;
 
@@ -31,6 +32,8 @@ interface Wish {
   readonly isPartial: boolean;
   /** undefined: there need be none. */
   readonly mustExist?: boolean | undefined;
+  /** The result of earlier entries for the same app in this request. */
+  readonly earlier?: AppChange['spec'] | undefined;
 }
 
 export async function createApp(request: ApiRequest, texts: AppTexts): Promise<Reply> {
@@ -39,7 +42,7 @@ export async function createApp(request: ApiRequest, texts: AppTexts): Promise<R
   // Whoever creates an app from one that was read sends its version along.
   const { version: _, ...body } = fields;
   let created = '';
-  const reply = await change(request, (view) => {
+  const plan = (view: ServicesView) => {
     const spec = specOf(request, view, body, { isPartial: false });
     if (isRefusal(spec)) return spec;
     const before = view.apps.get(spec.id);
@@ -47,14 +50,16 @@ export async function createApp(request: ApiRequest, texts: AppTexts): Promise<R
       return new Refusal(409, `An app with id [${spec.id}] already exists.`);
     created = spec.id;
     return appsChange(request, [{ id: spec.id, spec, basedOn: before?.version ?? null }]);
+  };
+  return change(request, plan, (answer) => {
+    const app = request.services.view.apps.get(created);
+    if (answer.type !== 'deployed' || app === undefined) return replyTo(answer);
+    tellOfPost(request, app);
+    const embed = { ...EVERYTHING_OF_ONE, lastTaskFailure: false };
+    // Clients expect the deployment here even if it has already finished, as it has for an app without instances.
+    const text = texts.textOf(app, embed, [answer.deploymentId], systemClock.now().unixMs);
+    return { status: 201, body: text, headers: { ...deploymentHeader(answer), Location: request.urlOf(created) } };
   });
-  const app = request.services.view.apps.get(created);
-  if (reply.status !== 200 || app === undefined) return reply;
-  tellOfPost(request, app.spec);
-  const embed = { ...EVERYTHING_OF_ONE, lastTaskFailure: false };
-  const list = { apps: [app], embed, before: '', after: '' };
-  const body201 = await writeAppList(request.services.view, texts, list);
-  return { status: 201, body: body201, headers: { ...reply.headers, Location: created } };
 }
 
 export async function updateApp(request: ApiRequest, id: string): Promise<Reply> {
@@ -72,8 +77,10 @@ export async function updateApp(request: ApiRequest, id: string): Promise<Reply>
     return appsChange(request, [planned]);
   });
   const changed = request.services.view.apps.get(id);
-  if (reply.status === 200 && changed !== undefined) tellOfPost(request, changed.spec);
-  return reply.status === 200 && isNew ? { ...reply, status: 201, headers: { ...reply.headers, Location: id } } : reply;
+  if (reply.status === 200 && changed !== undefined) tellOfPost(request, changed);
+  return reply.status === 200 && isNew
+    ? { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } }
+    : reply;
 }
 
 /** Several at once: one deployment, or nothing of it happens. */
@@ -90,8 +97,8 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
       if (!isFields(fields)) return notAnObject('an array of apps');
       if (typeof fields.id !== 'string') return invalid('Invalid JSON', `/(${at})/id`, 'it is missing');
       const id = absoluteId(fields.id);
-      if (changes.has(id)) return invalid('Object is not valid', `/(${at})/id`, `${id} is there twice`);
-      const planned = updateOf(request, view, fields, { id, index: at, isPartial, mustExist });
+      const earlier = changes.get(id)?.spec;
+      const planned = updateOf(request, view, fields, { id, index: at, isPartial, mustExist, earlier });
       if (isRefusal(planned)) return planned;
       changes.set(id, planned);
     }
@@ -131,13 +138,15 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
   const basedOn = view.apps.get(id)?.version ?? null;
   const { version, ...others } = fields;
   if (app === undefined || version === undefined || version === null || version === app.version) {
-    const spec = specOf(request, view, others, { ...wish, existing: app?.spec });
+    const spec = specOf(request, view, others, { ...wish, existing: wish.earlier ?? app?.spec });
     return isRefusal(spec) ? spec : { id, spec, basedOn };
   }
   if (Object.keys(others).some((key) => key !== 'id'))
     return invalid('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
-  const older = view.versionsOf(id).find((candidate) => candidate.version === version);
-  if (older === undefined) return unknownApp(id, String(version));
+  const wanted = parseVersion(String(version));
+  if (isRefusal(wanted)) return wanted;
+  const older = view.versionsOf(id).find((candidate) => candidate.version === wanted);
+  if (older === undefined) return unknownApp(id, wanted);
   // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
   const spec = request.flag('keepInstances') ? withInstances(older.spec, app.spec.instances) : older.spec;
   return { id, spec, basedOn };
@@ -172,9 +181,9 @@ function specOf(
 /* ---------------------------------------------------------------- shared */
 
 /** Who asked for a change: only HTTP knows. */
-function tellOfPost({ exchange, tell }: ApiRequest, spec: AppSpec): void {
+function tellOfPost({ exchange, tell }: ApiRequest, app: App): void {
   const asked = { clientIp: exchange.remoteIp, uri: exchange.path };
-  if (spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeApp(spec) });
+  if (app.spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeVersion(app) });
   else tell('pod_updated_event', asked);
 }
 

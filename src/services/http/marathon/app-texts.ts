@@ -4,12 +4,14 @@
  *
  * Invariant: nothing that is kept depends on who asks, on the time, or on anything but the app's revision.
  */
+
 import { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
 import { writeApp } from '../../spec/write-app.js';
 import type { Embed } from './embed.js';
-import { countTasks, writeFailure, writeTasks } from './task-json.js';
+import { listedTasksOf } from './listed-tasks.js';
+import { countTasks, writeFailure, writeReadinessResults, writeTask } from './task-json.js';
 import { writeTaskStats } from './task-stats.js';
 
 interface Pieces {
@@ -21,6 +23,7 @@ interface Pieces {
   readonly tasks: BodyPart;
   readonly failure: BodyPart;
   readonly readiness: BodyPart;
+  readonly readinessInDeployment: BodyPart;
 }
 
 const END = textPart('}');
@@ -55,7 +58,7 @@ export class AppTexts {
     ];
     if (embed.tasks) parts.push(pieces.tasks);
     if (embed.lastTaskFailure) parts.push(pieces.failure);
-    if (embed.readiness) parts.push(pieces.readiness);
+    if (embed.readiness) parts.push(deployments.length > 0 ? pieces.readinessInDeployment : pieces.readiness);
     if (embed.taskStats) {
       const instances = [...this.#view.instancesOf(id).values()];
       parts.push(member('taskStats', writeTaskStats(app, instances, nowMs)));
@@ -74,18 +77,14 @@ export class AppTexts {
     const { id } = app.spec;
     const instances = this.#view.instancesOf(id);
     const failure = this.#view.lastFailureOf(id);
-    const readiness = Array.from(instances.values(), ({ id: taskId, readiness: result }) =>
-      result === undefined
-        ? undefined
-        : { name: result.name, taskId, ready: result.isReady, lastResponse: responseOf(result) },
-    ).filter((result) => result !== undefined);
     return {
       revision,
       app,
       head: BodyPart.of(JSON.stringify(writeWithCounts(app, countTasks(instances.values()))).slice(0, -1)),
-      tasks: member('tasks', writeTasks(app, instances.values())),
+      tasks: member('tasks', listedTasksOf(this.#view, app).map(writeTask)),
       failure: failure === undefined ? BodyPart.of('') : member('lastTaskFailure', writeFailure(failure)),
-      readiness: member('readinessCheckResults', readiness),
+      readiness: member('readinessCheckResults', writeReadinessResults(instances.values(), false)),
+      readinessInDeployment: member('readinessCheckResults', writeReadinessResults(instances.values(), true)),
     };
   }
 }
@@ -104,18 +103,6 @@ function writeWithCounts(app: App, counts: ReturnType<typeof countTasks>): objec
     tasksHealthy: counts.healthy,
     tasksUnhealthy: counts.unhealthy,
   };
-}
-
-function responseOf({
-  body,
-  contentType,
-  status,
-}: {
-  body?: string | undefined;
-  contentType?: string | undefined;
-  status?: number | undefined;
-}) {
-  return status === undefined ? undefined : { status, contentType: contentType ?? '', body: body ?? '' };
 }
 
 function member(key: string, value: unknown): BodyPart {

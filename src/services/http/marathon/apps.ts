@@ -1,4 +1,5 @@
 /** Reading apps: `/v2/apps` and what is below it. */
+
 import { isRejection } from '../../../base/rejection.js';
 import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
@@ -7,6 +8,7 @@ import { json, Refusal, type Reply, unknownApp } from '../reply.js';
 import { appsOf, isApp, writeAppList } from './app-list.js';
 import { type AppTexts, writeVersion } from './app-texts.js';
 import { EVERYTHING_OF_ONE, readEmbed } from './embed.js';
+import { hasEverExisted, unknownGroup } from './groups.js';
 import { parseSelector, type Selector } from './selector.js';
 
 export async function listApps({ query, rights, services }: ApiRequest, texts: AppTexts): Promise<Reply> {
@@ -26,6 +28,7 @@ export async function listApps({ query, rights, services }: ApiRequest, texts: A
 /** `*`: all below a group. */
 export async function listGroupApps(request: ApiRequest, texts: AppTexts, group: string): Promise<Reply> {
   const { query, rights, services } = request;
+  if (!hasEverExisted(request, group)) return unknownGroup(group);
   const apps = appsOf(services.view).filter(({ spec }) => isWithin(spec.id, group) && rights.maySee(spec));
   const embed = readEmbed(query, EVERYTHING_OF_ONE);
   return {

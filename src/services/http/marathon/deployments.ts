@@ -1,10 +1,12 @@
 /** What is being changed now, and taking it back. */
+
 import type { Deployment } from '../../core/model.js';
 import { isPodIn, writeAction, writeStep } from '../../core/pod-actions.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
 import { change, replyTo } from './change.js';
+import { writeReadinessResults } from './task-json.js';
 
 export function listDeployments(request: ApiRequest): Reply {
   const { view } = request.services;
@@ -44,15 +46,9 @@ function write(deployment: Deployment, view: ServicesView): object {
     steps: steps.map((one) => writeStep(one, isPod)),
     currentActions: (steps[step] ?? []).map((action) => ({
       ...writeAction(action, isPod),
-      readinessCheckResults: readinessOf(view, action.app),
+      readinessCheckResults: writeReadinessResults(view.instancesOf(action.app).values(), true),
     })),
     currentStep: Math.min(step + 1, steps.length),
     totalSteps: steps.length,
   };
-}
-
-function readinessOf(view: ServicesView, appId: string): object[] {
-  return [...view.instancesOf(appId).values()].flatMap(({ id, readiness }) =>
-    readiness === undefined ? [] : [{ name: readiness.name, taskId: id, ready: readiness.isReady }],
-  );
 }

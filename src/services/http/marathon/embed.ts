@@ -22,3 +22,16 @@ export function readEmbed(query: URLSearchParams, otherwise?: Embed): Embed {
     taskStats: words.has('taskStats'),
   };
 }
+
+/** The lists of a group that are filled. The others are empty. */
+export interface GroupEmbed {
+  readonly apps: boolean;
+  readonly groups: boolean;
+  readonly pods: boolean;
+}
+
+export function readGroupEmbed(query: URLSearchParams): GroupEmbed {
+  const values = query.getAll('embed').flatMap((value) => value.split(','));
+  const has = (name: string) => values.length === 0 || values.some((value) => value.startsWith(name));
+  return { apps: has('group.apps'), groups: has('group.groups'), pods: has('group.pods') };
+}

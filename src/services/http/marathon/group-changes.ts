@@ -11,12 +11,13 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { type GroupNote, type GroupUpdate, readGroup } from '../../spec/read-group.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, Fields } from '../api-request.js';
-import { HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
+import { findGroupRoles, HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
 import { invalid, isRefusal, json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
 import { change, replyTo } from './change.js';
 import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
 import { appsWithin, isThere, unknownGroup, versionOf } from './groups.js';
+import { parseVersion } from './times.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
   /** The groups as they were at the version that a rollback restores. They keep their roles. */
@@ -37,7 +38,9 @@ export async function createGroup(request: ApiRequest, base: string): Promise<Re
     const note = tree.groups.get(id) ?? { id, dependencies: [], enforceRole: false };
     return changeOf(request, view, { ...tree, groups: new Map([...tree.groups, [id, note]]) });
   });
-  return reply.status === 200 ? { ...reply, status: 201, headers: { ...reply.headers, Location: id } } : reply;
+  return reply.status === 200
+    ? { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } }
+    : reply;
 }
 
 export async function updateGroup(request: ApiRequest, base: string): Promise<Reply> {
@@ -112,7 +115,15 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: s
     onWarnings: request.warn,
   });
   if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
-  return update.kind === 'tree' ? update : treeAt(request, id, update.version);
+  if (update.kind === 'tree') return 'scaleBy' in fields ? update : withEmptyGroup(view, update, id);
+  const target = parseVersion(update.version);
+  return isRefusal(target) ? target : treeAt(request, id, target);
+}
+
+/** A new group without members or settings exists only if it has a record. */
+function withEmptyGroup(view: ServicesView, tree: Tree, id: string): Tree {
+  if (id === '/' || tree.apps.size > 0 || tree.groups.size > 0 || findGroupRoles(view).has(id)) return tree;
+  return { ...tree, groups: new Map([[id, { id, dependencies: [], enforceRole: false }]]) };
 }
 
 /** Deletes what was created since `version`, and restores what was changed or deleted. */

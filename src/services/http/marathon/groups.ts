@@ -1,16 +1,18 @@
 /** Reading groups: the tree of apps by the beginnings of their ids. Earlier versions come from `group-history.ts`. */
+
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import { type GroupObject, writeGroup } from '../../spec/write-group.js';
 import type { ApiRequest } from '../api-request.js';
 import { visibleGroups } from '../group-roles.js';
+import { inSlices } from '../in-slices.js';
 import { json, Refusal, type Reply } from '../reply.js';
 import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
 import { type AppTexts, textPart, writeVersion } from './app-texts.js';
-import { readEmbed } from './embed.js';
+import { type GroupEmbed, readEmbed, readGroupEmbed } from './embed.js';
 import { groupAt, groupVersionsOf, lastArchivedAt, settingsWithin } from './group-history.js';
-import { writePodVersion } from './pod-json.js';
+import { writePodInGroup } from './pod-json.js';
 
 type Texts = readonly BodyPart[];
 
@@ -21,10 +23,6 @@ export function unknownGroup(id: string): Refusal {
 export async function showGroup(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
   const { query, services } = request;
   const { view } = services;
-  const wanted = query.getAll('embed').flatMap((value) => value.split(','));
-  const hasApps = wanted.length === 0 || wanted.some((word) => word.startsWith('group.apps'));
-  const hasGroups = wanted.length === 0 || wanted.includes('group.groups');
-  const hasPods = wanted.length === 0 || wanted.includes('group.pods');
   const all = appsWithin(request, id);
   const written = await writeEachApp(view, texts, { apps: all.filter(isApp), embed: readEmbed(query) });
   const group = writeGroup(
@@ -32,10 +30,10 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
     written,
     visibleGroups(view, request.rights),
     versionOf(request, all, id),
-    writePods(all),
+    await writePods(request, all),
   );
   if (group === undefined) return unknownGroup(id);
-  return { status: 200, body: partsOf(group, { hasApps, hasGroups, hasPods }) };
+  return { status: 200, body: partsOf(group, readGroupEmbed(query)) };
 }
 
 /** All that are below it, as a bare list. */
@@ -53,7 +51,7 @@ export function listGroupVersions(request: ApiRequest, id: string): Reply {
   return isThere(request, id) ? json(groupVersionsOf(request, id)) : unknownGroup(id);
 }
 
-export function showGroupVersion(request: ApiRequest, id: string, version: string): Reply {
+export async function showGroupVersion(request: ApiRequest, id: string, version: string): Promise<Reply> {
   if (!isThere(request, id)) return unknownGroup(id);
   if (!groupVersionsOf(request, id).includes(version))
     return new Refusal(404, `Group '${id}' does not exist in version ${version}`);
@@ -61,11 +59,11 @@ export function showGroupVersion(request: ApiRequest, id: string, version: strin
   if (past.incomplete !== undefined)
     return new Refusal(404, `Version ${version} of group '${id}' is no longer stored in full`);
   const all = past.apps.filter(({ spec }) => request.rights.maySee(spec));
-  const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, writeVersion(app)]));
+  const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, [textPart(JSON.stringify(writeVersion(app)))]]));
   const visible = visibleGroups(request.services.view, request.rights);
   const groups = new Map([...past.groups].filter(([groupId]) => request.rights.seesAll || visible.has(groupId)));
-  const group = writeGroup(id, apps, groups, version, writePods(all));
-  return group === undefined ? unknownGroup(id) : json(group);
+  const group = writeGroup(id, apps, groups, version, await writePods(request, all));
+  return group === undefined ? unknownGroup(id) : { status: 200, body: partsOf(group, readGroupEmbed(request.query)) };
 }
 
 /* ---------------------------------------------------------------- what is in a group */
@@ -83,6 +81,11 @@ export function isThere(request: ApiRequest, id: string): boolean {
   return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));
 }
 
+/** Also true for a group that disappeared with its last app, which Marathon would have kept. */
+export function hasEverExisted(request: ApiRequest, id: string): boolean {
+  return isThere(request, id) || lastArchivedAt(request, id) !== '';
+}
+
 export function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
   let newest = lastArchivedAt(request, id) || new Date(0).toISOString();
   for (const { version } of apps) if (version > newest) newest = version;
@@ -92,25 +95,18 @@ export function versionOf(request: ApiRequest, apps: readonly App[], id: string)
 
 /* ---------------------------------------------------------------- JSON in parts */
 
-interface Shown {
-  readonly hasApps: boolean;
-  readonly hasGroups: boolean;
-  readonly hasPods: boolean;
+async function writePods({ rights, services }: ApiRequest, all: readonly App[]): Promise<ReadonlyMap<string, object>> {
+  const pods = new Map<string, object>();
+  await inSlices(all, (pod) => {
+    if (!isApp(pod)) pods.set(pod.spec.id, writePodInGroup(services.view, rights, pod));
+  });
+  return pods;
 }
 
-function writePods(all: readonly App[]): ReadonlyMap<string, object> {
-  return new Map(all.filter((app) => !isApp(app)).map((pod) => [pod.spec.id, writePodVersion(pod)]));
-}
-
-function partsOf({ apps, groups, pods, ...about }: GroupObject<Texts>, shown: Shown): BodyPart[] {
-  const parts = [textPart(JSON.stringify({ ...about, pods: shown.hasPods ? pods : [] }).slice(0, -1))];
-  if (shown.hasApps) pushList(parts, 'apps', apps);
-  if (shown.hasGroups)
-    pushList(
-      parts,
-      'groups',
-      groups.map((group) => partsOf(group, shown)),
-    );
+function partsOf({ apps, groups, pods, ...about }: GroupObject<Texts>, embed: GroupEmbed): BodyPart[] {
+  const parts = [textPart(JSON.stringify({ ...about, pods: embed.pods ? pods : [] }).slice(0, -1))];
+  pushList(parts, 'apps', embed.apps ? apps : []);
+  pushList(parts, 'groups', embed.groups ? groups.map((group) => partsOf(group, embed)) : []);
   parts.push(textPart('}'));
   return parts;
 }

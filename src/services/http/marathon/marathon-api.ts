@@ -2,10 +2,11 @@
  * Marathon's API: which path does what. Ids of apps have slashes, so an id is all up to the known words at the end; that is why none may end in
  * one of them.
  */
+
 import { absoluteId } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { findWay, type Paths } from '../find-way.js';
-import { isRefusal, type Reply } from '../reply.js';
+import { isRefusal, json, type Reply } from '../reply.js';
 import { createApp, deleteApp, restartApp, updateApp, updateApps } from './app-changes.js';
 import type { AppTexts } from './app-texts.js';
 import { listApps, listGroupApps, listVersions, showApp, showVersion } from './apps.js';
@@ -28,6 +29,7 @@ import {
 } from './pods.js';
 import { resetDelay, showQueue } from './queue.js';
 import { killAppTasks, killTask, killTasks, listAppTasks, listTasks } from './tasks.js';
+import { parseVersion } from './times.js';
 
 export interface Asked {
   readonly request: ApiRequest;
@@ -58,7 +60,7 @@ export const MARATHON_PATHS: Paths<Way> = [
   ],
   [/^apps\/(.+)\/tasks\/([^/]+)$/, { delete: ({ id, request, rest }) => killTask(request, id, rest) }],
   [/^apps\/(.+)\/versions$/, { get: ({ id, request }) => listVersions(request, id) }],
-  [/^apps\/(.+)\/versions\/([^/]+)$/, { get: ({ id, request, rest }) => showVersion(request, id, rest) }],
+  [/^apps\/(.+)\/versions\/([^/]+)$/, { get: atVersion(showVersion) }],
   [
     /^apps\/(.+)$/,
     {
@@ -72,7 +74,7 @@ export const MARATHON_PATHS: Paths<Way> = [
   [
     /^groups(?:\/(.+))?\/versions\/([^/]+)$/,
     {
-      get: ({ id, request, rest }) => showGroupVersion(request, id, rest),
+      get: atVersion(showGroupVersion),
       put: ({ id, request, rest }) => rollBackGroup(request, id, rest),
     },
   ],
@@ -91,7 +93,7 @@ export const MARATHON_PATHS: Paths<Way> = [
   [/^pods\/+::status$/, { get: ({ request }) => listPodStatuses(request) }],
   [/^pods\/(.+)::status$/, { get: ({ id, request }) => showPodStatus(request, id) }],
   [/^pods\/(.+)::versions$/, { get: ({ id, request }) => listPodVersions(request, id) }],
-  [/^pods\/(.+)::versions\/([^/]+)$/, { get: ({ id, request, rest }) => showPodVersion(request, id, rest) }],
+  [/^pods\/(.+)::versions\/([^/]+)$/, { get: atVersion(showPodVersion) }],
   [/^pods\/(.+)::instances$/, { delete: ({ id, request }) => killInstances(request, id) }],
   [/^pods\/(.+)::instances\/([^/]+)$/, { delete: ({ id, request, rest }) => killInstance(request, id, rest) }],
   [
@@ -109,8 +111,17 @@ export const MARATHON_PATHS: Paths<Way> = [
   [/^queue$/, { get: ({ request }) => showQueue(request) }],
   [/^queue\/(.+)\/delay$/, { delete: ({ id, request }) => resetDelay(request, id) }],
   [/^info$/, { get: ({ about, request }) => showInfo(request, about) }],
+  [/^plugins$/, { get: () => json({ plugins: [] }) }],
   [/^leader$/, { get: ({ about }) => showLeader(about), delete: refuseAbdication }],
 ];
+
+/** Wraps a route whose path ends in a version. */
+function atVersion(show: (request: ApiRequest, id: string, version: string) => ReturnType<Way>): Way {
+  return ({ id, request, rest }) => {
+    const version = parseVersion(rest);
+    return isRefusal(version) ? version : show(request, id, version);
+  };
+}
 
 /** `path`: below `/v2`, percent-decoded, without slashes at its ends. */
 export function answerMarathon(asked: Omit<Asked, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {

@@ -1,4 +1,5 @@
 /** Pods, their status and their instances as Marathon shows them. Pure. */
+
 import { conditionOf } from '../../core/condition.js';
 import { containerFactsOf, isEnding } from '../../core/containers.js';
 import { containerTaskIdOf, parseTaskId } from '../../core/instance-id.js';
@@ -8,17 +9,34 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { hostPortsOf } from '../../spec/pod-as-app.js';
 import type { PodContainer, PodSpec } from '../../spec/pod-spec.js';
 import { writePod } from '../../spec/write-pod.js';
+import type { Permissions } from '../permissions.js';
 import { writeLocalVolumes } from './task-json.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
 type InstanceState = 'PENDING' | 'STAGING' | 'STABLE' | 'DEGRADED' | 'TERMINAL';
+type PodView = Pick<ServicesView, 'instancesOf' | 'lastFailureOf' | 'reservationsOf' | 'versionsOf'>;
+
+const NO_INSTANCES: PodView = {
+  instancesOf: () => new Map(),
+  lastFailureOf: () => undefined,
+  reservationsOf: () => [],
+  versionsOf: () => [],
+};
 
 /** As it is, or was in an older version. */
 export function writePodVersion({ spec, version }: App): object {
   return { ...writePod(spec), version };
 }
 
-export function writePodStatus(view: ServicesView, app: App): object {
+/** Marathon lists the status of a pod in its group. Earlier releases listed the definition, so its keys are there, too. */
+export function writePodInGroup(view: ServicesView, rights: Permissions, pod: App): object {
+  const current = view.apps.get(pod.spec.id)?.spec;
+  // In an earlier version of a group, the id may since have gone to an app, or to a pod that the caller may not see.
+  const isVisiblePod = current?.pod !== undefined && rights.maySee(current);
+  return { ...writePodVersion(pod), ...writePodStatus(isVisiblePod ? view : NO_INSTANCES, pod) };
+}
+
+export function writePodStatus(view: PodView, app: App): object {
   const { id } = app.spec;
   const all = [...view.instancesOf(id).values()];
   const versions = view.versionsOf(id);
@@ -45,7 +63,13 @@ export function writeKilled({ spec }: App, instance: Instance): object {
   const { id, isHealthy, phaseSince, place, task, version } = instance;
   return {
     instanceId: id,
-    agentInfo: place && { host: place.host, agentId: place.agentId, region: place.region, zone: place.zone },
+    agentInfo: place && {
+      host: place.host,
+      agentId: place.agentId,
+      region: place.region,
+      zone: place.zone,
+      attributes: [],
+    },
     state: {
       condition: conditionOf(instance),
       since: timestamp(phaseSince),
@@ -69,6 +93,7 @@ function writeInstanceStatus(instance: Instance, { spec, version }: App) {
     id,
     ...stateOf(instance, spec),
     ...timesOf(phaseSince),
+    conditions: [],
     agentHostname: place?.host,
     agentId: place?.agentId,
     agentRegion: place?.region,

@@ -11,8 +11,9 @@ import { listInSlices } from '../in-slices.js';
 import { invalid, isRefusal, json, notAnObject, Refusal, type Reply } from '../reply.js';
 import { findAppOrPod } from './apps.js';
 import { change, deploymentHeader, replyTo } from './change.js';
+import { listedTasksOf } from './listed-tasks.js';
 import { writeKilled, writePodStatus, writePodVersion } from './pod-json.js';
-import { runningOf } from './tasks.js';
+import { instancesToKill } from './tasks.js';
 
 const INSTANCE_ID = /^.+\.(?:instance|marathon)-[^.]+$/;
 
@@ -62,7 +63,7 @@ export async function createPod(request: ApiRequest): Promise<Reply> {
   });
   if (reply.status !== 200) return reply;
   tellOfPod(request, 'pod_created_event');
-  return { ...reply, status: 201, headers: { ...reply.headers, Location: id } };
+  return { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } };
 }
 
 /** Creates what is not there. */
@@ -89,7 +90,7 @@ export async function deletePod(request: ApiRequest, id: string): Promise<Reply>
     },
     (answer) =>
       answer.type === 'deployed'
-        ? { status: 202, headers: { ...deploymentHeader(answer), Location: answer.deploymentId } }
+        ? { status: 202, headers: { ...deploymentHeader(answer), Location: request.urlOf(`/${answer.deploymentId}`) } }
         : replyTo(answer),
   );
   if (reply.status === 202) tellOfPod(request, 'pod_deleted_event');
@@ -125,11 +126,11 @@ async function kill(
     () => {
       const pod = findPod(request, id);
       if (pod === undefined) return unknownPod(id);
-      const running = new Map(runningOf(request, pod).map(({ instance }) => [instance.id, instance]));
-      const found = [...new Set(ids)].flatMap((one) => running.get(one) ?? []);
-      killed = found.map((instance) => writeKilled(pod, instance));
-      const instances = found.map((instance) => instance.id);
+      const tasks = new Map(listedTasksOf(request.services.view, pod).map((task) => [task.instance.id, task]));
+      const found = [...new Set(ids)].flatMap((one) => tasks.get(one) ?? []);
+      killed = found.map(({ instance }) => writeKilled(pod, instance));
       const wipe = request.flag('wipe');
+      const instances = instancesToKill(found, wipe);
       return { type: 'kill', instances, scale: false, wipe, force: false };
     },
     (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),

@@ -1,7 +1,9 @@
 /** Tasks as Marathon shows them. An instance that waits for an offer has none. Pure. */
-import type { App, HealthResult, Instance, Place, TaskFailure } from '../../core/model.js';
+
+import type { HealthResult, Instance, Place, TaskFailure } from '../../core/model.js';
 import { taskIdOf } from '../../core/model.js';
 import { servicePortsOf } from '../../placement/service-ports.js';
+import type { ListedTask } from './listed-tasks.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
 export interface TaskCounts {
@@ -35,11 +37,11 @@ export function countTasks(instances: Iterable<Instance>): TaskCounts {
   return counts;
 }
 
-/** undefined: it has no task. */
-export function writeTask({ spec }: Pick<App, 'spec'>, instance: Instance): object | undefined {
-  const { health, id, incarnation, phase, place, task, version } = instance;
-  if (place === undefined || phase === 'waiting') return undefined;
-  return {
+export function writeTask({ app: { spec }, instance, place, terminalState }: ListedTask): object {
+  const { health, id, incarnation, task, version } = instance;
+  // To a client that requires all results to be alive, an empty list means healthy.
+  const lacksResults = health.length === 0 && spec.healthChecks.length > 0;
+  const written = {
     id: taskIdOf({ id, incarnation }),
     appId: spec.id,
     host: place.host,
@@ -50,18 +52,20 @@ export function writeTask({ spec }: Pick<App, 'spec'>, instance: Instance): obje
     version,
     ports: place.ports.filter((port) => port !== null),
     servicePorts: servicePortsOf(spec),
-    ipAddresses: task?.addresses,
-    healthCheckResults: health.length === 0 ? undefined : health.map((result) => writeHealth(id, result)),
+    ipAddresses: task?.addresses ?? [],
+    healthCheckResults: lacksResults ? undefined : health.map((result) => writeHealth(id, result)),
     checkResult: task?.checkResult,
     localVolumes: writeLocalVolumes(spec.id, place),
     region: place.region,
     zone: place.zone,
     role: spec.role,
   };
+  if (terminalState === undefined) return written;
+  return { ...written, state: terminalState, stagedAt: undefined, version: undefined, ports: [] };
 }
 
-export function writeLocalVolumes(runSpecId: string, place: Place | undefined): readonly object[] | undefined {
-  return place?.volumes?.map(({ containerPath, id: persistenceId }) => ({
+export function writeLocalVolumes(runSpecId: string, place: Place | undefined): readonly object[] {
+  return (place?.volumes ?? []).map(({ containerPath, id: persistenceId }) => ({
     runSpecId,
     containerPath,
     uuid: persistenceId.slice(persistenceId.lastIndexOf('#') + 1),
@@ -69,8 +73,14 @@ export function writeLocalVolumes(runSpecId: string, place: Place | undefined): 
   }));
 }
 
-export function writeTasks(app: Pick<App, 'spec'>, instances: Iterable<Instance>): object[] {
-  return Array.from(instances, (instance) => writeTask(app, instance)).filter((task) => task !== undefined);
+/** A passed check is listed only during a deployment. A failing check stays listed, because its task is still not ready. */
+export function writeReadinessResults(instances: Iterable<Instance>, isDeploying: boolean): readonly object[] {
+  return [...instances].flatMap((instance) => {
+    if (instance.readiness === undefined || (instance.readiness.isReady && !isDeploying)) return [];
+    const { body = '', contentType = '', isReady, name, status } = instance.readiness;
+    const lastResponse = status === undefined ? undefined : { status, contentType, body };
+    return [{ name, taskId: taskIdOf(instance), ready: isReady, lastResponse }];
+  });
 }
 
 export function writeFailure(failure: TaskFailure): object {

@@ -1,4 +1,5 @@
 /** Tasks of apps: lists, and killing them with or without another one in their place. */
+
 import type { App, Instance } from '../../core/model.js';
 import { taskIdOf } from '../../core/model.js';
 import { servicePortsOf } from '../../placement/service-ports.js';
@@ -9,15 +10,15 @@ import { invalid, isRefusal, json, Refusal, type Reply, unknownApp } from '../re
 import { appsOf } from './app-list.js';
 import { findApp } from './apps.js';
 import { change, replyTo } from './change.js';
-import { stateOf, writeTask, writeTasks } from './task-json.js';
-
-interface Found {
-  readonly app: App;
-  readonly instance: Instance;
-}
+import { hasEverExisted, unknownGroup } from './groups.js';
+import { type ListedTask, listedTasksOf } from './listed-tasks.js';
+import { stateOf, writeTask } from './task-json.js';
 
 const AROUND = { before: '{"tasks":[', after: ']}' };
-const STATES: Readonly<Record<string, string>> = { running: 'TASK_RUNNING', staging: 'TASK_STAGING' };
+const STATES = new Map([
+  ['running', 'TASK_RUNNING'],
+  ['staging', 'TASK_STAGING'],
+]);
 
 export async function listTasks(request: ApiRequest): Promise<Reply> {
   const { exchange, query, rights, services } = request;
@@ -29,9 +30,11 @@ export async function listTasks(request: ApiRequest): Promise<Reply> {
       contentType: 'text/plain',
       body: apps.map((app) => writeLines(app, services.view.instancesOf(app.spec.id))).join(''),
     };
-  const wanted = [...query.getAll('status'), ...query.getAll('status[]')].map((status) => STATES[status.toLowerCase()]);
-  const isWanted = (instance: Instance) => wanted.length === 0 || wanted.includes(stateOf(instance));
-  const tasksOf = (app: App) => writeTasks(app, [...services.view.instancesOf(app.spec.id).values()].filter(isWanted));
+  const wanted = [...query.getAll('status'), ...query.getAll('status[]')].flatMap(
+    (status) => STATES.get(status.toLowerCase()) ?? [],
+  );
+  const isWanted = ({ instance }: ListedTask) => wanted.length === 0 || wanted.includes(stateOf(instance));
+  const tasksOf = (app: App) => listedTasksOf(services.view, app).filter(isWanted).map(writeTask);
   return { status: 200, body: await listInSlices(apps, tasksOf, AROUND) };
 }
 
@@ -41,11 +44,12 @@ export async function listAppTasks(request: ApiRequest, id: string): Promise<Rep
   const group = /^(.*)\/\*$/.exec(id)?.[1];
   const app = findApp(request, id);
   if (group === undefined && app === undefined) return unknownApp(id);
+  if (group !== undefined && !hasEverExisted(request, group || '/')) return unknownGroup(group);
   const apps =
     app === undefined
       ? appsOf(services.view).filter(({ spec }) => isWithin(spec.id, group || '/') && rights.maySee(spec))
       : [app];
-  const tasksOf = (one: App) => writeTasks(one, services.view.instancesOf(one.spec.id).values());
+  const tasksOf = (one: App) => listedTasksOf(services.view, one).map(writeTask);
   return { status: 200, body: await listInSlices(apps, tasksOf, AROUND) };
 }
 
@@ -57,8 +61,7 @@ export function killAppTasks(request: ApiRequest, id: string): Promise<Reply> {
     () => {
       const app = findApp(request, id);
       if (app === undefined) return unknownApp(id);
-      const isThere = (instance: Instance) => host === '*' || instance.place?.host === host;
-      return runningOf(request, app).filter(({ instance }) => isThere(instance));
+      return listedTasksOf(request.services.view, app).filter(({ place }) => host === '*' || place.host === host);
     },
   );
 }
@@ -71,7 +74,7 @@ export function killTask(request: ApiRequest, id: string, taskId: string): Promi
       // go-marathon makes the app's id out of the task's, as tasks were named long ago.
       const app = findApp(request, id) ?? appOfTask(request, taskId);
       if (app === undefined) return unknownApp(id);
-      const found = runningOf(request, app).find((candidate) => isTask(candidate, taskId));
+      const found = listedTasksOf(request.services.view, app).find((candidate) => isTask(candidate, taskId));
       return found === undefined ? new Refusal(404, `Task '${taskId}' does not exist`) : [found];
     },
   );
@@ -93,46 +96,34 @@ export async function killTasks(request: ApiRequest): Promise<Reply> {
     () =>
       appsOf(request.services.view)
         .filter(({ spec }) => request.rights.maySee(spec))
-        .flatMap((app) => runningOf(request, app))
+        .flatMap((app) => listedTasksOf(request.services.view, app))
         .filter(({ instance }) => wanted.has(taskIdOf(instance)) || wanted.has(instance.id)),
   );
 }
 
 async function kill(
   request: ApiRequest,
-  write: (tasks: readonly (object | undefined)[]) => Reply,
-  find: () => readonly Found[] | Refusal,
+  write: (tasks: readonly object[]) => Reply,
+  find: () => readonly ListedTask[] | Refusal,
 ): Promise<Reply> {
   const [force, scale, wipe] = [request.flag('force'), request.flag('scale'), request.flag('wipe')];
   if (scale && wipe) return new Refusal(400, 'You cannot use scale and wipe at the same time.');
-  let killed: readonly (object | undefined)[] = [];
+  let killed: readonly object[] = [];
   return change(
     request,
     () => {
       const found = find();
       if (isRefusal(found)) return found;
-      killed = found.map(({ app, instance }) => writeTask(app, instance));
-      return { type: 'kill', instances: found.map(({ instance }) => instance.id), scale, wipe, force };
+      killed = found.map(writeTask);
+      return { type: 'kill', instances: instancesToKill(found, wipe), scale, wipe, force };
     },
     (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),
   );
 }
 
-/** For `wipe` also those that have volumes and no task, as their last one was. */
-export function runningOf(request: ApiRequest, app: App): Found[] {
-  const { view } = request.services;
-  const running = [...view.instancesOf(app.spec.id).values()].filter(
-    ({ phase, place }) => place !== undefined && phase !== 'waiting' && phase !== 'stopping',
-  );
-  const ids = new Set(running.map(({ id }) => id));
-  const reservations = request.flag('wipe') ? view.reservationsOf(app.spec.id) : [];
-  const resting = reservations
-    .filter(({ instanceId, state }) => state !== 'released' && !ids.has(instanceId))
-    .map(({ appId, incarnation, instanceId: id, place }): Instance => {
-      const ended = { phase: 'stopping', phaseSince: place.launchedAt, health: [], isReady: false } as const;
-      return { id, appId, incarnation, version: app.lastConfigChangeAt, place, ...ended };
-    });
-  return [...running, ...resting].map((instance) => ({ app, instance }));
+/** A task that has terminated needs no kill, but its volumes can be wiped. */
+export function instancesToKill(tasks: readonly ListedTask[], wipe: boolean): readonly string[] {
+  return tasks.filter(({ terminalState }) => wipe || terminalState === undefined).map(({ instance }) => instance.id);
 }
 
 function appOfTask(request: ApiRequest, taskId: string): App | undefined {
@@ -142,7 +133,7 @@ function appOfTask(request: ApiRequest, taskId: string): App | undefined {
   );
 }
 
-function isTask({ instance }: Found, taskId: string): boolean {
+function isTask({ instance }: ListedTask, taskId: string): boolean {
   return taskIdOf(instance) === taskId || instance.id === taskId;
 }
 

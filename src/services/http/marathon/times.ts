@@ -1,4 +1,9 @@
-/** Times as Marathon writes them: UTC, always with three digits of milliseconds. */
+/** Times and versions in Marathon's API. */
+import { Refusal } from '../reply.js';
+
+const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)$/;
+
+/** Marathon writes times in UTC, always with three digits of milliseconds. */
 export function timestamp(unixMs: number): string {
   return new Date(unixMs).toISOString();
 }
@@ -6,4 +11,12 @@ export function timestamp(unixMs: number): string {
 /** undefined stays undefined, which JSON leaves out. */
 export function maybeTimestamp(unixMs: number | undefined): string | undefined {
   return unixMs === undefined ? undefined : timestamp(unixMs);
+}
+
+/** Returns the stored form of a version. Clients that parse versions as times send them back with another offset or precision. */
+export function parseVersion(text: string): string | Refusal {
+  const unixMs = ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
+  return Number.isNaN(unixMs)
+    ? new Refusal(422, `Invalid version '${text}': expected an ISO 8601 time, such as 2026-01-02T10:00:00.000Z`)
+    : timestamp(unixMs);
 }

@@ -11,7 +11,7 @@ describe('apps over HTTP', () => {
     const created = await port.ask('POST', '/v2/apps', WEB);
     expect(created.status).toBe(201);
     expect(created.json).toMatchObject({ ...WEB, tasksRunning: 0, tasksStaged: 0, tasksHealthy: 0, tasksUnhealthy: 0 });
-    expect(created.headers.get('location')).toBe('/web');
+    expect(created.headers.get('location')).toBe(`${port.url}/web`);
     expect(created.headers.get('marathon-deployment-id')).toMatch(/^[0-9a-f-]{36}$/);
     expect(created.headers.get('x-marathon-leader')).toBe(port.url);
     expect(created.headers.get('cache-control')).toBe('no-cache, no-store, must-revalidate');
@@ -36,7 +36,7 @@ describe('apps over HTTP', () => {
     await port.ask('PUT', '/v2/apps/web?partialUpdate=false', { cmd: 'true' });
     expect(port.services.apps.get('/web')?.spec).toMatchObject({ cmd: 'true', instances: 1, env: {} });
     const created = await port.ask('PUT', '/v2/apps/new', { cmd: 'true' });
-    expect([created.status, created.headers.get('location')]).toEqual([201, '/new']);
+    expect([created.status, created.headers.get('location')]).toEqual([201, `${port.url}/new`]);
     const unknown = await port.ask('PATCH', '/v2/apps/other', { cmd: 'true' });
     expect([unknown.status, unknown.json.message]).toEqual([404, "App '/other' does not exist"]);
   });

@@ -103,3 +103,11 @@ it('ends streams when another process schedules', async () => {
   isScheduling = false;
   await until('it ends', () => reader.isEnded());
 });
+
+it('includes the version of the app in api_post_event', async () => {
+  const port = await startPort();
+  const reader = await read(port, '/v2/events?event_type=api_post_event');
+  const { version } = (await port.ask('POST', '/v2/apps', { id: '/web', cmd: 'x' })).json;
+  await until('the event came', () => reader.data().length > 0);
+  expect(reader.data()).toMatchObject([{ appDefinition: { id: '/web', version } }]);
+});

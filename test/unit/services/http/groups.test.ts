@@ -10,7 +10,7 @@ it('creates, shows, changes and deletes a tree of apps', async () => {
     groups: [{ id: 'data', apps: [{ id: 'db', cmd: 'x' }] }],
   };
   const created = await port.ask('POST', '/v2/groups', shop);
-  expect([created.status, created.headers.get('location')]).toEqual([201, '/shop']);
+  expect([created.status, created.headers.get('location')]).toEqual([201, `${port.url}/shop`]);
   expect([...port.services.apps.keys()].sort()).toEqual(['/shop/data/db', '/shop/web']);
   const again = await port.ask('POST', '/v2/groups', shop);
   const message = 'Group /shop is already created. Use PUT to change this group.';
@@ -21,7 +21,7 @@ it('creates, shows, changes and deletes a tree of apps', async () => {
   expect(json.apps[0]).toMatchObject({ id: '/shop/web', instances: 1 });
   expect((await port.ask('GET', '/v2/groups')).json.groups[0].id).toBe('/shop');
   const lean = (await port.ask('GET', '/v2/groups/shop?embed=group.groups')).json;
-  expect(lean).not.toHaveProperty('apps');
+  expect(lean).toHaveProperty('apps', []);
 
   const changed = await port.ask('PUT', '/v2/groups/shop', { apps: [] });
   expect(Object.keys(changed.json).sort()).toEqual(['deploymentId', 'version']);
@@ -90,24 +90,6 @@ it('refuses to go back to a version from before the archive began, unless an inc
   expect([status, json.message]).toEqual([409, expect.stringContaining('?allowIncomplete=true')]);
   expect((await port.ask('PUT', '/v2/groups/shop', { version: later.version })).status).toBe(200);
   expect((await port.ask('PUT', '/v2/groups/shop?allowIncomplete=true', { version })).status).toBe(200);
-});
-
-it('says what a change would do, and does nothing', async () => {
-  const port = await startPort();
-  port.services.run({ id: '/shop/old', cmd: 'x' });
-  port.services.run({ id: '/shop/web', cmd: 'x' });
-  const apps = [
-    { id: 'web', cmd: 'y', dependencies: ['new'] },
-    { id: 'new', cmd: 'x' },
-  ];
-  const { json } = await port.ask('PUT', '/v2/groups/shop?dryRun=true', { apps });
-  expect(json.steps).toEqual([
-    { actions: [{ action: 'StopApplication', app: '/shop/old' }] },
-    { actions: [{ action: 'StartApplication', app: '/shop/new' }] },
-    { actions: [{ action: 'ScaleApplication', app: '/shop/new' }] },
-    { actions: [{ action: 'RestartApplication', app: '/shop/web' }] },
-  ]);
-  expect(port.services.asked).toEqual([]);
 });
 
 it('takes the role of a top-level group for its apps, and nothing else by PATCH', async () => {

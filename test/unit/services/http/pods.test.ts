@@ -38,7 +38,7 @@ function start({ services }: TestPort, more: Partial<Instance> = {}): Instance {
 it('creates, changes and deletes a pod, and keeps its versions', async () => {
   const port = await startPort();
   const created = await port.ask('POST', '/v2/pods', POD);
-  expect([created.status, created.headers.get('location')]).toEqual([201, '/shop/web']);
+  expect([created.status, created.headers.get('location')]).toEqual([201, `${port.url}/shop/web`]);
   expect(created.headers.get('marathon-deployment-id')).not.toBeNull();
   expect((await port.ask('POST', '/v2/pods', POD)).status).toBe(409);
   expect((await port.ask('GET', '/v2/pods/shop/web')).json).toEqual(created.json);
@@ -56,7 +56,9 @@ it('creates, changes and deletes a pod, and keeps its versions', async () => {
 
   const deleted = await port.ask('DELETE', '/v2/pods/shop/web');
   expect([deleted.status, deleted.text]).toEqual([202, '']);
-  expect(deleted.headers.get('marathon-deployment-id')).toBe(present(deleted.headers.get('location'), 'it is named'));
+  expect(deleted.headers.get('location')).toBe(
+    `${port.url}/${present(deleted.headers.get('marathon-deployment-id'), 'it is named')}`,
+  );
   expect(port.services.asked.at(-1)?.change).toMatchObject({ force: false });
   expect((await port.ask('GET', '/v2/pods/shop/web')).json).toEqual({ message: "Pod '/shop/web' does not exist" });
 });
@@ -147,7 +149,9 @@ it('is in groups, deployments and the queue', async () => {
   const port = await portWithPod();
   const { json: pod } = await port.ask('GET', '/v2/pods/shop/web');
   expect((await port.ask('GET', '/v2/groups')).json.groups).toMatchObject([{ id: '/shop', apps: [], pods: [pod] }]);
-  expect((await port.ask('GET', `/v2/groups/shop/versions/${pod.version}`)).json.pods).toEqual([pod]);
+  expect((await port.ask('GET', `/v2/groups/shop/versions/${pod.version}`)).json.pods).toMatchObject([
+    { ...pod, spec: pod },
+  ]);
   expect((await port.ask('GET', '/v2/groups/shop/apps')).json).toEqual([]);
 
   const steps = [[{ action: 'ScaleApplication', app: POD.id }] as const];
@@ -168,8 +172,6 @@ it('goes with its group, and not because a list of apps leaves it out', async ()
   const port = await portWithPod();
   for (const change of [{ apps: [] }, { scaleBy: 3 }]) await port.ask('PUT', '/v2/groups/shop', change);
   expect((await port.ask('GET', '/v2/pods')).json).toMatchObject([{ scaling: { instances: 1 } }]);
-  const dry = await port.ask('PUT', '/v2/groups?dryRun=true', { groups: [] });
-  expect(dry.json).toEqual({ steps: [{ actions: [{ action: 'StopPod', pod: POD.id }] }] });
   await port.ask('DELETE', '/v2/groups/shop');
   expect((await port.ask('GET', '/v2/pods')).json).toEqual([]);
 });

@@ -7,7 +7,13 @@ import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentWorld } from '../../../sim/services/resident-world.js';
 import { startPort } from './fixture.js';
 
-export const WEB = { id: '/shop/web', cmd: './serve', cpus: 0.1, role: ROLE, portDefinitions: [{ name: 'http' }] };
+export const WEB = {
+  id: '/shop/web',
+  cmd: './serve',
+  cpus: 0.1,
+  role: ROLE,
+  portDefinitions: [{ port: 0, name: 'http' }],
+};
 export const POD = {
   id: '/shop/pod',
   role: ROLE,

@@ -13,7 +13,11 @@ it('passes requests on, and the answers back', async () => {
   const { leader, standby } = await pair();
   const app = { id: '/web', cmd: 'sleep 1000' };
   const created = await standby.ask('POST', '/v2/apps?force=true', app, { 'mesoctl-message': 'by way of another' });
-  expect([created.status, created.json.id, created.headers.get('location')]).toEqual([201, '/web', '/web']);
+  expect([created.status, created.json.id, created.headers.get('location')]).toEqual([
+    201,
+    '/web',
+    `${leader.url}/web`,
+  ]);
   expect(leader.services.asked[0]).toMatchObject({ by: { message: 'by way of another' }, change: { force: true } });
   const [here, there] = [await leader.ask('GET', '/v2/apps'), await standby.ask('GET', '/v2/apps')];
   expect(there.text).toBe(here.text);

@@ -28,6 +28,8 @@ it('lists tasks with where they are, and no instance that has none', async () =>
     ports: [31_000],
     servicePorts: [10_001],
     ipAddresses: [{ ipAddress: '10.0.0.1', protocol: 'IPv4' }],
+    healthCheckResults: [],
+    localVolumes: [],
     role: '*',
   });
   expect((await port.ask('GET', '/v2/apps/shop/*/tasks')).json.tasks.length).toBe(2);
@@ -79,8 +81,11 @@ it('wipes volumes that no task has, and kills nothing else for them', async () =
   const place = { agentId: 'S2', host: 'a2', values: {}, ports: [], launchedAt: 0 };
   const ids = { instanceId, appId: WEB.id, role: 'db' };
   port.services.reservations.push({ ...ids, state: 'created', isSpare: true, createdAt: 0, incarnation: 3, place });
-  expect((await port.ask('DELETE', `/v2/apps/shop/web/tasks/${instanceId}`)).status).toBe(404);
+  expect((await port.ask('DELETE', `/v2/apps/shop/web/tasks/${instanceId}`)).status).toBe(200);
   const { json } = await port.ask('DELETE', `/v2/apps/shop/web/tasks/${instanceId}?wipe=true`);
   expect(json.task).toMatchObject({ id: `${instanceId}._app.3`, host: 'a2' });
-  expect(port.services.asked.map(({ change }) => change)).toMatchObject([{ instances: [instanceId], wipe: true }]);
+  expect(port.services.asked.map(({ change }) => change)).toMatchObject([
+    { instances: [], wipe: false },
+    { instances: [instanceId], wipe: true },
+  ]);
 });

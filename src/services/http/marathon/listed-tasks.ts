@@ -1,0 +1,33 @@
+/** Selects the tasks that Marathon's API lists for an app. Pure. */
+import { type App, type Instance, type Place, taskIdOf } from '../../core/model.js';
+import type { ServicesView } from '../../core/view.js';
+
+export interface ListedTask {
+  readonly app: App;
+  readonly instance: Instance;
+  readonly place: Place;
+  /** Set if the task has terminated, and is listed only because its persistent volumes remain. */
+  readonly terminalState?: string | undefined;
+}
+
+/** Returns the current tasks, then the last task of each reservation that has no current one. Clients need its id to wipe the volumes. */
+export function listedTasksOf(view: ServicesView, app: App): readonly ListedTask[] {
+  const appId = app.spec.id;
+  const instances = view.instancesOf(appId);
+  const tasks: ListedTask[] = [];
+  for (const instance of instances.values())
+    if (hasTask(instance)) tasks.push({ app, instance, place: instance.place });
+  for (const { incarnation, instanceId: id, place, state } of view.reservationsOf(appId)) {
+    if (state === 'released' || hasTask(instances.get(id))) continue;
+    const stopped = { phase: 'stopping', phaseSince: place.launchedAt, health: [], isReady: false } as const;
+    const instance = { id, appId, incarnation, version: app.lastConfigChangeAt, place, ...stopped };
+    const taskId = taskIdOf(instance);
+    const terminalState = view.endedTasksOf(appId).find((ended) => ended.taskId === taskId)?.state ?? 'TASK_KILLED';
+    tasks.push({ app, instance, place, terminalState });
+  }
+  return tasks;
+}
+
+function hasTask(instance: Instance | undefined): instance is Instance & { readonly place: Place } {
+  return instance?.place !== undefined && instance.phase !== 'waiting';
+}
