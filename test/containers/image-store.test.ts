@@ -79,12 +79,27 @@ test('a system image runs its init, and may be a directory that containers do no
   await expect(images.provide(request(LIVES, directory), never)).rejects.toEqual(failure(/no name of an image/));
 });
 
+test('an image that an older agent stored is pulled again only when its USER is needed', async () => {
+  save('app', app);
+  const { root } = await (await open()).provide(request(LIVES, 'app'), never);
+  const storeDir = join(scratch, 'old-store');
+  mkdirSync(storeDir);
+  execFileSync('cp', ['-a', join(root.layers[0] ?? '', '../..'), storeDir]);
+  const stored = readFileSync(join(root.layers[0] ?? '', '../../../images.json'), 'utf8');
+  writeFileSync(join(storeDir, 'images.json'), stored.replace(/,"declarations":\{.*?\}/, ''));
+  const images = await open({ storeDir });
+  const declarationsFor = async (containerId: string, needsDeclarations: boolean) =>
+    (await images.provide({ ...request(containerId, 'app'), needsDeclarations }, never)).runtime.declarations;
+  expect(await declarationsFor(LIVES, false)).toBeUndefined();
+  expect(await declarationsFor(ENDED, true)).toEqual({ hasEntrypoint: true });
+});
+
 test('an image is pulled once, and its layers merge into one file system', async () => {
   save('app', app);
   const images = await open();
   const provided = await images.provide(request('c1', 'app'), never);
   expect(provided.runtime).toEqual({
-    declarations: expect.any(Object),
+    declarations: { hasEntrypoint: true },
     entrypoint: ['/app'],
     cmd: ['-v'],
     environment: { A: '1', B: 'x=y' },

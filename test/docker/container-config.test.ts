@@ -1,5 +1,5 @@
 /** Docker takes what tasks ask for, as the agent says it, and does it. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ContainerSpec } from '../../src/runtime/containerizer.js';
 import { containerConfig, containerName } from '../../src/runtime/docker/container-config.js';
 import { changedResources } from '../../src/runtime/docker/container-resources.js';
+import { populateVolumes } from '../../src/runtime/docker/populate-volumes.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { startDocker } from '../contract/docker/engines.js';
 
@@ -61,6 +62,23 @@ describe('Docker', () => {
     for await (const { data } of engine.client.logs(name, { hasTerminal: false }, never)) output.push(data);
     return Buffer.concat(output).toString().trimEnd().split('\n');
   }
+
+  test('fills an empty persistent volume from the image, and only once', async () => {
+    const source = mkdtempSync(join(directory, 'volume-'));
+    const volumes: mesos.Volume[] = [{ container_path: '/bin', host_path: 'data', mode: 'RW' }];
+    const spec = specOf(
+      'stat -c %u /bin',
+      { volumes },
+      { volumes: [{ source, containerPath: 'data', readOnly: false }] },
+    );
+    const populate = () => populateVolumes(engine.client, spec, containerConfig(spec, OPTIONS));
+    chownSync(source, 7, 7);
+    await populate();
+    expect(statSync(source).uid).toBe(0);
+    chownSync(source, 7, 7);
+    await populate();
+    expect(await run(spec)).toEqual(['7']);
+  });
 
   test('shows a task its sandbox and volumes', async () => {
     const made = join(directory, 'made/by/engine');

@@ -126,6 +126,30 @@ describe('an agent without root', () => {
     await until('the agent ends', () => agent.child.exitCode !== null);
   });
 
+  it("runs images with Docker semantics as their user, or else with the agent's uid", async () => {
+    const agent = start(['posix/cpu', 'posix/mem', 'namespaces/user', 'namespaces/pid', 'namespaces/mnt']);
+    const [layer] = makeLayers(dir);
+    const specs = [undefined, '1234', 'root'].map((user) => ({
+      ...spec(
+        'busybox rmdir /tmp && mkdir /tmp && touch /old/new && echo $$ $(id -u) $(ls /old) > /proc/1/fd/1',
+        'root',
+      ),
+      root: rootOf(dir, [layer]),
+      volumes: [{ source: mkdtempSync(join(dir, 'volume-')), containerPath: '/old', readOnly: false }],
+      docker: { user, process: { mode: 'pid-1', stopSignal: 15 }, addedGroups: [], rlimits: [] },
+    }));
+    execFileSync('chown', ['-R', `${NOBODY}:${NOBODY}`, dir]);
+    for (const each of specs) agent.child.stdin.write(`${JSON.stringify({ do: 'launch', spec: each })}\n`);
+    const ends = () => agent.events.flatMap(({ message, termination }) => message ?? termination?.waitStatus ?? []);
+    await until('all end', () => ends().length === specs.length);
+    agent.child.stdin.end();
+    await until('the agent ends', () => agent.child.exitCode !== null);
+    expect(ends()).toEqual([0, 0, 0]);
+    expect(specs.map(({ sandboxDir }) => readFileSync(join(sandboxDir, 'stdout'), 'utf8'))).toEqual(
+      [NOBODY, 1234, 0].map((uid) => `1 ${uid} file new\n`),
+    );
+  });
+
   it('is told that namespaces need namespaces/user', async () => {
     const agent = start(['namespaces/pid', 'namespaces/mnt']);
     await until('the agent ends', () => agent.child.exitCode !== null);

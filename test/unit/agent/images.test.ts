@@ -7,7 +7,9 @@ import { readDockerConfig } from '../../../src/daemon/agent/images/agent-images.
 import { programOfImage } from '../../../src/daemon/agent/images/image-program.js';
 import type { AgentParts } from '../../../src/daemon/agent/main.js';
 import { deferred } from '../../../src/runtime/deferred.js';
+import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { noticesIn } from '../../../src/wire/task-notices.js';
 import { until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';
 import { BOOT_ID } from './core-harness.js';
@@ -87,6 +89,19 @@ describe('a task with an image', () => {
     expect(images.released).toEqual([]);
     await machine.end(containerId, { waitStatus: 0 });
     await until('its image is released', () => images.released.includes(containerId));
+  });
+
+  it("leaves HOME to the containerizer and reports the image's volumes with Docker semantics", async () => {
+    images = new FakeImages({ environment: {}, declarations: { volumes: ['/data'], hasEntrypoint: true } });
+    await fixture.start({ ...parts, images });
+    const labels = dockerSemanticsLabels({ parameters: [{ key: 'env', value: 'A=1' }], usesImageHealthCheck: true });
+    fixture.master.run('t1', 'true', { container: CONTAINER, labels: { labels } });
+    await fixture.master.waitFor('t1', 'TASK_RUNNING');
+    const { A, HOME } = machine.running.get(await containerOf('t1'))?.environment ?? {};
+    expect([A, HOME, images.requests[0]?.needsDeclarations]).toEqual(['1', undefined, true]);
+    expect(noticesIn(fixture.master.findStatus('t1', 'TASK_RUNNING')?.labels)).toEqual(
+      expect.objectContaining({ unbackedVolumes: ['/data'], bypassedEntrypoint: true }),
+    );
   });
 
   it('waits for it without a place among the launches, and says how far it is', async () => {

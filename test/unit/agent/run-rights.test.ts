@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
+import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CoreHarness, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
@@ -73,4 +74,13 @@ it.each<[string, Partial<mesos.TaskInfo>]>([
     message: "Task 't' is not authorized to launch as user 'db'",
     launches: 0,
   });
+});
+
+it('a Docker Engine container with Docker semantics needs the right to run as root', () => {
+  const labels = { labels: dockerSemanticsLabels({ parameters: [], usesImageHealthCheck: false }) };
+  const { message } = runAs({ value: 'true', user: 'www' }, 'ci', {
+    container: { type: 'DOCKER', docker: { image: 'web' } },
+    labels,
+  });
+  expect(message).toBe("Task 't' is not authorized to launch as user 'root'");
 });

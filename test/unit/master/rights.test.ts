@@ -5,8 +5,10 @@ import type { Caller, Level } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
+import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { LAUNCH_LABEL } from '../../../src/wire/launch-label.js';
 import { reserve } from '../offers/operation-messages.js';
 import { type FakeScheduler, taskInfo } from './support/fake-scheduler.js';
 import { Harness, resource } from './support/harness.js';
@@ -259,5 +261,65 @@ describe('operators', () => {
     expect(kill(account('other', 'framework'))).toBe(403);
     expect(kill(FW)).toBe(200);
     expect(kill(account('ann', 'operate'))).toBe(200);
+  });
+});
+
+describe('a task with an image', () => {
+  const IMAGE: mesos.ContainerInfo = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'web' } } } };
+  const ENGINE: mesos.ContainerInfo = { type: 'DOCKER', docker: { image: 'web' } };
+  const RESTRICTIONS: [string, Launch][] = [
+    ['--run-as', { caller: FW }],
+    ['--no-root-submissions', { approver: createApprover({ hasAccounts: true, forbidsRoot: true }) }],
+    ['--acls', { caller: OLD, approver: rules({ run_tasks: [{ principals: NONE, users: { values: ['root'] } }] }) }],
+  ];
+
+  interface Launch {
+    readonly caller?: Caller;
+    readonly approver?: Approver;
+    readonly container?: mesos.ContainerInfo;
+    readonly parameters?: readonly mesos.Parameter[];
+    readonly frameworkLabel?: string;
+    readonly isAgentOld?: boolean;
+  }
+
+  /** Returns the task's host user, or the message of its refusal. */
+  function launch({ approver = ACCOUNTS, container = IMAGE, parameters = [], ...more }: Launch): string {
+    const harness = new Harness({ approver, allocator: realAllocator() });
+    const agent = harness.agent({ resources: [resource('cpus', 4), resource('mem', 4096)] });
+    agent.hasDockerSemantics = more.isAgentOld !== true;
+    agent.register();
+    const scheduler = harness.scheduler({
+      role: 'web',
+      user: 'www',
+      labels: { labels: [{ key: more.frameworkLabel ?? LAUNCH_LABEL }] },
+    });
+    scheduler.caller = more.caller ?? account('ann', 'operate', { roles: ['web'] });
+    scheduler.subscribe();
+    harness.settle();
+    const offer = scheduler.takeOffer();
+    const labels = { labels: dockerSemanticsLabels({ parameters, usesImageHealthCheck: false }) };
+    scheduler.launch(offer, taskInfo(offer, 't1', { container, labels }));
+    const record = harness.core.view.frameworks.get(scheduler.id)?.tasks.get('t1');
+    return record === undefined ? `${scheduler.lastUpdate?.message}` : (record.message.user ?? 'www');
+  }
+
+  it('gets root as its host user only from task launch, on an agent that has Docker semantics', () => {
+    expect([launch({}), launch({ frameworkLabel: 'other' }), launch({ isAgentOld: true })]).toEqual([
+      'root',
+      'www',
+      'www',
+    ]);
+  });
+
+  it.each(RESTRICTIONS)('keeps its ordinary host user, and gets no Docker Engine, under %s', (_flag, restriction) => {
+    expect(launch({ ...restriction, parameters: [{ key: 'user', value: 'root' }] })).toBe('www');
+    expect(launch({ ...restriction, container: ENGINE })).toContain('may not run tasks as root');
+  });
+
+  it('is refused for an old agent that would ignore one of its options', () => {
+    expect(launch({ isAgentOld: true, parameters: [{ key: 'workdir', value: '/w' }] })).toContain(
+      'too old for the image option "workdir"',
+    );
+    expect(launch({ isAgentOld: true, parameters: [{ key: 'user', value: 'www' }] })).toBe('www');
   });
 });

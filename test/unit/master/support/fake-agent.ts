@@ -68,6 +68,7 @@ export class FakeAgent {
   readonly resizing: { readonly order: link.ResizeTask; readonly before: mesos.Resource[] | undefined }[] = [];
   /** Of a version that knows them. */
   resizesTasks: boolean;
+  hasDockerSemantics: boolean | undefined;
   /** False: what is on its way is lost. */
   hears = true;
   #uuids = 0;
@@ -130,6 +131,7 @@ export class FakeAgent {
         capabilities: this.capabilities,
         ip: this.ip,
         resizes_tasks: this.resizesTasks,
+        docker_semantics: this.hasDockerSemantics,
         ...this.#own,
       },
     });
@@ -151,6 +153,7 @@ export class FakeAgent {
         checkpointed_resources: this.#checkpointed(),
         instance: this.#own.instance,
         resizes_tasks: this.resizesTasks,
+        docker_semantics: this.hasDockerSemantics,
         ...change,
       },
     });
