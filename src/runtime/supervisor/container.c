@@ -477,6 +477,8 @@ static void finish(struct container *c) {
   status->wait_status = c->reported ? c->report.wait_status : SIGKILL;
   /* One that was killed while it cleaned up had a task that ended earlier. */
   status->finished_ms = c->reported && WIFEXITED(c->init_status) ? c->report.finished_ms : wall_clock_ms();
+  /* On a busy machine a short task can exit before we see that it has started. */
+  if (status->started_ms > status->finished_ms) status->started_ms = status->finished_ms;
   const struct rusage *usage = c->reported ? &c->report.usage : &c->init_usage;
   /* A task that died with init was never waited for: its size is not known. */
   status->max_rss_kb = c->reported ? usage->ru_maxrss : 0;
