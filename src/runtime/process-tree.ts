@@ -11,6 +11,8 @@ import { pageBytes } from '../base/system/page-size.js';
 const TICKS_PER_SEC = 100;
 /** About a millisecond of reading. */
 const READ_AT_ONCE = 64;
+/** Set by supervisor/init.c. */
+const INIT_NAME = 'mesoctl-init';
 
 export interface ProcessStat {
   readonly parentPid: number;
@@ -76,10 +78,15 @@ export async function findDescendants(rootPid: number): Promise<ReadonlyMap<numb
   return descendantsOf(rootPid, await lookAtAll());
 }
 
-/** Returns the processes with their descendants. None of them descends from another. */
-export async function findProcessTrees(rootPids: readonly number[]): Promise<readonly ProcessStat[]> {
+/** Returns the processes of the tasks below these inits. An init counts only if the task has replaced it. */
+export async function findTaskProcesses(initPids: readonly number[]): Promise<readonly ProcessStat[]> {
   const all = await lookAtAll();
-  return rootPids.flatMap((pid) => [all.get(pid) ?? [], ...descendantsOf(pid, all).values()].flat());
+  const names = await Promise.all(initPids.map((pid) => findText(`/proc/${pid}/comm`)));
+  const replaced = initPids.filter((_, index) => names[index]?.trim() !== INIT_NAME);
+  return [
+    ...replaced.flatMap((pid) => all.get(pid) ?? []),
+    ...initPids.flatMap((pid) => [...descendantsOf(pid, all).values()]),
+  ];
 }
 
 type Look = Promise<ReadonlyMap<number, ProcessStat>>;

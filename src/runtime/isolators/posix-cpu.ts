@@ -1,6 +1,6 @@
 /** posix/cpu: accounting only. By the cgroup where there is one (dead children included), else over the living processes. */
 import { cpuStatistics } from '../cgroups/cpu.js';
-import { cpuTimesOf, findProcessTrees } from '../process-tree.js';
+import { cpuTimesOf, findTaskProcesses } from '../process-tree.js';
 import { type Isolator, isolator } from './isolator.js';
 
 export function posixCpu(): Isolator {
@@ -8,7 +8,7 @@ export function posixCpu(): Isolator {
     async usage({ cgroup, initPids }) {
       const cpuStat = await cgroup?.find('cpu.stat');
       if (cpuStat !== undefined) return cpuStatistics(cpuStat);
-      const times = (await findProcessTrees(initPids)).map(cpuTimesOf);
+      const times = (await findTaskProcesses(initPids)).map(cpuTimesOf);
       return {
         cpus_user_time_secs: times.reduce((sum, each) => sum + each.userSecs, 0),
         cpus_system_time_secs: times.reduce((sum, each) => sum + each.systemSecs, 0),
