@@ -28,7 +28,7 @@ export async function deployJobs(
     const spec = keptJob(json, nowMs(), { before: known?.spec, defaults });
     if (isSpecErrors(spec))
       throw new MesoError('BAD_INPUT', `${file}: ${id}: ${spec.faults.map(({ why }) => why).join('; ')}`);
-    for (const warning of jobWarnings(json, spec)) console.say(`Warning: ${file}: ${id}: ${formatWarning(warning)}`);
+    for (const warning of jobWarnings(json, spec)) console.say(`warning: ${file}: ${id}: ${formatWarning(warning)}`);
     jobs.push({ id, json, known, spec });
   }
   for (const { id, json, known, spec } of jobs) {

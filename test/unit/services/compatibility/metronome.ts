@@ -117,7 +117,7 @@ export const jobKeys: readonly KeyRow[] = [
     SCHEDULED,
     '0/3 * * * *',
     'different',
-    'See [schedules](services.md#schedules). `L-3`, a bare `L` as the day of the week, several patterns joined by a vertical bar, and descending ranges other than `FRI-MON` are refused. A step such as `1/2` in the day of the week starts on the given day; Metronome starts it on Sunday.',
+    'A day must match both day fields, as in Metronome; `--cron` and `app deploy` follow Vixie cron. `L-3`, a bare `L` as the day of the week, several patterns joined by a vertical bar, and descending ranges other than `FRI-MON` are refused. A step such as `1/2` in the day of the week starts on the given day; Metronome starts it on Sunday.',
   ),
   key(
     'schedules[].timezone',
