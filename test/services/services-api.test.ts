@@ -56,6 +56,12 @@ function waitForRun(id: string, ...states: readonly Run['state'][]): Promise<Run
 }
 
 describe('without faults', () => {
+  test.concurrent('runs an app that requests no resources and has an empty user', async () => {
+    await ask(api, '/v2/apps', { ...SLEEP, id: '/free', cpus: 0, mem: 0, portDefinitions: [], user: '' });
+    await running(api, '/free', 1);
+    await deleteApps('/free');
+  });
+
   test.concurrent('health checks report a healthy app, and replace the task of an unhealthy one', async () => {
     const serve = (status: number) =>
       `exec ${process.execPath} -e 'require("http").createServer((q, r) => r.writeHead(${status}).end()).listen(process.env.PORT0)'`;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
 import { appShape } from './app-shape.js';
 import { megabytes, runOptions, span } from './file-shapes.js';
-import { amount, count, flag, type Kit, lenient, seconds, someText, strict, text, texts } from './shape.js';
+import { amount, count, flag, type Kit, lenient, seconds, someText, text, texts, typoChecked } from './shape.js';
 
 const NO_DEPENDENCIES =
   'job dependencies are not supported. Remove the key, and give the job a schedule or start it from the job that it depends on';
@@ -80,6 +80,6 @@ function jobShape(kit: Kit) {
 }
 
 export const sentJob = jobShape(lenient);
-export const jobInFile = jobShape(strict);
+export const jobInFile = jobShape(typoChecked);
 
 export type JobJson = z.output<typeof sentJob>;

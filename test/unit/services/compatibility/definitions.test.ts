@@ -258,6 +258,10 @@ describe('warnings', () => {
     expect([status, headers.get('warning')]).toEqual([201, expect.stringMatching(/^.{1,3000}92 more warnings"$/)]);
   });
 
+  it('are given for an unknown key of a job in a file', () => {
+    expect(fileWarnings({ id: 'job', run: { cmd: 'true' }, owner: 'a' })).toEqual([expect.stringContaining('owner: ')]);
+  });
+
   it('are not given for status keys or short forms', () => {
     expect(fileWarnings(app({ tasksRunning: 1, deployments: [{ id: 'd' }] }))).toEqual([]);
     expect(fileWarnings({ id: '/', pods: [{ id: '/pod', status: 'STABLE', spec: pod({}) }] })).toEqual([]);

@@ -4,6 +4,7 @@ import {
   CHECK_TIMES,
   CPUS,
   different,
+  EMPTY_LINUX_INFO,
   extension,
   HEALTH_TIMES,
   INSTANCE_POLICIES,
@@ -34,7 +35,7 @@ const APP = { id: '/web', cmd: 'serve' };
 const SCALED = { ...APP, instances: 2, unreachableStrategy: UNREACHABLE };
 const PORTS = { ...APP, portDefinitions: [{ name: 'http-api', port: 31_001 }, { name: 'admin' }] };
 const DOCKER = { ...APP, container: { docker: { image: 'web', parameters: [{ key: 'label', value: 'a=b' }] } } };
-const MESOS = { ...APP, container: { type: 'MESOS' } };
+const MESOS = { ...APP, container: { type: 'MESOS', linuxInfo: EMPTY_LINUX_INFO } };
 const OWN_ADDRESS = { ...APP, ipAddress: { networkName: 'front', discovery: { ports: [{ name: 'http' }] } } };
 const withVolume = (volume: Json) => ({
   ...APP,
@@ -87,7 +88,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     storeUrls: ignored(['/a'], AS_IN_MARATHON),
     residency: ignored({ taskLostBehavior: 'RELAUNCH_AFTER_TIMEOUT' }, AS_IN_MARATHON),
   }),
-  ...keys(APP, 'resourceLimits.', LIMITS),
+  ...keys({ ...APP, resourceLimits: {} }, 'resourceLimits.', LIMITS),
   ...keys({ ...APP, fetch: [{ uri: '/a.tgz' }] }, 'fetch[].', ARTIFACT),
   ...keys(APP, '', { backoffSeconds: 4, backoffFactor: 3, maxLaunchDelaySeconds: 0 }, 'failures'),
   ...keys(SCALED, '', { dependencies: ['/data/db'], ...INSTANCE_POLICIES }, 'instances'),

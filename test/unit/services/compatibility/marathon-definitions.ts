@@ -62,6 +62,11 @@ export const REFUSED_VALUES = [
     { ...APP, healthChecks: [{ protocol: 'MESOS_TCP', portIndex: 3 }] },
     'The check could never pass.',
   ),
+  refusal(
+    'the same MESOS_* check twice',
+    { ...APP, healthChecks: [{ protocol: 'MESOS_TCP' }, { protocol: 'MESOS_TCP' }] },
+    'Equal checks are not merged. Remove one.',
+  ),
   refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](services.md#bounds).'),
   refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
   refusal(

@@ -49,6 +49,8 @@ export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache
 export const LIMITS = { cpus: 'unlimited', mem: 512 };
 export const CHECK_TIMES = { intervalSeconds: 50, timeoutSeconds: 5, delaySeconds: 1 };
 export const HEALTH_TIMES = { ...CHECK_TIMES, gracePeriodSeconds: 10, maxConsecutiveFailures: 1 };
+/** The base has the empty parent objects, so that creating a parent does not count as the effect of a key. */
+export const EMPTY_LINUX_INFO = { seccomp: {}, ipcInfo: {} };
 export const SECCOMP = { profileName: 'strict.json', unconfined: true };
 export const MOUNT_DISK = { type: 'mount', size: 100 };
 export const PERSISTENT = {

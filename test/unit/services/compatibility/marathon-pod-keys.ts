@@ -4,6 +4,7 @@ import {
   CHECK_TIMES,
   CPUS,
   different,
+  EMPTY_LINUX_INFO,
   extension,
   HEALTH_TIMES,
   INSTANCE_POLICIES,
@@ -36,7 +37,7 @@ export const podOf = (container: Json, others: Json = {}): Json => ({
   ...others,
 });
 
-const POD = podOf({});
+const POD = podOf({ linuxInfo: EMPTY_LINUX_INFO });
 const endpoints = [{ name: 'http' }, { name: 'admin' }];
 const SCALED = podOf({ endpoints }, { instances: 2, scheduling: { unreachableStrategy: UNREACHABLE } });
 const mounts = (...names: string[]) => ({ volumeMounts: names.map((name, i) => ({ name, mountPath: `/m${i}` })) });
@@ -124,7 +125,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     'image.pullConfig': PULL_CONFIG,
   }),
   ...keys(POD, 'containers[].resources.', { cpus: CPUS, mem: 64, disk: 10, gpus: 1 }),
-  ...keys(POD, 'containers[].resourceLimits.', LIMITS),
+  ...keys(podOf({ resourceLimits: {} }), 'containers[].resourceLimits.', LIMITS),
   ...keys(inNetworks('front', 'back'), 'containers[].endpoints[].', { networkNames: ['back'] }),
   ...keys(inNetworks('front'), 'containers[].endpoints[].', {
     name: 'web',
