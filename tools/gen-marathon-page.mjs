@@ -45,7 +45,9 @@ function formatSection({ column, introduction, rows, title }) {
   const table = [[column, 'status', 'note'], ['---', '---', '---'], ...lines]
     .map((cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |\n`)
     .join('');
-  return [`## ${title}`, ...(introduction === undefined ? [] : [introduction]), table].join('\n\n');
+  return [`## ${title}`, ...(introduction === undefined ? [] : [introduction]), table]
+    .join('\n\n')
+    .replaceAll('](docs/', '](');
 }
 
 const page = [INTRODUCTION, ...[...definitions, ...routes, ...metronome].map(formatSection)].join('\n');

@@ -43,7 +43,7 @@ export interface Endpoint {
   /** 0: any; undefined: none on the agent. */
   readonly hostPort?: number | undefined;
   /** Free text for service discovery. Everything but `udp` runs over TCP. */
-  readonly protocol: readonly string[];
+  readonly protocol: readonly ('tcp' | 'udp' | (string & {}))[];
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly networkNames?: readonly string[] | undefined;
 }

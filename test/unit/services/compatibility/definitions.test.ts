@@ -57,7 +57,7 @@ describe('groups', () => {
   const resolved = { dependencies: ['/product/database'] };
 
   it('resolves a relative dependency against the group itself in the API', () => {
-    const { groups } = readGroup(product, '/', NO_GROUPS) as { groups: Map<string, unknown> };
+    const { groups } = readGroup(product, '/', NO_GROUPS) as { groups: ReadonlyMap<string, unknown> };
     expect(groups.get('/product/service')).toMatchObject(resolved);
   });
 

@@ -63,11 +63,11 @@ export const APP_KEYS: readonly KeyRow[] = [
     gpus: 1,
     tty: true,
     taskKillGracePeriodSeconds: 7,
-    id: different('/other', 'At most 200 characters. Two apps cannot have the same [DNS name](services.md#dns).'),
+    id: different('/other', 'At most 200 characters. Two apps cannot have the same [DNS name](docs/services.md#dns).'),
     cpus: CPUS,
     user: different(
       'www',
-      'An empty user means the default and is not returned. With [Docker semantics](containers.md#images) it is a user of the image.',
+      'An empty user means the default and is not returned. With [Docker semantics](docs/containers.md#images) it is a user of the image.',
     ),
     role: ROLE,
     acceptedResourceRoles: different(['shop'], 'Without `role`, a role in this list becomes the role of the app.'),
@@ -116,7 +116,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys({ ...APP, container: { docker: { image: 'web' } } }, '', {
     'container.type': different(
       'MESOS',
-      'An agent without a Docker Engine runs type `DOCKER` [by itself](containers.md#images).',
+      'An agent without a Docker Engine runs type `DOCKER` [in its own containerizer](docs/containers.md#images).',
     ),
     imageSemantics: extension('mesos'),
     hostUser: extension('www'),
@@ -128,7 +128,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     privileged: supported(true, 'It needs an agent with a Docker Engine.'),
     'parameters[].key': different(
       'env',
-      'Some parameters need a Docker Engine, and [a few are refused](containers.md#docker).',
+      'Some parameters need a Docker Engine, and [a few are refused](docs/containers.md#docker).',
     ),
     'parameters[].value': 'a=c',
     pullConfig: PULL_CONFIG,
@@ -177,7 +177,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     ipProtocol: 'IPv6',
     ...HEALTH_TIMES,
     portIndex: supported(1, 'Responses always show the default, 0.'),
-    port: different(80, 'On a bridge it is [a port of the container](services.md#where-health-checks-probe).'),
+    port: different(80, 'On a bridge it is [a port of the container](docs/services.md#where-health-checks-probe).'),
     ignoreHttp1xx: ignored(true, AS_IN_MARATHON),
   }),
   ...keys({ ...PORTS, check: { http: {} } }, 'check.', {

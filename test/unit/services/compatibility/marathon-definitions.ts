@@ -67,7 +67,7 @@ export const REFUSED_VALUES = [
     { ...APP, healthChecks: [{ protocol: 'MESOS_TCP' }, { protocol: 'MESOS_TCP' }] },
     'Equal checks are not merged. Remove one.',
   ),
-  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](services.md#bounds).'),
+  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/services.md#bounds).'),
   refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
   refusal(
     'a pod check whose timeout is not below its interval',
@@ -106,7 +106,7 @@ export const VARIABLES: readonly Row[] = [
   ),
   variables(
     'PATH, HOME',
-    "The agent sets [defaults](protocol.md#task-environment). Nothing is inherited from the agent's own environment.",
+    "The agent sets [defaults](docs/protocol.md#task-environment). Nothing is inherited from the agent's own environment.",
     'different',
   ),
 ];
@@ -116,7 +116,7 @@ export const sections: readonly Section[] = [
     title: 'Marathon apps',
     introduction: [
       'Enumerations are read in any case. An unknown key, such as `maintainer`, is ignored with a warning; in a file, a likely typo is an error.',
-      'A key that does not apply, such as `portMappings` on the host network, gets a warning, too. A default value gets none.',
+      'A key that does not apply, such as `portMappings` on the host network, gets a warning, too.',
       "Validation errors have Marathon's format, but their texts and some paths differ.",
     ].join('\n'),
     column: 'key',

@@ -27,7 +27,7 @@ export const LABELS = { team: 'shop' };
 export const VERSION = '2026-01-02T10:00:00.000Z';
 export const NO_SECRETS = 'There is no secret store.';
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
-export const extension = (value: unknown) => supported(value, 'An [extension](services.md#files) of mesoctl.');
+export const extension = (value: unknown) => supported(value, 'An [extension](docs/services.md#files) of mesoctl.');
 
 export const CPUS = different(
   0,
@@ -39,11 +39,11 @@ export const ROLE = different(
 );
 export const PORT_LABELS = different(
   LABELS,
-  'They are published with the task. `VIP_0` and similar labels have no effect and get a warning: only DC/OS has virtual IPs. Use [DNS](services.md#dns).',
+  'They are published with the task. `VIP_0` and similar labels have no effect and get a warning: only DC/OS has virtual IPs. Use [DNS](docs/services.md#dns).',
 );
 export const PULL_CONFIG = refused(
   { secret: 's' },
-  `${NO_SECRETS} Give the agent [registry credentials](containers.md#registries).`,
+  `${NO_SECRETS} Give the agent [registry credentials](docs/containers.md#registries).`,
 );
 export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache: true, destPath: 'b' };
 export const LIMITS = { cpus: 'unlimited', mem: 512 };

@@ -9,7 +9,7 @@ export interface Row {
   /** A route, an event or a key. In a key, `[]` stands for a list item and `*` for a map entry: `fetch[].uri`, `secrets.*.source`. */
   readonly name: string;
   readonly status: Status;
-  /** What differs and why, in Markdown. Required unless the status is `supported` or `read-only`. */
+  /** What differs and why, in Markdown with links from the repository's root. Required unless the status is `supported` or `read-only`. */
   readonly note?: string;
 }
 
