@@ -59,7 +59,7 @@ export const ROUTES: readonly Row[] = [
   supported('POST /v2/groups/GROUP', FORCE),
   different(
     'PUT /v2/groups/GROUP',
-    'Takes `force` and `dryRun`. A dry run fails if the change itself would be refused, except for a running deployment. `scaleBy` creates no group.',
+    'Takes `force` and `dryRun`. A dry run fails if the change itself would be refused, except for a running deployment. `scaleBy` creates no group. Also accepts a relative `id`, which names a group below `GROUP`, and the unchanged response of a GET.',
   ),
   different('PATCH /v2/groups/GROUP', '`enforceRole` is required, so that a misspelled key cannot reset it.'),
   different('DELETE /v2/groups/GROUP', `${FORCE} A group that disappeared with its last app gets 404.`),
