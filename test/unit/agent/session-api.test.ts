@@ -83,7 +83,8 @@ const programs = new Map<string, Program>();
 const destroyed: string[] = [];
 const signals: (readonly [string, number])[] = [];
 let failure: MesoError | undefined;
-/** Launches take until then. */
+let attachCalls = 0;
+/** Launches and attachments wait for this promise. */
 let beginning: Promise<void> | undefined;
 
 const containerizer = {
@@ -95,7 +96,11 @@ const containerizer = {
     await starting({ containerId } as never);
     return {} as never;
   },
-  attach: async (containerId: string) => (programs.get(containerId) as Program).streams,
+  async attach(containerId: string) {
+    attachCalls += 1;
+    await beginning;
+    return (programs.get(containerId) as Program).streams;
+  },
   destroy: async (containerId: string) => void destroyed.push(containerId),
   signal: async (containerId: string, signal: number) => void signals.push([containerId, signal]),
 };
@@ -437,6 +442,61 @@ describe('a task with a terminal of its own', () => {
     again.end(0);
     expect((await typist.answered).statusCode).toBe(200);
     typist.call.destroy();
+  });
+
+  /** The Mesos CLI first sends a stream that only names the container, to test the connection. */
+  async function probe(): Promise<number | undefined> {
+    const { answered, call, send } = input();
+    send({ type: 'CONTAINER_ID', container_id: { value: 'console' } });
+    call.end();
+    return (await answered).statusCode;
+  }
+
+  it('accepts the requests of mesos task attach: a probe, a resize to zero, heartbeats and empty input', async () => {
+    const program = begin();
+    const { watcher } = await watch();
+    expect(await probe()).toBe(200);
+    const { answered, call, data, send } = input();
+    const control = (control: agent.ProcessIO_Control) =>
+      send({ type: 'PROCESS_IO', process_io: { type: 'CONTROL', control } });
+    send({ type: 'CONTAINER_ID', container_id: { value: 'console' } });
+    for (const size of [0, 50]) control({ type: 'TTY_INFO', tty_info: { window_size: { rows: size, columns: size } } });
+    control({ type: 'HEARTBEAT', heartbeat: { interval: { nanoseconds: 30e9 } } });
+    data('ls');
+    data('');
+    call.end();
+    expect((await answered).statusCode).toBe(200);
+    expect(program.heard).toEqual(['<0x0>', '<50x50>', 'ls']);
+    program.end(0);
+    await watcher.ended;
+  });
+
+  it('keeps the current attachment when the connection of an earlier probe closes late', async () => {
+    const earlier = begin();
+    await probe();
+    const program = begin();
+    const { watcher } = await watch();
+    earlier.end(0);
+    attachCalls = 0;
+    expect([await probe(), attachCalls]).toEqual([200, 0]);
+    program.end(0);
+    await watcher.ended;
+  });
+
+  it('frees the input of a client that disconnects while the agent attaches', async () => {
+    begin();
+    const attached = deferred<void>();
+    beginning = attached.promise;
+    attachCalls = 0;
+    const { answered, call, send } = input();
+    send({ type: 'CONTAINER_ID', container_id: { value: 'console' } });
+    await until('the agent attaches', () => attachCalls === 1);
+    audited.length = 0;
+    call.destroy();
+    await answered.catch(() => undefined);
+    await until('the agent has seen the disconnect', () => audited.length > 0);
+    attached.resolve();
+    expect(await probe()).toBe(200);
   });
 
   it('is what attaching needs', async () => {

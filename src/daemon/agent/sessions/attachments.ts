@@ -21,7 +21,12 @@ export class Attachments {
   }
 
   async #attach(containerId: string, hasTerminal: boolean): Promise<Switchboard> {
-    const forget = () => void this.#open.delete(containerId);
+    let isCurrent = true;
+    // The connection closes some time after its last user has left. A newer attachment may be in the map by then.
+    const forget = () => {
+      if (isCurrent) this.#open.delete(containerId);
+      isCurrent = false;
+    };
     try {
       const streams = await this.#containerizer.attach(containerId);
       const switchboard = new Switchboard(streams, hasTerminal, () => {

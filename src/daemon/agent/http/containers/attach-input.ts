@@ -64,6 +64,7 @@ class InputStream {
   readonly #options: InputOptions;
   #keyboard: Keyboard | undefined;
   #hasTerminal = false;
+  #isReleased = false;
 
   constructor(sessions: Sessions, format: MessageFormat, options: InputOptions) {
     this.#sessions = sessions;
@@ -91,6 +92,7 @@ class InputStream {
   }
 
   release(): void {
+    this.#isReleased = true;
     this.#keyboard?.release();
   }
 
@@ -111,6 +113,10 @@ class InputStream {
     if (switchboard === 'none') return NO_STREAMS;
     this.#keyboard = switchboard.takeKeyboard();
     if (this.#keyboard === undefined) return reject('conflict', 'Multiple input connections are not allowed');
+    if (this.#isReleased) {
+      this.#keyboard.release();
+      return reject('unavailable', 'The client disconnected while the agent was attaching');
+    }
     this.#hasTerminal = switchboard.hasTerminal;
     void switchboard.ended.then(this.#options.onEnded);
     return undefined;
