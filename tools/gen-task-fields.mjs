@@ -14,8 +14,7 @@ const { containerSize } = await source('daemon/agent/core/model/container-size.t
 const { containerSpec } = await source('daemon/agent/shell/container-spec.ts');
 const { effectiveTask } = await source('runtime/effective-task.ts');
 const { validateExecutorInfo } = await source('wire/validation/task.ts');
-const { findJoiningCheck, findUnsupported, unsupportedByAll, unsupportedByExecutor } =
-  await source('runtime/support.ts');
+const { findUnsupported, unsupportedByAll, unsupportedByExecutor } = await source('runtime/support.ts');
 const wire = await source('wire/gen/mesos.ts');
 
 const FRAMEWORK = { user: 'root', name: 'f', id: { value: 'F' } };
@@ -27,7 +26,7 @@ const INTRODUCTION = `# What a framework may ask of an agent
 Every field of \`TaskInfo\` and \`ExecutorInfo\`, for each of the [three ways to run tasks](../docs/frameworks.md#three-ways-to-run-tasks).
 
 - **yes**: it is done, or there is nothing to do, as with labels. What is named after it the agent must have: an
-  [isolator](../docs/operations.md#isolation), cgroups v2, or \`docker\` in its \`--containerizers\`. Without it the task fails, except that an
+  [isolator](../docs/operations.md#isolation) or \`docker\` in its \`--containerizers\`. Without it the task fails, except that an
   agent without the isolator ignores \`hostname\`, \`rlimit_info\` and \`linux_info\`, as Mesos does.
 - **ignored**: the task runs and the field has no effect. The agent logs a warning, and \`mesoctl task show\` lists the field.
 - **no**: the task fails, and the message of its last status names the field.
@@ -201,7 +200,7 @@ function needsOf(launch) {
     { ...launch, agentId: 'A', containerId: 'c', framework: FRAMEWORK },
     { environment: {}, sandboxDir: '/s', volumes, outerVolumes, switchUser: true },
   );
-  const needs = executor === undefined && findJoiningCheck(task) !== undefined ? ['cgroups v2'] : [];
+  const needs = [];
   for (;;) {
     const lack = findUnsupported(spec, needs);
     const name = /needs --isolation with (\S+)\)/.exec(lack ?? '')?.[1];

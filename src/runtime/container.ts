@@ -13,11 +13,21 @@ import { InTurn } from './in-turn.js';
 import type { ContainerEnd, ContainerResources, Limitation, RunningContainer } from './isolators/isolator.js';
 import { PortConnection } from './network/port-connection.js';
 import { sendSignal, sendToAll } from './process/send-signal.js';
-import { findDescendants, findProcess, isNamespaceInit, isSameProcess } from './process-tree.js';
+import { findDescendants, findNamespacePids, findProcess, isNamespaceInit, isSameProcess } from './process-tree.js';
 
 const SIGKILL = 9;
 const SIGTERM = 15;
+const SIGCONT = 18;
 const SIGSTOP = 19;
+/** See supervisor/descendants.h. */
+const KILL_DESCENDANTS_SIGNAL = 64;
+
+/** An init with neither a cgroup nor a pid namespace of its own must kill its descendants before it exits. */
+export async function killInitProcess(pid: number, hasCgroup: boolean): Promise<void> {
+  const killsDescendants = !hasCgroup && ((await findNamespacePids(pid)).at(-1) ?? 1) !== 1;
+  const signals = killsDescendants ? [KILL_DESCENDANTS_SIGNAL, SIGCONT] : [SIGKILL];
+  for (const signal of signals) sendSignal(pid, signal);
+}
 
 /** Known by both, as numbers are used again. */
 export interface FoundInit {
@@ -84,7 +94,7 @@ export class Container implements RunningContainer {
     try {
       await this.cgroup?.kill();
     } finally {
-      if (await this.#isInitAlive()) sendSignal(this.initPid, SIGKILL);
+      if (await this.#isInitAlive()) await killInitProcess(this.initPid, this.cgroup !== undefined);
     }
   }
 

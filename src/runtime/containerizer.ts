@@ -212,8 +212,6 @@ export interface ContainerizerEvents {
 export interface ContainerAbilities {
   /** Names of the isolators in force, as in --isolation. */
   readonly isolation: readonly string[];
-  /** Whether others can join it (`ContainerSpec.joins`). */
-  readonly canBeJoined: boolean;
   /** Whose files are that it shares with the machine, if it runs as `user`; undefined as there: the agent. Without it: the user's. */
   readonly userOutside?: ((user: UserIds | undefined) => UserIds | undefined) | undefined;
 }

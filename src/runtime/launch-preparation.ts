@@ -31,7 +31,7 @@ const SANDBOX_MODE = 0o750;
 
 /** Its limits hold for whom it takes in, and whoever ends it ends both. */
 interface Host {
-  readonly cgroup: Cgroup;
+  readonly cgroup: Cgroup | undefined;
   readonly init: NonNullable<LaunchPlan['join']>;
   readonly sandboxDir: string;
   /** The sandbox around all others that this one lies in: only its own place cannot be changed by programs. */
@@ -247,9 +247,9 @@ export class LaunchPreparation {
     const init = await host?.findInnerInit();
     const refuse = (why: string) => new MesoError('LAUNCH_FAILED', why, { details: { containerId, hostId } });
     if (host === undefined || init === undefined) throw refuse(`the container ${hostId} does not run`);
-    // Only a cgroup tells what a container that joined it has left in its namespaces, and ends one within it together with it.
-    if (host.cgroup === undefined)
-      throw refuse('a container can take others in only where this agent has cgroups (v2)');
+    // A nested container has a pid namespace of its own, so only a cgroup kills it together with its parent.
+    if (host.cgroup === undefined && joins === undefined)
+      throw refuse('nested containers need an agent with a writable cgroup v2 tree');
     return { cgroup: host.cgroup, init, sandboxDir: host.process.checkpoint.sandboxDir, topDir: this.#topOf(host) };
   }
 

@@ -128,7 +128,6 @@ class RunningContainerizer implements LinuxContainerizer {
   abilitiesFor(): ContainerAbilities {
     return {
       isolation: this.isolation,
-      canBeJoined: this.machine.cgroupRoot !== undefined,
       userOutside: (user) => this.#preparation.userOutside(user),
     };
   }

@@ -9,6 +9,7 @@ import { Cgroup } from './cgroups/cgroup.js';
 import { findNeighbours } from './cgroups/neighbours.js';
 import { findMemoryRecord } from './cgroups/read-memory.js';
 import { type CgroupRoot, isContainerId } from './cgroups/root.js';
+import { killInitProcess } from './container.js';
 import type { ContainerCheckpoint, ContainerTermination } from './containerizer.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
 import type { Machine } from './machine.js';
@@ -44,7 +45,7 @@ export async function killInit(containerId: string, machine: Machine): Promise<v
   if (record === undefined || record.bootId !== machine.bootId) return;
   if (await isSameProcess(record.initPid, record.initStartTicks)) {
     try {
-      process.kill(record.initPid, 'SIGKILL');
+      await killInitProcess(record.initPid, record.cgroup !== undefined);
     } catch {
       // It ended in between.
     }

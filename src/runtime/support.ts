@@ -204,12 +204,6 @@ function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string 
 
 const GPU_OF_TASK = 'resources.gpus in a task of an executor: give them to the executor';
 
-/** The check of a task that an agent cannot run whose containers cannot join others. */
-export function findJoiningCheck({ check, health_check: health }: mesos.TaskInfo): string | undefined {
-  if (check?.type === 'COMMAND') return 'check.command (needs cgroups v2)';
-  return health?.type === 'COMMAND' ? 'health_check.command (needs cgroups v2)' : undefined;
-}
-
 /** Of a type that came later, or without what belongs to its type. */
 function isUnknown<T>(check: T | undefined, validate: (check: T) => unknown): boolean {
   return check !== undefined && validate(check) !== undefined;

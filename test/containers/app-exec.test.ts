@@ -1,4 +1,4 @@
-/** `app exec`, which needs an agent with cgroup v2 and therefore root. */
+/** `app exec` against a real agent. */
 import { expect, onTestFinished, test } from 'vitest';
 import { mesoctl } from '../e2e/cli-process.js';
 import { ask, running, SLEEP, startServicesCluster } from '../e2e/services-fixture.js';

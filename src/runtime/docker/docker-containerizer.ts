@@ -85,7 +85,7 @@ export class DockerContainerizer implements OtherContainerizer {
   }
 
   abilitiesFor(): ContainerAbilities {
-    return { isolation: [], canBeJoined: true };
+    return { isolation: [] };
   }
 
   has(containerId: string): boolean {

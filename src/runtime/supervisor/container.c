@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "cgroup.h"
+#include "descendants.h"
 #include "devices.h"
 #include "files.h"
 #include "init.h"
@@ -94,10 +95,16 @@ static void reap(struct container *c) {
   }
 }
 
+static void kill_init(const struct container *c) {
+  bool kills_descendants = is_tracked_by_init(c->plan);
+  kill(c->init, kills_descendants ? KILL_DESCENDANTS_SIGNAL : SIGKILL);
+  if (kills_descendants) kill(c->init, SIGCONT);
+}
+
 /* Returns when no process of the container is left. One that the kernel cannot kill yet (state D) is waited for. */
 static void kill_everything(struct container *c) {
   /* Not left to the cgroup: a task that is root can have moved init out of it. */
-  if (c->init > 0 && !c->init_dead) kill(c->init, SIGKILL);
+  if (c->init > 0 && !c->init_dead) kill_init(c);
   bool populated = c->cgroup >= 0 && cgroup_populated(c->cgroup);
   if (populated) cgroup_kill(c->cgroup);
   for (;;) {

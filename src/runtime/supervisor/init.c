@@ -32,6 +32,7 @@
 #include <unistd.h>
 
 #include "binds.h"
+#include "descendants.h"
 #include "execute.h"
 #include "files.h"
 #include "mounts.h"
@@ -293,12 +294,18 @@ static bool is_from_outside(const struct signalfd_siginfo *info) {
   return at == 0 || at == 1;
 }
 
+static _Noreturn void exit_init(const struct plan *plan) {
+  if (is_tracked_by_init(plan)) kill_descendants();
+  _exit(0);
+}
+
 /* Returns whether there was any signal. Without a pid namespace the agent signals each process itself, and init first. */
 static bool take_signals(struct watch *watch, int signals) {
   struct signalfd_siginfo info;
   bool any = false;
   while (read(signals, &info, sizeof info) == sizeof info) {
     any = true;
+    if (info.ssi_signo == KILL_DESCENDANTS_SIGNAL && is_tracked_by_init(watch->plan)) exit_init(watch->plan);
     if (info.ssi_signo == SIGCHLD || !is_from_outside(&info)) continue;
     if (watch->plan->process_mode == PROCESS_UNDER_INIT) {
       if (!watch->task_ended) kill(watch->task, (int)info.ssi_signo);
@@ -326,7 +333,7 @@ static _Noreturn void serve_task(const struct plan *plan, pid_t task, int signal
       write_all(report_pipe, &watch.report, sizeof watch.report);
       told = true;
     }
-    if (over) _exit(0);
+    if (over) exit_init(plan);
     struct pollfd signal = {.fd = signals, .events = POLLIN};
     if (!any) poll(&signal, 1, -1);
   }
@@ -351,7 +358,9 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   if (pipes->map_ready >= 0) await_user_map(pipes);
   if (pipes->users >= 0 && users_give(plan) < 0) fail(pipes->setup, STAGE_USER_MAP, "");
   bind_for(pipes->users);
-  prctl(PR_SET_DUMPABLE, 0);
+  /* An agent without root could not join a non-dumpable init. The task has fewer capabilities than init, so it still cannot trace it. */
+  bool is_rootless = pipes->map_ready >= 0;
+  if (!is_rootless) prctl(PR_SET_DUMPABLE, 0);
   build_namespaces(plan, pipes);
   if (enter_directory(plan, pipes->has_own_root) < 0)
     fail(pipes->setup, STAGE_CHDIR, pipes->has_own_root ? plan->root.cwd : plan->cwd);
@@ -361,6 +370,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   sigfillset(&all);
   int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
   if (signals < 0) fail(pipes->setup, STAGE_FORK, "");
+  if (is_tracked_by_init(plan)) prctl(PR_SET_PDEATHSIG, KILL_DESCENDANTS_SIGNAL);
   pid_t task = fork();
   if (task < 0) fail(pipes->setup, STAGE_FORK, "");
   if (task == 0) run_task(plan, pipes);
@@ -374,7 +384,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
 }
 
 /* CLONE_NEW* of the namespaces in which that process is and we are not. */
-static uint64_t find_other_namespaces(pid_t pid) {
+static uint64_t find_other_namespaces(pid_t pid, int setup) {
   static const struct {
     const char *name;
     uint64_t flag;
@@ -386,7 +396,10 @@ static uint64_t find_other_namespaces(pid_t pid) {
     struct stat mine, theirs;
     snprintf(own, sizeof own, "/proc/self/ns/%s", kinds[i].name);
     snprintf(other, sizeof other, "/proc/%d/ns/%s", pid, kinds[i].name);
-    if (stat(own, &mine) == 0 && stat(other, &theirs) == 0 && mine.st_ino != theirs.st_ino) flags |= kinds[i].flag;
+    if (stat(own, &mine) < 0) continue;
+    /* Skipping an unreadable namespace would run the command outside the container. */
+    if (stat(other, &theirs) < 0) fail(setup, STAGE_JOIN, "");
+    if (mine.st_ino != theirs.st_ino) flags |= kinds[i].flag;
   }
   return flags;
 }
@@ -396,7 +409,7 @@ _Noreturn void init_join(const struct plan *plan, struct init_pipes *pipes, int 
   /* Asked after it is held: the number may have gone to another process. */
   if (target >= 0 && start_ticks_of(plan->join) != plan->join_ticks) errno = ESRCH, target = -1;
   if (target < 0) fail(pipes->setup, STAGE_JOIN, "");
-  uint64_t flags = find_other_namespaces(plan->join);
+  uint64_t flags = find_other_namespaces(plan->join, pipes->setup);
   struct stat before, now;
   bool seen = stat("/", &before) == 0;
   pipes->has_own_users = (flags & CLONE_NEWUSER) && geteuid() == 0;

@@ -273,7 +273,7 @@ static const char *check_complete(const struct plan *plan) {
   if (plan->log_max_bytes == 0) return "the log size is missing";
   if (plan->join != 0 && (plan->clone_flags != 0 || plan->network != NULL))
     return "namespaces are joined or made, not both";
-  if (plan->cgroup == NULL && !(plan->clone_flags & CLONE_NEWPID))
+  if (plan->cgroup == NULL && plan->join == 0 && !(plan->clone_flags & CLONE_NEWPID))
     return "a container needs a cgroup or a pid namespace to be tracked by";
   if (plan->cgroup_write_count > 0 && plan->cgroup == NULL) return "cgroup writes without a cgroup";
   if (plan->devices != NULL && plan->cgroup == NULL) return "a program for devices without a cgroup";

@@ -11,14 +11,15 @@ const VARIANTS = [
   { name: 'all namespaces', isolation: ALL },
   { name: 'a user namespace', isolation: [...ALL, 'namespaces/user'] },
   { name: 'a cgroup only', isolation: [...ACCOUNTING] },
+  { name: 'no cgroup', isolation: [...ACCOUNTING, ...NAMESPACES], cgroupMount: null },
 ];
 const NAMESPACE_IDS = 'for one in mnt pid ipc uts net user cgroup; do readlink /proc/self/ns/$one; done';
 
-describe.each(VARIANTS)('a container with $name', ({ isolation }) => {
+describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) => {
   let agent: Agent;
   let task: ContainerProcess;
   beforeEach(async () => {
-    agent = await Agent.open({ isolation });
+    agent = await Agent.open({ cgroupMount, isolation });
     task = await agent.shell(`${NAMESPACE_IDS}; echo ready; while [ ! -e stop ]; do sleep 0.01; done`);
     await agent.printed(task, 'ready');
   });
@@ -30,7 +31,7 @@ describe.each(VARIANTS)('a container with $name', ({ isolation }) => {
     expect(joined.stdout).toBe(agent.log(task, 'stdout'));
     expect(joined.stderr).toBe(`${task.checkpoint.sandboxDir}\n`);
     expect(agent.ends.has(task.containerId)).toBe(false);
-    expect(agent.cgroups()).toEqual([task.containerId]);
+    expect(agent.cgroups()).toEqual(cgroupMount === null ? [] : [task.containerId]);
   });
 
   it('takes what joined it along when it ends', async () => {
@@ -70,7 +71,7 @@ describe.each(VARIANTS)('a container with $name', ({ isolation }) => {
     await agent.containerizer.launch(agent.spec(['sleep', mark], { joins: task.containerId }), () => Promise.resolve());
     await until('it runs', () => findProcesses(`sleep\0${mark}`).length === 1);
     await agent.containerizer.close();
-    await agent.reopen({ isolation });
+    await agent.reopen({ cgroupMount, isolation });
     expect(await agent.containerizer.recover([task.checkpoint])).toMatchObject([{ state: 'running' }]);
     expect(findProcesses(mark)).toEqual([]);
     const joined = await agent.run('pwd', { joins: task.containerId });

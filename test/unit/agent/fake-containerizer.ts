@@ -39,7 +39,6 @@ export class FakeMachine {
 
 export class FakeContainerizer implements Containerizer {
   readonly isolation = ['fake/isolation'];
-  canBeJoined = true;
   readonly signals: (readonly [string, number])[] = [];
   readonly specs: ContainerSpec[] = [];
   /** The next launch fails with that message. */
@@ -54,7 +53,7 @@ export class FakeContainerizer implements Containerizer {
   }
 
   abilitiesFor() {
-    return { isolation: this.isolation, canBeJoined: this.canBeJoined };
+    return { isolation: this.isolation };
   }
 
   get running(): readonly string[] {

@@ -21,9 +21,8 @@ const MAX_RETRIES = 0xffff_ffff;
 const MAX_REPORTED_VOLUMES = 16;
 const MAX_PATH_CHARS = 256;
 
-/** `canExec` says whether a check can run in the task's container. */
-export function imageReportOf(task: mesos.TaskInfo, image: ImageDeclarations, canExec: boolean): checkpoint.TaskImage {
-  const usesCheck = canExec && task.health_check === undefined && dockerSemanticsOf(task)?.usesImageHealthCheck;
+export function imageReportOf(task: mesos.TaskInfo, image: ImageDeclarations): checkpoint.TaskImage {
+  const usesCheck = task.health_check === undefined && dockerSemanticsOf(task)?.usesImageHealthCheck;
   return {
     ...(usesCheck === true ? healthCheckOf(image, runOptionsOf({ task })?.healthCheck) : {}),
     unbacked_volumes: unbackedVolumes(task, image),

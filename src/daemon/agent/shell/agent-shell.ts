@@ -20,7 +20,7 @@ import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
 import { hasDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import { createCursors } from '../../../runtime/sandbox/output-cursor.js';
-import { findJoiningCheck, findUnsupportedImage } from '../../../runtime/support.js';
+import { findUnsupportedImage } from '../../../runtime/support.js';
 import { type UserIds, Users } from '../../../runtime/users.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { issueExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
@@ -457,12 +457,7 @@ export class AgentShell {
   }
 
   async #prepare(request: LaunchRequest): Promise<ContainerSpec> {
-    const { config, containerizer } = this.#options;
-    // Checks of other tasks are their executor's.
-    const isCheckable =
-      request.executor !== undefined || containerizer.abilitiesFor(request.task.container).canBeJoined;
-    const unsupported = isCheckable ? undefined : findJoiningCheck(request.task);
-    if (unsupported !== undefined) throw unsupportedHere(unsupported);
+    const { config } = this.#options;
     refuseUnreachable(request, this.#options.locate().ip);
     const { sandboxDir } = await this.#makeSandbox(request);
     if (hasAttachedOutput(request.task.labels)) await createCursors(sandboxDir);
@@ -471,14 +466,14 @@ export class AgentShell {
     const { environment } = this.#surroundings(request, await this.#tokenFor(request));
     const image = this.#options.images.find(request.containerId);
     const imageVolumes = this.#options.images.findVolumes(request.containerId);
-    if (hasDockerSemantics(request)) await this.#reportImage(request, isCheckable);
+    if (hasDockerSemantics(request)) await this.#reportImage(request);
     const seen = { volumes, outerVolumes, imageVolumes, image };
     return containerSpec(request, { ...seen, environment, sandboxDir, switchUser: config.switchUser });
   }
 
-  async #reportImage({ containerId, task }: LaunchRequest, canExec: boolean): Promise<void> {
+  async #reportImage({ containerId, task }: LaunchRequest): Promise<void> {
     const declarations = await this.#options.images.declarationsOf(containerId, task.container);
-    this.#driver.post({ kind: 'image-inspected', containerId, image: imageReportOf(task, declarations, canExec) });
+    this.#driver.post({ kind: 'image-inspected', containerId, image: imageReportOf(task, declarations) });
   }
 
   /** `owner` undefined: the agent. */

@@ -1,0 +1,37 @@
+/* See descendants.h. Only children are signalled, because their pids cannot be reused before they are reaped. Their orphans are the next round's children. */
+#define _GNU_SOURCE
+#include "descendants.h"
+
+#include <dirent.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+
+bool is_tracked_by_init(const struct plan *plan) {
+  return plan->join != 0 && plan->cgroup == NULL;
+}
+
+static bool has_child(idtype_t type, pid_t pid) {
+  siginfo_t info;
+  return waitid(type, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* Returns whether it killed any. Not every kernel has /proc/PID/task/TID/children. */
+static bool kill_children(void) {
+  DIR *processes = opendir("/proc");
+  if (processes == NULL) return false;
+  bool has_killed = false;
+  for (struct dirent *entry; (entry = readdir(processes)) != NULL;) {
+    pid_t pid = atoi(entry->d_name);
+    if (pid > 0 && has_child(P_PID, pid) && kill(pid, SIGKILL) == 0) has_killed = true;
+  }
+  closedir(processes);
+  return has_killed;
+}
+
+void kill_descendants(void) {
+  while (has_child(P_ALL, 0) && kill_children()) {
+    wait(NULL);
+    while (waitpid(-1, NULL, WNOHANG) > 0) continue;
+  }
+}
