@@ -50,6 +50,7 @@ export const SYSTEM_TIERS = [
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
       ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
+      ...['passt', 'slirp4netns'],
       ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
     ],
     sources: ['src/runtime/', 'src/daemon/agent/'],

@@ -33,6 +33,7 @@ import type {
 } from './containerizer.js';
 import { deferred } from './deferred.js';
 import type { ProjectCounts } from './disk/projects.js';
+import { CLONE_NEWNET } from './isolators/clone-flags.js';
 import type { ContainerResources, Isolator } from './isolators/isolator.js';
 import { LaunchPreparation } from './launch-preparation.js';
 import { launchError } from './launcher/failure.js';
@@ -373,7 +374,8 @@ class RunningContainerizer implements LinuxContainerizer {
     const process = { containerId, pid: processes.initPid, cgroup, checkpoint };
     const ownCgroup = cgroup === undefined ? undefined : new Cgroup(cgroup);
     const Kind = kindOf(checkpoint);
-    return new Kind(process, ownCgroup, spec, spec.within, plan.network !== undefined, !hasOwnLimits(spec));
+    const ownNetwork = plan.network !== undefined || (plan.cloneFlags & CLONE_NEWNET) !== 0;
+    return new Kind(process, ownCgroup, spec, spec.within, ownNetwork, !hasOwnLimits(spec));
   }
 
   async #letGo(

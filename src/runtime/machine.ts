@@ -33,6 +33,7 @@ import type { LinuxContainerizerOptions } from './linux-containerizer-options.js
 import { ContainerNetworks } from './network/container-networks.js';
 import { NetworkNamespaces } from './network/namespaces.js';
 import { NO_NETWORKS } from './network/network.js';
+import { RootlessNetworks } from './network/rootless-networks.js';
 import { openFilesOfTasks } from './open-files.js';
 import { RecordStore } from './record-store.js';
 import { SeccompProfiles } from './seccomp/profiles.js';
@@ -105,6 +106,12 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
   const agent = { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 };
   const memory = new ContainerMemory(options.memoryDir ?? join(runtimeDir, 'memory'));
   const ownNetworks = agent.uid === 0 ? await openNetworks(join(runtimeDir, 'networks'), memory, options) : undefined;
+  const bootId = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
+  const hasUserNamespaces = isolation.includes('namespaces/user');
+  const networks =
+    ownNetworks === undefined
+      ? { rootless: new RootlessNetworks({ memory, bootId, hasUserNamespaces }) }
+      : { containers: ownNetworks, clock };
   const volumeDrivers = openVolumeDrivers(memory, options.volumeDriverDirs ?? [], logger);
   const watches = openWatches(isolation, options, { logger, memory });
   return {
@@ -124,11 +131,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
       volumeDrivers,
       cgroupMount: cgroupRoot?.mount,
       v1MountsAboveOwn: await findV1MountsAboveOwn(),
-      ownNetworks: ownNetworks && {
-        containers: ownNetworks,
-        directory: join(runtimeDir, 'network-files'),
-        clock,
-      },
+      ownNetworks: { ...networks, directory: join(runtimeDir, 'network-files') },
       secretFiles: new SecretFiles(runtimeDir),
       seccompProfiles,
       watches,
@@ -142,7 +145,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
     volumeDrivers,
     watches,
     cgroupRoot,
-    bootId: (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim(),
+    bootId,
     agent,
     rlimits: openFiles === undefined ? [] : [openFiles],
   };

@@ -37,6 +37,8 @@ const PACKAGES = {
   nginx: '/usr/sbin/nginx',
   'nlohmann-json3-dev': '/usr/include/nlohmann/json.hpp',
   openssl: 'openssl',
+  passt: 'pasta',
+  slirp4netns: 'slirp4netns',
   pkgconf: 'pkg-config',
   procps: 'pgrep',
   prometheus: 'promtool',

@@ -30,7 +30,7 @@ import { namespacesMnt } from './namespaces-mnt.js';
 import { namespacesPid, type PidSettings } from './namespaces-pid.js';
 import { namespacesUser } from './namespaces-user.js';
 import { namespacesUts } from './namespaces-uts.js';
-import { type NetworkSettings, networkCni } from './network-cni.js';
+import { type NetworkSettings, networkCni, type RootlessNetworkSettings } from './network-cni.js';
 import { networkPorts } from './network-ports.js';
 import { posixCpu } from './posix-cpu.js';
 import { posixMem } from './posix-mem.js';
@@ -61,8 +61,8 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
   readonly watches?: Watches | undefined;
   /** undefined: linux/seccomp is not asked for. */
   readonly seccompProfiles?: SeccompProfiles | undefined;
-  /** undefined: the agent is not root, and containers have the network of the machine. */
-  readonly ownNetworks?: NetworkSettings | undefined;
+  /** undefined: all containers use the host's network. */
+  readonly ownNetworks?: NetworkSettings | RootlessNetworkSettings | undefined;
 }
 
 export function createIsolators(names: readonly IsolatorName[], settings: IsolatorSettings): readonly Isolator[] {

@@ -17,9 +17,19 @@ import { hostNames } from '../network/host-names.js';
 import { NetworkHosts, type NetworkMember } from '../network/hosts.js';
 import { readMachineFiles } from '../network/machine-files.js';
 import { resolverOf } from '../network/resolver.js';
+import type { RootlessNetworks } from '../network/rootless-networks.js';
 import { trafficOf } from '../network/traffic.js';
 import { hostnameOf } from '../support.js';
-import { CLONE_NEWNS, CLONE_NEWUTS, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-flags.js';
+import {
+  CLONE_NEWNET,
+  CLONE_NEWNS,
+  CLONE_NEWUTS,
+  MS_BIND,
+  MS_NODEV,
+  MS_NOEXEC,
+  MS_NOSUID,
+  MS_RDONLY,
+} from './clone-flags.js';
 import { type Isolator, isolator, type LaunchContribution } from './isolator.js';
 import { checkHostname } from './namespaces-uts.js';
 
@@ -30,24 +40,32 @@ export interface NetworkSettings {
   readonly clock: Clock;
 }
 
+export interface RootlessNetworkSettings extends Pick<NetworkSettings, 'directory'> {
+  readonly rootless: RootlessNetworks;
+}
+
 type TextFile = readonly [path: string, text: string];
 
 const READ_ONLY = MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
 
-/** `settings` undefined: only root can give containers networks. `hasMounts`: every container has mounts of its own. */
-export function networkCni(settings: NetworkSettings | undefined, hasMounts: boolean): Isolator {
+/** `settings` undefined: all containers use the host's network. `hasMounts`: every container has mounts of its own. */
+export function networkCni(
+  settings: NetworkSettings | RootlessNetworkSettings | undefined,
+  hasMounts: boolean,
+): Isolator {
+  if (settings !== undefined && 'rootless' in settings) return rootlessNetwork(settings);
   const own = settings && new OwnNetworks(settings);
   let checked: Promise<unknown> = Promise.resolve();
   return isolator('network/cni', {
     async prepare(spec, _cgroups, surroundings) {
       const asked = askedFor(spec);
       if (own === undefined && asked.length > 0)
-        throw new MesoError('LAUNCH_FAILED', 'networks for containers need an agent that is root');
+        throw new MesoError('LAUNCH_FAILED', 'this agent has no container networks');
       const user = own?.userOf(spec, asked);
       if (own !== undefined && user !== undefined) return own.prepare(spec, user, asked, surroundings?.signal);
       return {
         unmounts: hasMounts ? settings?.containers.mounts : [],
-        files: spec.root === undefined ? [] : await readMachineFiles(hostnameOf(spec)),
+        files: await hostFilesFor(spec),
       };
     },
     usage: async ({ containerId, initPids: [pid] }) => (pid === undefined ? {} : (own?.usage(containerId, pid) ?? {})),
@@ -58,6 +76,65 @@ export function networkCni(settings: NetworkSettings | undefined, hasMounts: boo
     status: async ({ containerId }) => own?.status(containerId) ?? {},
     cleanup: async (containerId) => own?.cleanup(containerId),
   });
+}
+
+function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isolator {
+  const hasNetwork = (containerId: string) => rootless.interfacesOf(containerId).length > 0;
+  return isolator('network/cni', {
+    async prepare(spec) {
+      const { containerId, root, within } = spec;
+      if (askedFor(spec).length === 0 && !(within && hasNetwork(within.containerId)))
+        return { files: await hostFilesFor(spec) };
+      const hostname = hostnameOf(spec) ?? containerId;
+      checkHostname(hostname);
+      await rootless.prepare(spec);
+      const interfaces = rootless.interfacesOf(containerId);
+      const ownLines = interfaces.flatMap(({ addresses }) =>
+        addresses.map(({ address }) => `${address}\t${hostname}\n`),
+      );
+      const hosts: TextFile = ['/etc/hosts', `127.0.0.1\tlocalhost\n::1\tlocalhost\n${ownLines.join('')}`];
+      const files = [hosts, ...(await nameFilesOf(hostname, interfaces))];
+      return {
+        hostname,
+        environment: variablesOf(interfaces),
+        cloneFlags: CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS,
+        ...(root === undefined ? { mounts: mountFiles(join(directory, containerId), files) } : { files }),
+      };
+    },
+    isolate: async ({ containerId, initPids: [pid] }) =>
+      pid === undefined ? undefined : rootless.connect(containerId, pid),
+    status: async ({ containerId }) =>
+      hasNetwork(containerId) ? { network_infos: rootless.interfacesOf(containerId).map(infoOf) } : {},
+    async cleanup(containerId) {
+      if (hasNetwork(containerId)) rmSync(join(directory, containerId), { recursive: true, force: true });
+      await rootless.release(containerId);
+    },
+  });
+}
+
+/** Returns the files of a container on the host's network. */
+async function hostFilesFor(spec: ContainerSpec): Promise<readonly TextFile[]> {
+  return spec.root === undefined ? [] : readMachineFiles(hostnameOf(spec));
+}
+
+async function nameFilesOf(hostname: string, interfaces: readonly OwnInterface[]): Promise<readonly TextFile[]> {
+  const resolver = await resolverOf(interfaces);
+  return [
+    ['/etc/hostname', `${hostname}\n`],
+    ...(resolver === undefined ? [] : [['/etc/resolv.conf', resolver] as const]),
+  ];
+}
+
+/** Writes the files into `directory`, and returns their mounts for a container without an image. /etc/hostname is skipped if the host has none. */
+function mountFiles(directory: string, files: readonly TextFile[]): readonly MountStep[] {
+  mkdirSync(directory, { recursive: true, mode: 0o755 });
+  return files
+    .filter(([path]) => path !== '/etc/hostname' || existsSync(path))
+    .map(([path, text], index) => {
+      const source = join(directory, `${index}`);
+      writeFileSync(source, text);
+      return cover([path, source]);
+    });
 }
 
 /** Empty: it has what is around it. */
@@ -100,11 +177,7 @@ class OwnNetworks {
     const interfaces = this.#containers.interfacesOf(containerId);
     const hosts = this.#hosts.join(memberOf(user, interfaces));
     const [hostname = containerId] = user.names;
-    const resolver = await resolverOf(interfaces);
-    const files: readonly TextFile[] = [
-      ['/etc/hostname', `${hostname}\n`],
-      ...(resolver === undefined ? [] : [['/etc/resolv.conf', resolver] as const]),
-    ];
+    const files = await nameFilesOf(hostname, interfaces);
     const common = {
       network,
       hostname,
@@ -113,20 +186,7 @@ class OwnNetworks {
       unmounts: this.#containers.mounts,
     };
     if (root !== undefined) return { ...common, files, mounts: [cover(['/etc/hosts', hosts])] };
-    // It only tells what a program can ask the kernel: where the machine has none, nobody misses it.
-    const known = files.filter(([path]) => path !== '/etc/hostname' || existsSync(path));
-    return { ...common, mounts: [['/etc/hosts', hosts] as const, ...this.#write(containerId, known)].map(cover) };
-  }
-
-  /** Returns where the files lie for a container that sees the file system of the machine. */
-  #write(containerId: string, files: readonly TextFile[]): readonly (readonly [path: string, source: string])[] {
-    const directory = this.#directoryOf(containerId);
-    mkdirSync(directory, { recursive: true, mode: 0o755 });
-    return files.map(([path, text], index) => {
-      const source = join(directory, `${index}`);
-      writeFileSync(source, text);
-      return [path, source];
-    });
+    return { ...common, mounts: [cover(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)] };
   }
 
   status(containerId: string): Partial<mesos.ContainerStatus> {

@@ -91,7 +91,8 @@ async function unknown(name: string, networks: Networks): Promise<never> {
   throw new MesoError('LAUNCH_FAILED', `this agent has no network "${name}": ${known}`);
 }
 
-function portMappingsOf({ port_mappings: mappings = [] }: mesos.NetworkInfo): readonly PortMapping[] {
+/** Throws LAUNCH_FAILED for an unknown protocol. */
+export function portMappingsOf({ port_mappings: mappings = [] }: mesos.NetworkInfo): readonly PortMapping[] {
   return mappings.map(({ container_port: containerPort, host_port: hostPort, protocol = 'tcp' }) => {
     const known = (['tcp', 'udp'] as const).find((name) => name === protocol.toLowerCase());
     if (known === undefined)

@@ -15,10 +15,11 @@ const DESCRIPTORS = 12;
 export function startProcess(
   program: string,
   args: readonly string[],
-  options: Pick<SpawnOptions, 'stdio'> & { readonly environment: Readonly<Record<string, string>> },
+  options: Pick<SpawnOptions, 'detached' | 'stdio'> & { readonly environment: Readonly<Record<string, string>> },
 ): ChildProcess {
   requireDescriptors(program);
-  return spawn(program, args, { stdio: options.stdio, env: { ...options.environment }, cwd: '/' });
+  const { detached = false, environment, stdio } = options;
+  return spawn(program, args, { detached, stdio, env: { ...environment }, cwd: '/' });
 }
 
 /**

@@ -290,6 +290,10 @@ static void open_root(struct container *c, struct init_pipes *inside) {
   if (inside->sys < 0) give_up(c, STAGE_ROOT, (uint32_t)errno, "/sys");
 }
 
+static bool has_own_network(const struct plan *plan) {
+  return plan->network != NULL || (plan->clone_flags & CLONE_NEWNET);
+}
+
 static void create_init(struct container *c) {
   const struct plan *plan = c->plan;
   struct init_pipes inside = {.map_ready = -1, .stdout_end = -1, .stderr_end = -1, .stdin_end = -1, .terminal = -1,
@@ -337,7 +341,10 @@ static void create_init(struct container *c) {
   }
   if (map_ready >= 0) {
     close(inside.map_ready);
-    if (users_map(plan, c->init) < 0 || write_all(map_ready, "", 1) < 0) give_up(c, STAGE_USER_MAP, (uint32_t)errno, "");
+    if (users_map(plan, c->init) < 0) give_up(c, STAGE_USER_MAP, (uint32_t)errno, "");
+    if ((flags & CLONE_NEWNET) && (network_enter_rootless(c->init) < 0 || ports_listen(c->record) < 0))
+      give_up(c, STAGE_NETWORK, (uint32_t)errno, "");
+    if (write_all(map_ready, "", 1) < 0) give_up(c, STAGE_USER_MAP, (uint32_t)errno, "");
     close(map_ready);
   }
   if (terminal >= 0) take_terminal(c, terminal);
@@ -433,7 +440,7 @@ static int apply_backpressure(const struct container *c, struct pollfd polls[SOU
 
 /* Until init is dead and the fate of the program's start is known. */
 static void run(struct container *c) {
-  bool has_ports = c->plan->network != NULL;
+  bool has_ports = has_own_network(c->plan);
   while (!c->init_dead || c->setup >= 0) {
     struct pollfd polls[SOURCES] = {
         [CONTROL] = {.fd = c->control, .events = POLLIN}, [SETUP] = {.fd = c->setup, .events = POLLIN},
@@ -477,7 +484,7 @@ static void finish(struct container *c) {
   streams_finish(&c->streams, c->plan->lasting ? HAND_OVER_MS : -1);
   if (c->plan->streams) unlinkat(c->record, STREAM_SOCKET, 0);
   if (c->plan->privileges.bytes != NULL) unlinkat(c->record, PRIVILEGES_FILE, 0);
-  if (c->plan->network != NULL) unlinkat(c->record, PORTS_SOCKET, 0);
+  if (has_own_network(c->plan)) unlinkat(c->record, PORTS_SOCKET, 0);
   struct status_record *status = &c->status;
   status->launched = true;
   /* No word from init: it was killed, and the task with it. */

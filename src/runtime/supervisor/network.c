@@ -11,6 +11,8 @@
 #include <linux/mount.h>
 #include <sched.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "binds.h"
 #include "files.h"
@@ -19,6 +21,14 @@ int network_enter(const char *path) {
   int namespace = open(path, O_RDONLY | O_CLOEXEC);
   int result = namespace < 0 ? -1 : setns(namespace, CLONE_NEWNET);
   close_quietly(namespace);
+  return result;
+}
+
+int network_enter_rootless(pid_t init) {
+  int process = (int)syscall(SYS_pidfd_open, init, 0);
+  int result = process < 0 ? -1 : setns(process, CLONE_NEWUSER | CLONE_NEWNET);
+  close_quietly(process);
+  if (result == 0) write_file_at(AT_FDCWD, "/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
   return result;
 }
 

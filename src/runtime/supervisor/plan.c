@@ -15,7 +15,7 @@
 #include "protocol.h"
 
 #define ALLOWED_CLONE_FLAGS \
-  ((uint64_t)CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWUSER | CLONE_NEWCGROUP)
+  ((uint64_t)CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWUSER | CLONE_NEWCGROUP | CLONE_NEWNET)
 
 static uint32_t read_u32(const uint8_t *at) {
   return (uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
@@ -280,6 +280,7 @@ static const char *check_complete(const struct plan *plan) {
   if (plan->outer != NULL && plan->cgroup == NULL) return "an outer cgroup without one in it";
   if ((plan->make_outer || plan->outer_write_count > 0) && plan->outer == NULL) return "an outer cgroup without a path";
   if (plan->mount_count + plan->unmount_count > 0 && !(plan->clone_flags & CLONE_NEWNS)) return "mounts without a mount namespace";
+  if ((plan->clone_flags & CLONE_NEWNET) && !(plan->clone_flags & CLONE_NEWUSER)) return "a new network without a user namespace";
   if (plan->hostname != NULL && !(plan->clone_flags & CLONE_NEWUTS)) return "a host name without a uts namespace";
   if ((plan->uid_map == NULL) != !(plan->clone_flags & CLONE_NEWUSER)) return "user map and user namespace disagree";
   if ((plan->uid_map == NULL) != (plan->gid_map == NULL)) return "a user map without a group map";

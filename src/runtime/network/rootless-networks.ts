@@ -1,0 +1,91 @@
+/**
+ * The network `bridge` on an agent without root. The container is cloned with a network namespace, and a user-mode network process connects it
+ * before the task starts. That process is persisted, so that a later agent can kill it.
+ */
+import { MesoError } from '../../base/error.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { namedNetworks } from '../../wire/named-networks.js';
+import type { ContainerMemory, MemoryPart } from '../container-memory.js';
+import type { ContainerSpec } from '../containerizer.js';
+import { sendSignal } from '../process/send-signal.js';
+import { findProcess, isSameProcess } from '../process-tree.js';
+import type { OwnInterface } from './container-networks.js';
+import { portMappingsOf } from './interfaces.js';
+import { canOpenTun, findUserModeProgram, startUserModeNetwork, USER_MODE_ADDRESSES } from './user-mode.js';
+
+const SIGKILL = 9;
+const BRIDGE = 'bridge';
+
+/** Stored as JSON while the container exists. */
+interface NetworkRecord {
+  readonly info: mesos.NetworkInfo;
+  readonly program: string;
+  readonly process?: { readonly pid: number; readonly startTicks: number; readonly bootId: string };
+}
+
+export interface RootlessNetworksOptions {
+  readonly memory: ContainerMemory;
+  readonly bootId: string;
+  readonly hasUserNamespaces: boolean;
+}
+
+export class RootlessNetworks {
+  readonly #options: RootlessNetworksOptions;
+  readonly #records: MemoryPart<NetworkRecord>;
+
+  constructor(options: RootlessNetworksOptions) {
+    this.#options = options;
+    this.#records = options.memory.part('rootless-network', (stored) => stored as NetworkRecord | undefined);
+  }
+
+  /** Throws LAUNCH_FAILED if the container cannot have the networks that it or its group requests. */
+  async prepare({ containerId, containerInfo }: ContainerSpec): Promise<void> {
+    const [info, ...others] = namedNetworks(containerInfo);
+    if (info === undefined) throw unavailable('cannot share a network between containers. Run it as root');
+    if (info.name !== BRIDGE || others.length > 0)
+      throw unavailable(`has only the network "${BRIDGE}". Run it as root`);
+    if (!this.#options.hasUserNamespaces)
+      throw unavailable('needs user namespaces for container networks. Add namespaces/user to --isolation');
+    const program = await findUserModeProgram();
+    if (program === undefined)
+      throw unavailable('needs slirp4netns or pasta for container networks. Install one (apt-get install slirp4netns)');
+    if (!(await canOpenTun()))
+      throw unavailable('needs /dev/net/tun for container networks. Give its user access to that device');
+    await this.#records.keep(containerId, { info, program });
+  }
+
+  /** Does nothing for a container on the host's network. Throws LAUNCH_FAILED. */
+  async connect(containerId: string, initPid: number): Promise<void> {
+    const record = this.#records.find(containerId);
+    if (record === undefined) return;
+    const onSpawned = async (pid: number) => {
+      const startTicks = (await findProcess(pid))?.startTicks ?? 0;
+      await this.#records.keep(containerId, { ...record, process: { pid, startTicks, bootId: this.#options.bootId } });
+    };
+    // The supervisor is in the same namespace. Unlike init, it does not change its credentials or its root meanwhile.
+    const pid = (await findProcess(initPid))?.parentPid;
+    // If init has already failed, the supervisor reports why.
+    if (pid === undefined) return;
+    await startUserModeNetwork({ program: record.program, pid, portMappings: portMappingsOf(record.info), onSpawned });
+  }
+
+  interfacesOf(containerId: string): readonly OwnInterface[] {
+    const info = this.#records.find(containerId)?.info;
+    const { container: address, dns: dnsForwarder } = USER_MODE_ADDRESSES;
+    return info === undefined ? [] : [{ network: BRIDGE, info, addresses: [{ version: 4, address }], dnsForwarder }];
+  }
+
+  async release(containerId: string): Promise<void> {
+    const process = this.#records.find(containerId)?.process;
+    if (process?.bootId === this.#options.bootId && (await isSameProcess(process.pid, process.startTicks)))
+      sendSignal(process.pid, SIGKILL);
+    await this.#records.drop(containerId);
+  }
+}
+
+function unavailable(reasonAndFix: string): MesoError {
+  return new MesoError(
+    'LAUNCH_FAILED',
+    `an agent without root ${reasonAndFix}, or leave out --publish and --network to use the host's network`,
+  );
+}

@@ -1,0 +1,123 @@
+/** Starts slirp4netns or pasta, which connect a network namespace to the host without privileges and forward its published ports. */
+import { constants } from 'node:fs';
+import { access, mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import { SEARCH_PATH } from '../process/search-path.js';
+import { type ChildProcess, killGroup, startProcess } from '../process/start-process.js';
+import type { PortMapping } from './network.js';
+
+/** The defaults of slirp4netns. Every container has the same addresses, because each has a network to itself. */
+export const USER_MODE_ADDRESSES = { container: '10.0.2.100', gateway: '10.0.2.2', dns: '10.0.2.3' } as const;
+
+/** slirp4netns comes first, because older versions of pasta fail on a host without a default route. */
+const PROGRAMS = ['slirp4netns', 'pasta'];
+const START_TIMEOUT_MS = 20_000;
+const POLL_MS = 10;
+
+export interface UserModeRequest {
+  /** The result of `findUserModeProgram`. */
+  readonly program: string;
+  /** A process in the network namespace. */
+  readonly pid: number;
+  readonly portMappings: readonly PortMapping[];
+  /** Persists the pid of the program, which runs until it is killed. */
+  onSpawned(pid: number): Promise<void>;
+}
+
+/** Returns the program's path, or undefined if neither is installed. */
+export async function findUserModeProgram(): Promise<string | undefined> {
+  const directories = `${process.env.PATH}:${SEARCH_PATH}`.split(':').filter((path) => path.startsWith('/'));
+  for (const path of PROGRAMS.flatMap((name) => directories.map((directory) => join(directory, name))))
+    if (await isAccessible(path, constants.X_OK)) return path;
+  return undefined;
+}
+
+export function canOpenTun(): Promise<boolean> {
+  return isAccessible('/dev/net/tun', constants.R_OK | constants.W_OK);
+}
+
+function isAccessible(path: string, mode: number): Promise<boolean> {
+  return access(path, mode).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** Resolves when the interface is up and all ports are forwarded. Throws LAUNCH_FAILED. */
+export async function startUserModeNetwork({ onSpawned, pid, portMappings, program }: UserModeRequest): Promise<void> {
+  const name = basename(program);
+  // The program outlives the agent, so it writes to files instead of pipes.
+  const directory = await mkdtemp(join(tmpdir(), 'mesoctl-net-'));
+  const paths = { api: join(directory, 'api'), log: join(directory, 'log'), ready: join(directory, 'ready') };
+  const [log, ready] = await Promise.all([open(paths.log, 'w'), open(paths.ready, 'w')]);
+  const signal = AbortSignal.timeout(START_TIMEOUT_MS);
+  let child: ChildProcess | undefined;
+  try {
+    const args = name === 'pasta' ? pastaArgs(pid, portMappings, paths.ready) : slirpArgs(pid, paths.api);
+    child = startProcess(program, args, {
+      detached: true,
+      environment: {},
+      stdio: ['ignore', 'ignore', log.fd, ready.fd],
+    });
+    child.on('error', () => undefined).unref();
+    if (child.pid === undefined) throw new Error('it cannot be executed');
+    await onSpawned(child.pid);
+    for (; (await ready.stat()).size === 0; await delay(POLL_MS, undefined, { signal }))
+      if (hasExited(child))
+        throw new Error((await readFile(paths.log, 'utf8')).trim().split('\n').slice(-3).join('; '));
+    if (name !== 'pasta') for (const mapping of portMappings) await addSlirpPort(paths.api, mapping, signal);
+  } catch (error) {
+    if (child !== undefined && !hasExited(child)) killGroup(child);
+    const reason = signal.aborted ? `it was not ready within ${START_TIMEOUT_MS / 1000} s` : messageOf(error);
+    throw new MesoError('LAUNCH_FAILED', `${name} failed to connect the container: ${reason}`, { cause: error });
+  } finally {
+    await Promise.all([log.close(), ready.close(), rm(directory, { recursive: true, force: true })]);
+  }
+}
+
+function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode !== null || signalCode !== null;
+}
+
+function slirpArgs(pid: number, apiPath: string): readonly string[] {
+  return [
+    '--configure',
+    '--mtu=65520',
+    '--disable-host-loopback',
+    '--ready-fd=3',
+    `--api-socket=${apiPath}`,
+    String(pid),
+    'eth0',
+  ];
+}
+
+/** pasta writes its pid file when it is ready. By default it would forward every port, in both directions. */
+function pastaArgs(pid: number, mappings: readonly PortMapping[], pidPath: string): readonly string[] {
+  const { container, dns, gateway } = USER_MODE_ADDRESSES;
+  const ports = (['tcp', 'udp'] as const).flatMap((protocol) => {
+    const specs = mappings
+      .filter((one) => one.protocol === protocol)
+      .map((one) => `${one.hostPort}:${one.containerPort}`);
+    return [`--${protocol}-ports`, specs.join(',') || 'none', `--${protocol}-ns`, 'none'];
+  });
+  return [
+    ...['--foreground', '--quiet', '--pid', pidPath, '--config-net', '--ipv4-only', '--no-map-gw'],
+    ...['--ns-ifname', 'eth0', '--address', container, '--netmask', '24', '--gateway', gateway, '--dns-forward', dns],
+    ...ports,
+    String(pid),
+  ];
+}
+
+async function addSlirpPort(path: string, mapping: PortMapping, signal: AbortSignal): Promise<void> {
+  const { containerPort, hostPort, protocol } = mapping;
+  const forward = { proto: protocol, host_addr: '0.0.0.0', host_port: hostPort, guest_port: containerPort };
+  const request = JSON.stringify({ execute: 'add_hostfwd', arguments: forward });
+  const { error } = (await json(connect({ path, signal }).end(request))) as { error?: { desc?: string } };
+  if (error !== undefined)
+    throw new Error(`cannot publish ${protocol} port ${hostPort}, which may be in use or need root: ${error.desc}`);
+}
