@@ -8,6 +8,7 @@ import { MesoError, messageOf } from '../base/error.js';
 import { isSystemContainer } from '../wire/system-container.js';
 import { buildPlan, userOf, variablesOf } from './build-plan.js';
 import type { Cgroup } from './cgroups/cgroup.js';
+import { isExecSession } from './cgroups/oom-groups.js';
 import type { Container } from './container.js';
 import type { MemoryPart } from './container-memory.js';
 import type { ContainerSpec } from './containerizer.js';
@@ -95,7 +96,9 @@ export class LaunchPreparation {
       const environment = this.#environments.find(spec.joins);
       const userMap = this.#machine.agent.uid === 0 ? readUserMap(host.init.pid) : undefined;
       const image = await this.docker.forExec(spec, host.init.pid);
-      return buildPlan(spec, [{ environment }], { ...settings, cgroup: cgroups?.own, joined, userMap, image });
+      // With the outer cgroup, the supervisor reports that a session was killed at the task's memory limit.
+      const place = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
+      return buildPlan(spec, [{ environment }], { ...settings, ...place, joined, userMap, image });
     }
     const volumes = askedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;

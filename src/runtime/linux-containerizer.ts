@@ -12,6 +12,7 @@ import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { isSystemContainer } from '../wire/system-container.js';
 import { Cgroup } from './cgroups/cgroup.js';
+import { OomGroups } from './cgroups/oom-groups.js';
 import { hasRefusedFork } from './cgroups/pids.js';
 import { findMemoryRecord } from './cgroups/read-memory.js';
 import { isContainerId } from './cgroups/root.js';
@@ -94,6 +95,7 @@ export async function createLinuxContainerizer(options: LinuxContainerizerOption
 class RunningContainerizer implements LinuxContainerizer {
   readonly #launching = new Map<string, Launching>();
   readonly #running = new Map<string, Container>();
+  readonly #oomGroups = new OomGroups(this.#running);
   /** Launches and ends that are being worked on; `close` waits for them. */
   readonly #work = new Set<Promise<unknown>>();
   readonly #isolators: readonly Isolator[];
@@ -152,6 +154,7 @@ class RunningContainerizer implements LinuxContainerizer {
     this.#outers.enter(spec);
     try {
       const plan = await this.#preparation.prepare(spec, launching.cancel.signal);
+      await this.#oomGroups.enter(spec);
       if (launching.cancel.signal.aborted) throw cancelled(containerId);
       return await this.#start(spec, plan, launching, async (checkpoint) => {
         await this.#preparation.confirmHost(spec);
@@ -508,6 +511,7 @@ class RunningContainerizer implements LinuxContainerizer {
         .takeOver(container)
         .catch((error) => this.#warn(container, 'what is around a container does not get its size', error));
       for (const isolator of this.#isolators) await isolator.recover(this.#outers.findAround(container) ?? container);
+      await this.#oomGroups.reconcile(container);
       this.#adopt(container, this.#launcher.watch(supervisorPid, supervisorStartTicks));
       return { state: 'running', process };
     }
@@ -519,6 +523,7 @@ class RunningContainerizer implements LinuxContainerizer {
 
   /** Also after the container around it, if it was the last one in there. */
   async #cleanUp(container: Pick<ContainerSpec, 'containerId' | 'within'>): Promise<void> {
+    await this.#oomGroups.leave(container.containerId);
     await this.#cleanupIsolators(container.containerId);
     const outer = this.#outers.leave(container);
     if (outer === undefined) return;

@@ -8,6 +8,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../base/clock.js';
+import { withoutSurvivedKills } from './cgroups/oom-groups.js';
 import { isContainerId } from './cgroups/root.js';
 import { type ContainerRecord, type ContainerStatusRecord, findContainerRecord, findStatusRecord } from './records.js';
 
@@ -46,7 +47,8 @@ export class RecordStore {
   }
 
   findStatus(containerId: string): ContainerStatusRecord | undefined {
-    return findStatusRecord(this.path(containerId));
+    const status = findStatusRecord(this.path(containerId));
+    return status && withoutSurvivedKills(status, this.path(containerId));
   }
 
   /** The end was reported; the record may go before long. */

@@ -10,7 +10,7 @@ import { diagnose } from '../../dist/test/vm/product.js';
 import { isAlive, StartedProcess, sweep } from '../harness/process.mjs';
 import { until } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
-import { GuestContainers, groupOf } from './guest-containers.mjs';
+import { GuestContainers, groupOf, specOf } from './guest-containers.mjs';
 
 const { check, checkEqual, SLOW_MS, until } = checks;
 
@@ -55,6 +55,35 @@ export function addContainerizerCases(runner) {
     checkEqual(await ended, 'SIGKILL', 'its end');
     const excess = await confinement.end();
     check(/Memory limit exceeded: limit 48\.0 MB/.test(excess), `not told: ${excess}`);
+  });
+
+  /** Runs a memory hog in the task's container, as `task exec` does, and returns its termination. */
+  async function execHog(task) {
+    const { containerizer, dir } = containers;
+    const spec = { ...specOf(dir, checks.HOGS.memory), joins: task.containerId, streams: { lasting: false } };
+    let streams;
+    const session = await containerizer.launch(spec, async () => {
+      streams = await containerizer.attach(spec.containerId);
+    });
+    for await (const { data } of streams.read()) process.stdout.write(data);
+    streams.close();
+    return endOf(session);
+  }
+
+  add('an exec command that runs out of memory is killed alone', async () => {
+    const task = await launch('sleep 10000');
+    const { limitation, waitStatus } = await execHog(task);
+    checkEqual(waitStatus, 9, 'wait status of the command');
+    check(isAlive(task.pid), 'the task was killed too');
+    checkEqual(limitation?.reason, 'REASON_CONTAINER_LIMITATION_MEMORY', 'limitation of the command');
+    checkEqual((await destroy(task)).limitation, undefined, 'limitation of the task');
+  });
+
+  add('after an exec command, a task that runs out of memory is killed as a whole', async () => {
+    const task = await launch(`until [ -e go ]; do sleep 0.5; done; (${checks.HOGS.memory}); sleep 10000`);
+    await execHog(task);
+    writeFileSync(join(task.checkpoint.sandboxDir, 'go'), '');
+    checkEqual((await endOf(task)).limitation?.reason, 'REASON_CONTAINER_LIMITATION_MEMORY', 'limitation of the task');
   });
 
   add('a cpu hog limited to 0.5 cpu gets 0.5, give or take ten percent', async () => {

@@ -144,6 +144,8 @@ async function exitStatusOf(
   const status = wait_container?.exit_status;
   if (status === undefined) throw new MesoError('PROTOCOL', 'the agent does not know how the program ended');
   const signal = status & 0x7f;
+  if (wait_container?.reason === 'REASON_CONTAINER_LIMITATION_MEMORY')
+    session.console.say(`mesoctl: the command was killed because ${taskId} reached its memory limit`);
   if (SIGNALS_OF_THE_END.includes(signal)) await tellOfTask(taskId, session);
   return signal === 0 ? status >> 8 : 128 + signal;
 }
