@@ -164,6 +164,7 @@ function nextOf(report: AppReport): string | undefined {
   if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
   if (isOutdated(report)) return nextCommandOf({ kind: 'app', id, code: 'outdated' });
   if (awaitedOf(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;
-  if (state === 'failing' || state === 'degraded') return sh`mesoctl app logs ${name}`;
+  if (state === 'failing' || state === 'degraded')
+    return report.lastFailure?.cause === 'launch' ? sh`mesoctl why app ${name}` : sh`mesoctl app logs ${name}`;
   return state === 'waiting' || report.problem !== undefined ? sh`mesoctl why app ${name}` : undefined;
 }

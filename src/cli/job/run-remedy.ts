@@ -18,3 +18,9 @@ export function remedyForRun({
   ];
   return sentences.filter(Boolean).join(' ') || undefined;
 }
+
+/** False if the run's current task was never launched. */
+export function hasLog({ cause, place, startedAt }: Run): boolean {
+  const hasFailedLaunch = cause === 'launch' || (cause === 'docker-engine' && startedAt === undefined);
+  return place !== undefined && !hasFailedLaunch;
+}

@@ -17,6 +17,7 @@ import { formatTable } from '../table.js';
 import { logNamesOf, showLogs } from '../task/task-logs.js';
 import { findJob, findRun, splitTarget } from './job-name.js';
 import { jobRecord, runRecord, spanOf } from './job-rows.js';
+import { hasLog } from './run-remedy.js';
 
 const RUNS_SHOWN = 10;
 
@@ -28,7 +29,8 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
     if (form === 'name') return console.print(`${report.spec.id}\n`);
     if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, jobDetailRecord(report)));
     await console.print(describeJob(report, nowMs()));
-    if (report.runs[0]?.state === 'failed') console.hint(`\nNext: ${sh`mesoctl job logs ${report.spec.id}`}`);
+    if (report.runs[0]?.state === 'failed' && hasLog(report.runs[0]))
+      console.hint(`\nNext: ${sh`mesoctl job logs ${report.spec.id}`}`);
   });
 }
 

@@ -14,7 +14,7 @@ import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags, taskQuestion } from '../why/why-request.js';
 import { findJob } from './job-name.js';
 import { END_WORDS } from './job-rows.js';
-import { remedyForRun } from './run-remedy.js';
+import { hasLog, remedyForRun } from './run-remedy.js';
 
 /** Throws BAD_INPUT for flags that describe a task. */
 export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
@@ -68,7 +68,7 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
     return {
       summary: `${id} is ${run.state} for ${age}${because}.`,
       first_step: (run.state === 'waiting' ? remedyForRun(run) : undefined) ?? 'Wait.',
-      commands: [sh`mesoctl job logs -f ${id}`],
+      commands: [run.state === 'waiting' ? sh`mesoctl job show ${id}` : sh`mesoctl job logs -f ${id}`],
     };
   const summary = `The last run of ${id} ${END_WORDS[run.state] ?? run.state} ${age} ago${because}. ${next}`;
   if (run.state === 'succeeded') return { summary, first_step: 'Nothing.', commands: [] };
@@ -76,6 +76,6 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
   return {
     summary,
     first_step: remedyForRun(run) ?? (isUnmade ? 'Run it now, if it matters.' : 'See in its log why.'),
-    commands: isUnmade ? run0 : [sh`mesoctl job logs ${id}`],
+    commands: hasLog(run) ? [sh`mesoctl job logs ${id}`] : run0,
   };
 }

@@ -119,3 +119,12 @@ it.each([...CAUSES, ['--kill-after', {}]])('why job says "%s"', (remedy, status)
   const run = hearOf({ ...placed, ending }, { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status }, 5);
   expect(explainJob({ spec, version: VERSION, runs: [run] }, 9).first_step).toContain(remedy);
 });
+
+it('why job suggests no log for a run that waits or whose launch failed', () => {
+  const spec = jobSpec([]);
+  const waiting = newRun({ id: 'report.1', spec, dueAt: 0, startBy: 10 });
+  const placed = placeRun(waiting, { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 });
+  const status = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
+  for (const run of [waiting, hearOf(placed, { task_id: { value: placed.taskId }, ...status }, 5)])
+    expect(explainJob({ spec, version: VERSION, runs: [run] }, 9).commands?.join()).not.toContain('logs');
+});
