@@ -235,6 +235,12 @@ export interface VolumeUpdate {
 /** The volumes that could not be attached, each with the cause. */
 export type VolumeFailures = ReadonlyMap<ContainerVolume, string>;
 
+/**
+ * What `ContainerSpec.execUser` names. `host`: a user of the host. `image`: a user of the image, with no more rights on the host than the task's host
+ * user. `docker`: a user of a Docker container, where any name may have uid 0 on the host.
+ */
+export type UserScope = 'host' | 'image' | 'docker';
+
 export interface Containerizer {
   /** Each container with a quota of the kernel takes one; undefined: none has any. */
   readonly projects?: ProjectCounts | undefined;
@@ -292,6 +298,8 @@ export interface Containerizer {
    * error where nobody listens, or there is no such container; its caller sets a deadline.
    */
   dial(containerId: string, address: Address): Duplex;
+  /** Returns the scope of the users of programs that join this container. */
+  userScopeOf(containerId: string): UserScope;
   /** undefined: not running. */
   usage(containerId: string): Promise<mesos.ResourceStatistics | undefined>;
   /** From `starting` on. */

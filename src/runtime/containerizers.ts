@@ -15,6 +15,7 @@ import type {
   ContainerSpec,
   KnownContainer,
   RecoveredContainer,
+  UserScope,
   VolumeFailures,
   VolumeUpdate,
 } from './containerizer.js';
@@ -106,6 +107,10 @@ export class Containerizers implements Containerizer {
 
   attach(containerId: string): Promise<ContainerStreams> {
     return this.#of(containerId).attach(containerId);
+  }
+
+  userScopeOf(containerId: string): UserScope {
+    return this.#of(containerId).userScopeOf(containerId);
   }
 
   dial(containerId: string, address: Address): Duplex {

@@ -29,6 +29,7 @@ import type {
   ContainerTermination,
   KnownContainer,
   RecoveredContainer,
+  UserScope,
   VolumeFailures,
   VolumeUpdate,
 } from './containerizer.js';
@@ -215,6 +216,10 @@ class RunningContainerizer implements LinuxContainerizer {
     const container = this.#find(containerId);
     if (container === undefined) throw notRunning(containerId);
     return SupervisorStreams.open(container.recordDir);
+  }
+
+  userScopeOf(containerId: string): UserScope {
+    return this.#preparation.docker.has(containerId) ? 'image' : 'host';
   }
 
   dial(containerId: string, address: Address): Duplex {

@@ -12,4 +12,5 @@ test('app exec runs a command with the environment of an instance, and returns i
   const env = { MESOCTL_MASTER: cluster.master.address };
   const result = await mesoctl(['app', 'exec', 'web', '--', 'echo "$MODE"; exit 4'], env);
   expect(result).toMatchObject({ status: 4, stdout: 'fast\n' });
+  expect((await mesoctl(['app', 'exec', '--user', 'daemon', 'web', '--', 'id', '-un'], env)).stdout).toBe('daemon\n');
 });

@@ -21,6 +21,7 @@ describe('apps in images', () => {
     const shell = tar([
       { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
       { path: 'bin/sh', type: '2', linkPath: 'busybox' },
+      { path: 'etc/passwd', data: 'shop:x:77:78::/srv/shop:/bin/sh\n' },
       { path: 'etc/release', data: 'web 1.0\n' },
     ]);
     writeFileSync(join(images, 'web:1.0.tar'), tar(savedFiles({ 'web:1.0': { layers: [shell] } })));
@@ -57,6 +58,13 @@ describe('apps in images', () => {
     });
     const shown = await (await ask(api, '/v2/apps/web')).json();
     expect(shown).toMatchObject({ app: { container: { type: 'DOCKER', docker: { image: 'web:1.0' } } } });
+  });
+
+  test('look up the user of app exec in the image, not on the host', async () => {
+    const exec = (user: string) =>
+      mesoctl(['app', 'exec', '-u', user, 'web', '--', 'echo $(busybox id -u) $(busybox id -g) $HOME'], env);
+    expect(await exec('shop')).toMatchObject({ status: 0, stdout: '77 78 /srv/shop\n' });
+    expect(await exec('daemon')).toMatchObject({ status: 125, stderr: expect.stringContaining('daemon') });
   });
 
   test("report the image's HEALTHCHECK, its VOLUME, and a kill after the grace period", async () => {

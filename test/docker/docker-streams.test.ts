@@ -35,6 +35,7 @@ describe('a task in a container of Docker', () => {
     const script = 'echo $COLOUR; cat; echo oops >&2; exit 42';
     const ran = task('exec', ['-i', 'web', '--', 'sh', '-c', script], 'piped in\n');
     expect(ran).toEqual({ status: 42, stdout: 'red\npiped in\n', stderr: 'oops\n' });
+    expect(task('exec', ['--user', '7:8', 'web', '--', 'echo $(id -u) $(id -g)']).stdout).toBe('7 8\n');
     const words = expect.stringContaining('/no/such/program: no such file');
     expect(task('exec', ['web', '--', '/no/such/program'])).toMatchObject({ status: 126, stdout: words });
 

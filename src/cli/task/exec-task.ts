@@ -22,9 +22,11 @@ export interface ExecOptions extends TaskReference {
   readonly misplaced: readonly string[];
   readonly interactive: boolean;
   readonly tty: boolean;
+  /** The default is the task's user. */
+  readonly user?: string | undefined;
 }
 
-export interface ProgramOptions extends Pick<ExecOptions, 'interactive' | 'tty' | 'words'> {
+export interface ProgramOptions extends Pick<ExecOptions, 'interactive' | 'tty' | 'user' | 'words'> {
   /** Default: to our own streams, whose reader may go away. */
   readonly write?: Output['write'] | undefined;
 }
@@ -93,11 +95,11 @@ export function checkWords(
 }
 
 function jobOf(
-  { interactive, tty, words }: ProgramOptions,
+  { interactive, tty, user, words }: ProgramOptions,
   containerId: mesos.ContainerID,
 ): Pick<SessionJob, 'call' | 'containerId' | 'hasTerminal' | 'input'> {
   const variables = Object.entries(tty ? variablesOfTerminal() : {}).map(([name, value]) => ({ name, value }));
-  const command: mesos.CommandInfo = { ...commandOf(words), environment: { variables } };
+  const command: mesos.CommandInfo = { ...commandOf(words), environment: { variables }, user };
   const container: mesos.ContainerInfo | undefined = tty
     ? { type: 'MESOS', tty_info: { window_size: sizeOfTerminal() } }
     : undefined;

@@ -29,6 +29,11 @@ export default class AppExec extends BaseCommand {
   static override flags = {
     interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
     tty: Flags.boolean({ char: 't', summary: 'give the command a terminal' }),
+    user: Flags.string({
+      char: 'u',
+      summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
+      helpValue: 'USER',
+    }),
     container: Flags.string({ summary: 'of a pod: the container to run it in', helpValue: 'NAME' }),
   };
 
@@ -36,8 +41,9 @@ export default class AppExec extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, argv, flags } = await this.parse(AppExec, [...before]);
     const [, ...misplaced] = argv.map(String);
-    const { interactive, tty } = flags;
+    const { interactive, tty, user } = flags;
     const { execInApp } = await import('../../cli/app/exec-app.js');
-    process.exitCode = await execInApp({ reference: args.app, words: after ?? [], misplaced, interactive, tty }, flags);
+    const options = { reference: args.app, words: after ?? [], misplaced, interactive, tty, user };
+    process.exitCode = await execInApp(options, flags);
   }
 }

@@ -30,6 +30,11 @@ export default class TaskExec extends BaseCommand {
   static override flags = {
     interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
     tty: Flags.boolean({ char: 't', summary: 'give the command a terminal' }),
+    user: Flags.string({
+      char: 'u',
+      summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
+      helpValue: 'USER',
+    }),
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 
@@ -37,10 +42,10 @@ export default class TaskExec extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, argv, flags } = await this.parse(TaskExec, [...before]);
     const [, ...misplaced] = argv.map(String);
-    const { framework, interactive, tty } = flags;
+    const { framework, interactive, tty, user } = flags;
     const { withSession } = await import('../../cli/cluster/session.js');
     const { checkWords, execInTask } = await import('../../cli/task/exec-task.js');
-    const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty };
+    const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty, user };
     // Before `sh -c` without `--` is taken for a context.
     checkWords(options);
     process.exitCode = await withSession(flags, (session) => execInTask(options, session));

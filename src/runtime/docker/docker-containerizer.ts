@@ -24,6 +24,7 @@ import type {
   ContainerSpec,
   KnownContainer,
   RecoveredContainer,
+  UserScope,
   VolumeFailures,
   VolumeUpdate,
 } from '../containerizer.js';
@@ -174,6 +175,10 @@ export class DockerContainerizer implements OtherContainerizer {
 
   attach(containerId: string): Promise<ContainerStreams> {
     return this.#access.attach(containerId, this.#find(containerId));
+  }
+
+  userScopeOf(): UserScope {
+    return 'docker';
   }
 
   dial(containerId: string, address: Address): Duplex {

@@ -104,3 +104,24 @@ it("authorizes a session in a task of a group by that task's user, not by the ex
   expect(exec('www', 'db', containerOf('www').value)).toEqual(REFUSED);
   expect(exec('nobody', 'www')).toEqual(REFUSED);
 });
+
+it.each([
+  ['host', 'www', 'root', ['www'], false],
+  ['host', 'www', 'db', ['www', 'db'], true],
+  ['image', 'www', 'postgres', ['www'], true],
+  ['image', 'www', 'root', ['www'], true],
+  ['image', 'root', 'www', ['www'], false],
+  ['docker', 'www', 'www', ['www'], false],
+  ['docker', 'www', undefined, ['www'], true],
+  ['docker', 'www', 'postgres', ['www', 'root'], true],
+] as const)(
+  'with %s users, exec in a task of %s as %s by an account for %j is allowed: %s',
+  (userScope, owner, user, runAs, isAllowed) => {
+    const agent = new CoreHarness();
+    const parent = { value: agent.start('t', { command: { value: 'sleep 9', user: owner } }) };
+    const caller = operator(...runAs)();
+    const asked = { caller, approves: approver.approves.bind(approver, caller) };
+    const request = { container_id: { value: 'shell', parent }, command: { value: 'id', user }, userScope };
+    expect(refuseLaunch(asked, agent.core.view, 'container_session', request) === undefined).toBe(isAllowed);
+  },
+);

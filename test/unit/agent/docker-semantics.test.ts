@@ -117,15 +117,15 @@ describe('the HEALTHCHECK and VOLUME of an image', () => {
   it('give way to the check and the volumes of the task', () => {
     const container = { ...CONTAINER, volumes: [{ container_path: '/data', host_path: 'data', mode: 'RW' as const }] };
     const task = taskOf({}, { container, health_check: { type: 'TCP', tcp: { port: 80 } } });
-    expect(imageReportOf(task, image, true)).toEqual({ unbacked_volumes: ['/database'], bypassed_entrypoint: false });
-    expect(imageReportOf(taskOf({ 'no-healthcheck': 'true' }), image, true).health_check).toBeUndefined();
+    expect(imageReportOf(task, image)).toEqual({ unbacked_volumes: ['/database'], bypassed_entrypoint: false });
+    expect(imageReportOf(taskOf({ 'no-healthcheck': 'true' }), image).health_check).toBeUndefined();
   });
 
   it('are reported, and the check runs also after a restart of the agent', () => {
     let agent = new CoreHarness();
     agent.frame(runTasks([taskOf()]));
     const containerId = agent.lastLaunch();
-    agent.post({ kind: 'image-inspected', containerId, image: imageReportOf(taskOf(), image, true) });
+    agent.post({ kind: 'image-inspected', containerId, image: imageReportOf(taskOf(), image) });
     agent.post({ kind: 'container-starting', checkpoint: containerCheckpoint(containerId) });
     agent.post({ kind: 'container-launched', containerId, pid: 100 });
     expect(noticesIn(agent.drain().at(-1)?.labels)).toMatchObject({

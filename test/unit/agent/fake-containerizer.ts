@@ -52,6 +52,10 @@ export class FakeContainerizer implements Containerizer {
     machine.containerizer = this;
   }
 
+  userScopeOf() {
+    return 'host' as const;
+  }
+
   abilitiesFor() {
     return { isolation: this.isolation };
   }

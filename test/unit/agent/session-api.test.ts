@@ -101,6 +101,7 @@ const containerizer = {
     await beginning;
     return (programs.get(containerId) as Program).streams;
   },
+  userScopeOf: () => 'host' as const,
   destroy: async (containerId: string) => void destroyed.push(containerId),
   signal: async (containerId: string, signal: number) => void signals.push([containerId, signal]),
 };

@@ -5,6 +5,7 @@
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { accountName } from '../../../base/system/account.js';
 import type { Exchange } from '../../../http/exchange.js';
+import type { UserScope } from '../../../runtime/containerizer.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
@@ -66,6 +67,8 @@ export interface LaunchedContainer {
   readonly container_id: mesos.ContainerID;
   readonly command?: mesos.CommandInfo | undefined;
   readonly container?: mesos.ContainerInfo | undefined;
+  /** The scope of `command.user`. The default is `host`. */
+  readonly userScope?: UserScope | undefined;
 }
 
 /** `what`: whether it lasts only as long as its client is there. */
@@ -73,12 +76,12 @@ export function refuseLaunch(
   asked: Asked,
   view: AgentView,
   what: 'container' | 'container_session',
-  { command, container, container_id: id }: LaunchedContainer,
+  { command, container, container_id: id, userScope }: LaunchedContainer,
 ): Rejection | undefined {
   // The new container inherits the user of its parent. An executor does not gain the rights of its tasks' users.
   const object = objectOfContainer(view, asked.caller.claims === undefined ? (id.parent ?? id) : outermost(id));
   if (rootPowerOf(container) !== undefined && !mayBeRoot(asked, object?.value)) return FORBIDDEN;
-  const user = command?.user || object?.value;
+  const user = hostUserOf(command?.user, userScope) ?? object?.value;
   if (view.forbidsRoot === true && isRootUser(user ?? accountName())) return ROOT_FORBIDDEN;
   if (view.forbidsRoot === true && isEngineContainer(container)) return ENGINE_FORBIDDEN;
   if (object === undefined)
@@ -89,6 +92,12 @@ export function refuseLaunch(
     asked.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
     asked.approves(`launch_nested_${what}s_as_user`, { ...object, value: user });
   return isAllowed && mayBecome(asked, object.value, user) ? undefined : FORBIDDEN;
+}
+
+/** Returns the host user to authorize, or undefined for that of the parent container. */
+function hostUserOf(named: string | undefined, scope: UserScope | undefined): string | undefined {
+  if (!named || scope === 'image') return undefined;
+  return scope === 'docker' ? 'root' : named;
 }
 
 /** Rules say nothing of executors, so one that is not root cannot make itself root, or somebody else, by way of the agent. */

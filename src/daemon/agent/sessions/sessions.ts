@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
-import type { Containerizer } from '../../../runtime/containerizer.js';
+import type { Containerizer, UserScope } from '../../../runtime/containerizer.js';
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
 import { unsupportedBySession } from '../../../runtime/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -25,7 +25,7 @@ const MAX_REMEMBERED = 1_000;
 
 export interface SessionsOptions {
   readonly guests: Guests;
-  readonly containerizer: Pick<Containerizer, 'attach' | 'destroy' | 'signal'>;
+  readonly containerizer: Pick<Containerizer, 'attach' | 'destroy' | 'signal' | 'userScopeOf'>;
   /** undefined: no task runs in a container of that id. */
   findHost(id: mesos.ContainerID): Host | undefined;
 }
@@ -93,6 +93,12 @@ export class Sessions {
       this.#entries.delete(path);
       return reject('invalid', messageOf(error));
     }
+  }
+
+  /** Returns the scope of the user that a session with this id may name, or undefined if its parent does not run. */
+  userScopeOf({ parent }: mesos.ContainerID): UserScope | undefined {
+    const host = parent && this.#options.findHost(parent);
+    return host && this.#options.containerizer.userScopeOf(host.containerId);
   }
 
   /** By one that runs, is being launched or has ended. */

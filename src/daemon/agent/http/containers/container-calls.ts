@@ -83,7 +83,8 @@ async function launchSession(
   const media = mediaOf(exchange);
   if (launch === undefined) return unknownContainer(undefined);
   if (isRejection(media)) return media;
-  const forbidden = refuseLaunch(exchange, view, 'container_session', launch);
+  const userScope = sessions.userScopeOf(launch.container_id);
+  const forbidden = refuseLaunch(exchange, view, 'container_session', { ...launch, userScope });
   if (forbidden !== undefined) return forbidden;
   const { command, container, container_id: id } = launch;
   const isTaken = containers.find(id) !== undefined;
