@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { diagnose } from '../../dist/test/vm/product.js';
-import { isAlive, StartedProcess, sweep, until } from '../harness/process.mjs';
+import { isAlive, StartedProcess, sweep } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 import { GuestContainers, groupOf, specOf } from './guest-containers.mjs';
 
