@@ -63,7 +63,7 @@ describe('app import', () => {
     expect(idsOf(items, 'impossible')).toEqual(IMPOSSIBLE);
     expect(items.get('app /volumes/kept')?.notes).toEqual([expect.stringContaining('its data does not move')]);
     expect(items.get('app /team/secret')?.text).toContain('secrets');
-    expect(items.get('app /old')?.notes).toEqual([expect.stringContaining('"user: root"'), 'left out: storeUrls']);
+    expect(items.get('app /old')?.notes).toEqual(['left out: storeUrls']);
     expect(items.get('app /net/own')?.notes).toEqual([
       'needs agents with the network dcos',
       expect.stringMatching(/^runs as nobody: /),
