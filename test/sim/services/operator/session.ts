@@ -40,6 +40,7 @@ const POLL_MS = 5_000;
 const ALL_IS_WELL_MS = 70_000;
 /** The manual promises this many versions of a deleted app. A rollback to an older one may be refused. */
 const KEPT_VERSIONS = 10;
+const MAX_REPAIRS = 10;
 
 export class Session {
   readonly #scenario: Scenario;
@@ -420,6 +421,18 @@ export class Session {
     for (const agent of AGENT_NAMES) this.#changeAgent('restore', agent);
     this.#lastStepMs = this.#cluster.nowMs;
     this.#wait(0);
+    // An update that missed its deadline during the faults can still roll back to a bad release, which needs another repair.
+    for (let attempt = 1; ; attempt++) {
+      await this.#repairDefinitions();
+      await this.#settle();
+      if ([...this.#model.definitions.values()].every(({ release }) => isGood(release))) break;
+      if (attempt === MAX_REPAIRS) throw new Violation('convergence', 'good releases are rolled back repeatedly');
+    }
+    this.#wait(ALL_IS_WELL_MS);
+    for (const app of this.#model.definitions.keys()) checkAllIsWell(this.#api.reports(idOf(app)));
+  }
+
+  async #repairDefinitions(): Promise<void> {
     for (const [app, definition] of [...this.#model.definitions]) {
       const { release } = definition;
       // The smallest change that makes the release good: the program, the checks, or both.
@@ -428,9 +441,5 @@ export class Session {
       const instances = this.#invariants.canRun(app, definition) ? definition.instances : 3;
       await this.#put(app, { instances, release: repaired }, true);
     }
-    await this.#settle();
-    this.#wait(ALL_IS_WELL_MS);
-    for (const [app, { release }] of this.#model.definitions)
-      if (isGood(release)) checkAllIsWell(this.#api.reports(idOf(app)));
   }
 }
