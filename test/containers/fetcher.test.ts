@@ -1,4 +1,6 @@
 /** The fetcher with its real processes, and a server that breaks off, stalls and changes its mind. */
+
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -21,7 +23,8 @@ import { FetchCache } from '../../src/runtime/fetcher/fetch-cache.js';
 import { Fetcher, type FetcherOptions } from '../../src/runtime/fetcher/fetcher.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { identityOf, newAuthority } from '../harness/identities.js';
-import { tar } from '../unit/fetcher/archives.js';
+import { tar, zip } from '../unit/fetcher/archives.js';
+import { serveFtp } from './fake-ftp-server.js';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
 
@@ -114,6 +117,30 @@ describe('files are fetched', () => {
     ]);
     expect(statSync(join(sandbox, 'tool?x=1')).mode & 0o777).toBe(0o755);
     expect(fetcher.counts).toMatchObject({ succeeded: 1, failed: 0 });
+  });
+
+  test('from an FTP server', async () => {
+    const host = await serveFtp('content');
+    const sandbox = await fetchInto(createFetcher(), [{ value: `ftp://me:secret@${host}/file[1]` }]);
+    expect(readFileSync(join(sandbox, 'file[1]'), 'utf8')).toBe('content');
+    await expect(fetchInto(createFetcher(), [{ value: `ftp://${host}/a\nb` }])).rejects.toThrow('whitespace');
+  });
+
+  test('and unpacked from zip entries that use bzip2, LZMA, zstd and xz', async () => {
+    const data = 'content'.repeat(100);
+    const compress = (program: string, ...args: string[]) => execFileSync(program, args, { input: data });
+    const lzma = compress('xz', '-0', '--format=lzma');
+    const methods = [
+      { method: 12, bytes: compress('bzip2') },
+      { method: 14, bytes: Buffer.concat([Buffer.of(9, 4, 5, 0), lzma.subarray(0, 5), lzma.subarray(13)]) },
+      { method: 93, bytes: compress('zstd') },
+      { method: 95, bytes: compress('xz', '-0') },
+    ];
+    answers['/app.zip'] = body(
+      zip(methods.map((compressed) => ({ path: `${compressed.method}`, data, flags: 2, compressed }))),
+    );
+    const sandbox = await fetchInto(createFetcher(), [{ value: `${url}/app.zip` }]);
+    for (const { method } of methods) expect(readFileSync(join(sandbox, `${method}`), 'utf8')).toBe(data);
   });
 
   test('from servers whose certificate this machine trusts', async () => {

@@ -9,6 +9,7 @@ const GO_SOURCES = '/usr/share/gocode/src/github.com';
 const PACKAGES = {
   'bind9-dnsutils': 'dig',
   'busybox-static': '/bin/busybox',
+  bzip2: 'bzip2',
   'chromium-headless-shell': 'chromium-headless-shell',
   'containernetworking-plugins': '/usr/lib/cni/bridge',
   cpio: 'cpio',
@@ -52,6 +53,7 @@ const PACKAGES = {
   'xz-utils': 'xz',
   zookeeper: '/usr/share/java/zookeeper.jar',
   zsh: 'zsh',
+  zstd: 'zstd',
 };
 
 /** Prerequisites that apt cannot install. */

@@ -41,6 +41,8 @@ const ARCHIVE_IN_MESOS = /\.(tar|tgz|tar\.gz|tbz2|tar\.bz2|txz|tar\.xz|zip)$/;
 const CHECKSUM = /#sha256=([^#]*)$/i;
 const SCHEME = /^([a-z][a-z0-9+.-]*):\/\//i;
 const SCHEME_AND_HOST = /^[a-z][a-z0-9+.-]*:\/\/[^/]*/i;
+/** curl reads the URL from its input, so that a password does not appear in the process list. */
+const FTP_COMMAND = `printf 'url = %s\\n' "$URI" | curl --disable --silent --show-error --fail --globoff --config -`;
 
 /** In their order; the same wish twice is one. */
 export function planFetch(uris: readonly mesos.CommandInfo_URI[], rules: FetchRules): readonly FetchItem[] | Rejection {
@@ -84,6 +86,10 @@ function sourceOf(uri: string, { commands, frameworksHome }: FetchRules): FetchS
       ? fileOf(path, undefined)
       : reject('invalid', 'a path after file:// begins with a slash');
   }
+  if (scheme === 'ftp' || scheme === 'ftps')
+    return /\s/.test(uri)
+      ? reject('invalid', 'it contains whitespace: write a space as %20')
+      : { kind: 'command', command: FTP_COMMAND };
   if (scheme !== 'http' && scheme !== 'https')
     return reject('invalid', `the agent has no command for ${scheme}:// (--fetcher-commands)`);
   // `http:///x` would be a server named x.
