@@ -116,17 +116,23 @@ export interface HttpProxy extends Address {
 
 type SecureOptions = SecureRequestOptions & { readonly secureContext?: SecureContext | undefined };
 
-interface UrlOptions extends Pick<SecureRequestOptions, 'headers' | 'method' | 'signal'> {
-  /** Who signs certificates that count, in PEM; undefined: those that Node knows. */
+/** TLS settings for servers outside the cluster, in PEM. */
+export interface UrlTls {
+  /** The trusted CAs. Undefined selects Node's own list. */
   readonly ca?: readonly string[] | undefined;
+  readonly client?: { readonly cert: string; readonly key: string } | undefined;
+}
+
+interface UrlOptions extends Pick<SecureRequestOptions, 'headers' | 'maxHeaderSize' | 'method' | 'signal'> {
+  readonly tls?: UrlTls | undefined;
   /** Keeps connections that need no proxy. */
   readonly kept?: KeptConnections | undefined;
 }
 
 /** A request for what an `http:` or `https:` URL names, on its way over a connection of its own, of `kept`, or of `proxy`. */
-export function dialUrl(url: URL, { ca, kept, ...options }: UrlOptions, proxy?: HttpProxy): ClientRequest {
+export function dialUrl(url: URL, { kept, tls, ...options }: UrlOptions, proxy?: HttpProxy): ClientRequest {
   const isSecure = url.protocol === 'https:';
-  const secureContext = ca === undefined ? undefined : contextOf(ca);
+  const secureContext = tls === undefined ? undefined : contextOf(tls);
   const secure = { ...options, secureContext };
   if (proxy === undefined)
     return isSecure
@@ -145,12 +151,15 @@ export function dialUrl(url: URL, { ca, kept, ...options }: UrlOptions, proxy?: 
   return askProxy(proxy, { ...secure, headers, auth, path: `${url.origin}${path}` });
 }
 
-const contexts = new WeakMap<readonly string[], SecureContext>();
+const contexts = new WeakMap<UrlTls, SecureContext>();
 
 /** Reading all that a machine trusts takes longer than most requests: once for each list. */
-function contextOf(ca: readonly string[]): SecureContext {
-  const known = contexts.get(ca) ?? createSecureContext({ ca: [...ca] });
-  contexts.set(ca, known);
+function contextOf(tls: UrlTls): SecureContext {
+  // As in Go and curl, a trusted intermediate CA is sufficient without its root.
+  const known =
+    contexts.get(tls) ??
+    createSecureContext({ ...tls.client, ca: tls.ca?.slice(), allowPartialTrustChain: tls.ca !== undefined });
+  contexts.set(tls, known);
   return known;
 }
 

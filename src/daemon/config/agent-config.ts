@@ -90,6 +90,8 @@ export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDrive
   readonly dockerMirrors: Readonly<Record<string, readonly string[]>>;
   /** A path, or the text itself. */
   readonly dockerConfig?: string | undefined;
+  readonly dockerCredentialHelpers: boolean;
+  readonly dockerCertsDir: string;
   /** undefined: in the work directory. */
   readonly dockerStoreDir?: string | undefined;
   readonly imageCollection: ImageCollection;

@@ -469,6 +469,24 @@ export const AGENT_FLAGS = {
     kind: imageKinds.dockerConfig,
     group: 'tasks',
   }),
+  dockerCredentialHelpers: flag<boolean>(
+    {
+      name: 'docker-credential-helpers',
+      summary: "run the credHelpers and the credsStore of --docker-config, with the agent's user and environment",
+      kind: kinds.boolean,
+      group: 'tasks',
+    },
+    'false',
+  ),
+  dockerCertsDir: flag<string>(
+    {
+      name: 'docker-certs-dir',
+      summary: 'CAs and client certificates for registries, in one subdirectory per HOST[:PORT]',
+      kind: kinds.path,
+      group: 'tasks',
+    },
+    '/etc/docker/certs.d',
+  ),
   dockerStoreDir: optionalFlag<string>({
     name: 'docker-store-dir',
     summary: 'where images are kept (default: in the work directory)',

@@ -1,31 +1,37 @@
 /** Images of a Docker engine: it has them from registries itself, and keeps them. What it is to say there it is told with each pull. */
 import { MesoError } from '../../base/error.js';
 import { parseImageReference } from '../provision/reference.js';
-import { type Credentials, findCredentials, isUsable } from '../provision/registry/docker-config.js';
+import { type CredentialSources, configsOf, queryCredentialHelper } from '../provision/registry/credential-helper.js';
+import {
+  type Credentials,
+  findCredentials,
+  isUsable,
+  serverAddressOf,
+  splitBasic,
+} from '../provision/registry/docker-config.js';
 import { adviseOn } from '../provision/registry/refusal.js';
 import type { Engine, EngineCredentials, EnginePull } from './engine/engine.js';
 
 export interface EngineImageWish extends Pick<EnginePull, 'image' | 'onProgress'> {
   /** Also if it is there: the registry may have a newer one of that name. */
   readonly isForced: boolean;
-  /** Docker's configurations, as text: the first that knows the registry counts. */
-  readonly dockerConfigs: readonly string[];
+  readonly credentialSources: CredentialSources;
 }
 
 const HUB = 'docker.io';
-/** As `docker login` writes it down. */
-const HUB_SERVER = 'https://index.docker.io/v1/';
 const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
 /** Settles when the engine has it. Throws what the engine says, or IMAGE_FAILED with what to do about it. */
 export async function provideEngineImage(
   engine: Pick<Engine, 'findImage' | 'pull'>,
-  { dockerConfigs, image, isForced, onProgress }: EngineImageWish,
+  { credentialSources, image, isForced, onProgress }: EngineImageWish,
   signal: AbortSignal,
 ): Promise<void> {
   if (!isForced && (await engine.findImage(image, signal)) !== undefined) return;
   const { registry: name = HUB, repository } = parseImageReference(image);
-  const found = findCredentials(dockerConfigs, { name, repository });
+  const found =
+    (await queryCredentialHelper(credentialSources, { name, repository }, signal)) ??
+    findCredentials(configsOf(credentialSources), { name, repository });
   try {
     await engine.pull({ image, credentials: found && credentialsOf(found, name), onProgress }, signal);
   } catch (error) {
@@ -40,7 +46,5 @@ export async function provideEngineImage(
 function credentialsOf(found: Credentials, registry: string): EngineCredentials | undefined {
   if (!isUsable(found)) return undefined;
   const { basic = ':', identityToken, registryToken } = found;
-  const colon = basic.indexOf(':');
-  const server = registry === HUB ? HUB_SERVER : registry;
-  return { server, username: basic.slice(0, colon), password: basic.slice(colon + 1), identityToken, registryToken };
+  return { server: serverAddressOf(registry), ...splitBasic(basic), identityToken, registryToken };
 }

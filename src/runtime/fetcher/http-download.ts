@@ -104,9 +104,9 @@ class RemoteFile {
   #request(url: URL, headers: Record<string, string | undefined>): Promise<IncomingMessage> {
     const sent = Object.fromEntries(Object.entries(headers).filter(([, value]) => value !== undefined));
     return new Promise((resolve, reject) => {
-      const ca = url.protocol === 'https:' ? trustedCertificates() : undefined;
+      const tls = url.protocol === 'https:' ? trustedCertificates() : undefined;
       const proxy = findProxy(url, process.env);
-      const request = dialUrl(url, { ca, headers: sent, signal: this.#options.signal }, proxy);
+      const request = dialUrl(url, { tls, headers: sent, signal: this.#options.signal }, proxy);
       request.once('response', resolve);
       request.on('error', (error) =>
         reject(

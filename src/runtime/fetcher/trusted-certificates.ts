@@ -2,31 +2,45 @@
  * Whose certificates a server may show: those that this machine trusts, as for its other programs, and only without such a list those of
  * Node's own. Read when first needed: it takes longer than many a download.
  */
-import { readFileSync } from 'node:fs';
-import { rootCertificates } from '../../net/dial.js';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { rootCertificates, type UrlTls } from '../../net/dial.js';
 
 /** Where Linux systems keep them. */
 const BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem'];
 
-let known: readonly string[] | undefined;
+let cached: UrlTls | undefined;
 
-/** Always the same list; undefined: Node's own. */
-export function trustedCertificates(): readonly string[] | undefined {
-  known ??= readAll();
-  return known.length === 0 ? undefined : known;
+/** Always returns the same object, so that its TLS context is built once. */
+export function trustedCertificates(): UrlTls {
+  cached ??= { ca: readAll() };
+  return cached;
 }
 
-function readAll(): readonly string[] {
-  const { NODE_EXTRA_CA_CERTS: more, SSL_CERT_FILE: named } = process.env;
-  const [bundle] = (named === undefined ? BUNDLES : [named]).flatMap(textOf);
-  const others = more === undefined || more === named ? [] : textOf(more);
+function readAll(): readonly string[] | undefined {
+  const { NODE_EXTRA_CA_CERTS: extra, SSL_CERT_DIR: directories = '', SSL_CERT_FILE: named } = process.env;
+  const [bundle] = (named ? [named] : BUNDLES).flatMap(textOf);
+  const paths = [...(extra ? [extra] : []), ...directories.split(':').flatMap(listDirectory)];
+  // A directory usually repeats the bundle, under two names for each certificate.
+  const others = [...new Set(paths.flatMap(textOf))].filter((text) => bundle?.includes(text) !== true);
   if (bundle !== undefined) return [bundle, ...others];
-  return others.length === 0 ? [] : [...rootCertificates, ...others];
+  return others.length === 0 ? undefined : [...rootCertificates, ...others];
+}
+
+/** Returns the sorted paths in a directory, or none if it cannot be read. */
+export function listDirectory(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory)
+      .sort()
+      .map((name) => join(directory, name));
+  } catch {
+    return [];
+  }
 }
 
 function textOf(path: string): readonly string[] {
   try {
-    return [readFileSync(path, 'utf8')];
+    return statSync(path).isFile() ? [readFileSync(path, 'utf8')] : [];
   } catch {
     return [];
   }

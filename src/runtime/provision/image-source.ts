@@ -19,7 +19,14 @@ export interface FoundImage {
   readonly layers: readonly LayerPlace[];
 }
 
-export interface LayerPlace {
+/** Where a blob is available other than in its registry. */
+export interface BlobAlternatives {
+  /** The content, if the manifest embeds it. */
+  readonly data?: Buffer | undefined;
+  readonly urls?: readonly string[] | undefined;
+}
+
+export interface LayerPlace extends BlobAlternatives {
   /** Of the bytes as they come; undefined where the source does not say. */
   readonly digest?: string | undefined;
   /** Of the plain tar, as the configuration says: the layer's name in the store. */

@@ -14,6 +14,10 @@ export interface ImagesOptions {
   readonly mirrors: Readonly<Record<string, readonly string[]>>;
   /** The text of the agent's own Docker configuration; asked for at each pull, as credentials change. undefined: it has none. */
   readDockerConfig?(): Promise<string>;
+  /** Whether the credential helpers that this configuration names are run. */
+  readonly runsHelpers?: boolean | undefined;
+  /** A directory in the layout of Docker's certs.d. Absolute. */
+  readonly certsDir?: string | undefined;
   /** A pull that brings nothing for so long has failed. */
   readonly stallTimeoutMs: number;
   /** Part of the disk that `makeRoom` wants free, and what it leaves alone. */
@@ -33,6 +37,8 @@ export interface ImageRequest {
   readonly name: string;
   /** What the image's secret holds: the text of a Docker configuration. Counts before the agent's own. */
   readonly dockerConfig?: string | undefined;
+  /** Docker configurations among the task's fetched files. They rank between `dockerConfig` and the agent's own. */
+  readonly fetchedConfigs?: readonly string[] | undefined;
   /** False: ask again what the name means, though it is known here. */
   readonly cached: boolean;
   /** Whether a stored image without `declarations` has to be pulled again. */

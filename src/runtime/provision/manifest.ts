@@ -2,12 +2,12 @@
  * What registries and archives say of an image: manifests and indexes of Docker (schema 2) and OCI, and the layers in the configuration.
  * Nothing in them is trusted: what has another shape is refused. Pure but for the platform of this machine.
  */
-import { ImageFailure, type LayerPlace } from './image-source.js';
+import { type BlobAlternatives, ImageFailure, type LayerPlace } from './image-source.js';
 import { describePlatform, ownPlatform, type Platform, rankPlatform } from './platform.js';
 import { isDigest } from './reference.js';
 
 /** A piece of an image, by what is in it. */
-export interface Descriptor {
+export interface Descriptor extends BlobAlternatives {
   readonly mediaType: string;
   readonly digest: string;
   readonly size: number;
@@ -40,9 +40,11 @@ const CONFIG_TYPES: readonly string[] = [
   'application/vnd.docker.container.image.v1+json',
   // Of Docker before 1.10.
   'application/octet-stream',
+  '',
 ];
-const LAYER_TYPE =
-  /^application\/vnd\.(oci\.image\.layer(\.nondistributable)?\.v1\.tar(\+gzip|\+zstd)?|docker\.image\.rootfs\.(diff|foreign\.diff)\.tar(\.gzip|\.zstd)?)$/;
+/** The rest of the type does not matter, because the compression is detected from the content. */
+const LAYER_TYPE = /^application\/vnd\.(oci\.image\.layer|docker\.image\.rootfs)\./;
+const MAX_URLS = 8;
 /** An image of more is made to keep us busy: programs that build images stop at 127. */
 export const MAX_LAYERS = 500;
 const MAX_CONFIG_BYTES = 16 << 20;
@@ -57,7 +59,7 @@ export function readManifest(bytes: Buffer): ImageManifest | ImageIndex {
     );
   const [isIndex, isManifest] = [Array.isArray(fields.manifests), Array.isArray(fields.layers)];
   // Who reads one that is both decides what it means: no two programs may see two images.
-  if (isIndex === isManifest || fields.schemaVersion !== 2) throw malformed('manifest');
+  if (isIndex === isManifest || (fields.schemaVersion ?? 2) !== 2) throw malformed('manifest');
   return isIndex ? readIndex(fields) : readImage(fields);
 }
 
@@ -72,8 +74,12 @@ function readImage(fields: Fields): ImageManifest {
     throw new ImageFailure(`is no image of a container, but ${quoted(config.mediaType)}`);
   if (config.size > MAX_CONFIG_BYTES) throw new ImageFailure(`has a configuration of ${config.size} bytes`);
   const layers = listOf(fields.layers).map(readDescriptor);
-  const foreign = layers.find(({ mediaType }) => !LAYER_TYPE.test(mediaType));
-  if (foreign !== undefined) throw new ImageFailure(`has a layer of an unknown kind, ${quoted(foreign.mediaType)}`);
+  const encrypted = layers.find(({ mediaType }) => mediaType.endsWith('+encrypted'));
+  if (encrypted !== undefined)
+    throw new ImageFailure(
+      `has a layer of an unknown kind, ${quoted(encrypted.mediaType)}`,
+      'push it without encryption',
+    );
   if (layers.length === 0 || layers.length > MAX_LAYERS)
     throw new ImageFailure(`has ${layers.length} layers, and 1 to ${MAX_LAYERS} are possible`);
   return { kind: 'manifest', config, layers };
@@ -100,9 +106,12 @@ export function choosePlatform({ entries }: ImageIndex, own = ownPlatform()): De
 }
 
 /** The layers with their names in the store. `config`: the bytes of the configuration. Throws ImageFailure. */
-export function layersOf({ layers }: ImageManifest, config: Buffer): LayerPlace[] {
+export function layersOf({ layers: listed }: ImageManifest, config: Buffer): LayerPlace[] {
   const diffIds = diffIdsOf(config);
-  if (diffIds.length !== layers.length)
+  // Docker ignores the media types of layers, and containerd skips entries that are not layers, such as attestations.
+  const layers =
+    listed.length === diffIds.length ? listed : listed.filter(({ mediaType }) => LAYER_TYPE.test(mediaType));
+  if (layers.length === 0 || diffIds.length !== layers.length)
     throw new ImageFailure(`has ${layers.length} layers, and its configuration speaks of ${diffIds.length}`);
   return layers.map((layer, i) => ({ ...layer, diffId: diffIds[i] ?? '' }));
 }
@@ -110,7 +119,7 @@ export function layersOf({ layers }: ImageManifest, config: Buffer): LayerPlace[
 /** Of the plain layers, the base first. Throws ImageFailure. */
 export function diffIdsOf(config: Buffer): readonly string[] {
   const { os, rootfs } = fieldsOf(parseJson(config, 'configuration'));
-  if (typeof os === 'string' && os !== '' && os !== 'linux')
+  if (typeof os === 'string' && os !== '' && os.toLowerCase() !== 'linux')
     throw new ImageFailure(`is made for ${quoted(os)}, not for linux`);
   const diffIds = listOf(fieldsOf(rootfs).diff_ids);
   if (!diffIds.every(isDigest)) throw malformed('configuration');
@@ -118,17 +127,29 @@ export function diffIdsOf(config: Buffer): readonly string[] {
 }
 
 function readDescriptor(value: unknown): Descriptor {
-  const { digest, mediaType, size } = fieldsOf(value);
+  const { data, digest, mediaType = '', size, urls } = fieldsOf(value);
   if (!isDigest(digest) || typeof mediaType !== 'string' || !Number.isSafeInteger(size) || Number(size) < 0)
     throw malformed('manifest');
-  return { digest, mediaType, size: Number(size) };
+  const embedded = typeof data === 'string' ? Buffer.from(data, 'base64') : undefined;
+  return {
+    digest,
+    mediaType,
+    size: Number(size),
+    data: embedded?.length === size ? embedded : undefined,
+    urls: listOf(urls)
+      .filter((url) => typeof url === 'string')
+      .slice(0, MAX_URLS),
+  };
 }
 
 function platformOf(entry: unknown): Platform | undefined {
-  const { platform } = fieldsOf(entry);
-  if (platform === undefined || platform === null) return undefined;
-  const { architecture, os, variant } = fieldsOf(platform);
-  return { os: wordOf(os), architecture: wordOf(architecture), variant: variant ? wordOf(variant) : undefined };
+  const { architecture, os, variant } = fieldsOf(fieldsOf(entry).platform);
+  if (!architecture && !os) return undefined;
+  return {
+    os: wordOf(os || 'linux'),
+    architecture: wordOf(architecture),
+    variant: variant ? wordOf(variant) : undefined,
+  };
 }
 
 /** People may read it. */

@@ -14,8 +14,25 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
   mipsel: 'mipsle',
 };
 
-/** Variants that a machine runs, the best first. What names none is of the first. */
-const VARIANTS: Readonly<Record<string, readonly string[]>> = { amd64: ['v1'], arm64: ['v8'], arm: ['v7', 'v6', 'v5'] };
+/** The canonical `architecture/variant` of other spellings, and of architectures that have a default variant. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['amd64', 'amd64/v1'],
+  ['x86_64', 'amd64/v1'],
+  ['x86-64', 'amd64/v1'],
+  ['i386', '386'],
+  ['arm64', 'arm64/v8'],
+  ['aarch64', 'arm64/v8'],
+  ['arm', 'arm/v7'],
+  ['armhf', 'arm/v7'],
+  ['armel', 'arm/v6'],
+]);
+
+/** What each architecture runs, in containerd's order of preference. */
+const COMPATIBLE: Readonly<Record<string, readonly string[]>> = {
+  amd64: ['amd64/v1', '386'],
+  arm64: ['arm64/v8', 'arm/v8', 'arm/v7', 'arm/v6', 'arm/v5'],
+  arm: ['arm/v7', 'arm/v6', 'arm/v5'],
+};
 
 export function ownPlatform(): Platform {
   const name = arch();
@@ -25,10 +42,14 @@ export function ownPlatform(): Platform {
 
 /** How well `offered` runs on `own`: 0 is best, undefined not at all. Pure. */
 export function rankPlatform(offered: Platform, own: Platform): number | undefined {
-  if (offered.os !== own.os || offered.architecture !== own.architecture) return undefined;
-  const variants = VARIANTS[own.architecture] ?? [''];
-  const rank = variants.indexOf(offered.variant || (variants[0] ?? ''));
+  if (offered.os.toLowerCase() !== own.os) return undefined;
+  const rank = (COMPATIBLE[own.architecture] ?? [own.architecture]).indexOf(canonicalArchitecture(offered));
   return rank < 0 ? undefined : rank;
+}
+
+function canonicalArchitecture({ architecture, variant }: Platform): string {
+  const name = ALIASES.get(architecture.toLowerCase()) ?? architecture.toLowerCase();
+  return variant ? `${name.split('/')[0]}/${variant.replace(/^v?(\d+)(\.0)?$/i, 'v$1')}` : name;
 }
 
 export function describePlatform({ architecture, os, variant }: Platform): string {

@@ -7,6 +7,9 @@ import type { ImageRequest, ImagesOptions } from './images.js';
 import type { ImagePlace } from './pull-messages.js';
 import { runPullProcess } from './pull-process.js';
 import { parseImageReference } from './reference.js';
+import { configsOf, queryCredentialHelper } from './registry/credential-helper.js';
+import type { Credentials } from './registry/docker-config.js';
+import { placesOf } from './registry/places.js';
 import { type PullWaiter, SharedPulls } from './shared-pulls.js';
 import type { Flusher } from './store/flusher.js';
 import type { ImageList, ListedImage } from './store/image-list.js';
@@ -20,7 +23,10 @@ export type PullRequest = Omit<ImageRequest, 'containerId'>;
 const MAX_PULLS = 8;
 
 export interface PullsOptions
-  extends Pick<ImagesOptions, 'registry' | 'mirrors' | 'readDockerConfig' | 'stallTimeoutMs'> {
+  extends Pick<
+    ImagesOptions,
+    'registry' | 'mirrors' | 'readDockerConfig' | 'runsHelpers' | 'certsDir' | 'stallTimeoutMs'
+  > {
   readonly stagingDir: string;
   readonly layers: LayerStore;
   readonly list: ImageList;
@@ -53,7 +59,7 @@ export class Pulls {
     signal: AbortSignal,
   ): Promise<ListedImage> {
     const secret = createHash('sha256')
-      .update(request.dockerConfig ?? '')
+      .update(JSON.stringify(taskConfigsOf(request)))
       .digest('hex');
     const onProgress = (bytes: number, totalBytes?: number) => request.onProgress?.({ bytes, totalBytes });
     return this.#shared.join(
@@ -72,7 +78,7 @@ export class Pulls {
     try {
       await mkdir(stagingDir, { mode: 0o700 });
       const pulled = await runPullProcess(
-        { place: await this.#placeOf(request), stagingDir, layersDir: layers.directory },
+        { place: await this.#placeOf(request, signal), stagingDir, layersDir: layers.directory },
         {
           onProgress: (bytes, totalBytes) => waiter.onProgress(bytes, totalBytes),
           claim: (diffId) => this.#claims.claim(pull, diffId, () => layers.has(diffId)),
@@ -93,11 +99,29 @@ export class Pulls {
     }
   }
 
-  async #placeOf({ dockerConfig, name }: PullRequest): Promise<ImagePlace> {
-    const { mirrors, readDockerConfig, registry, stallTimeoutMs } = this.#options;
-    const reference = parseImageReference(name);
+  async #placeOf(request: PullRequest, signal: AbortSignal): Promise<ImagePlace> {
+    const { certsDir, mirrors, readDockerConfig, registry, runsHelpers, stallTimeoutMs } = this.#options;
+    const reference = parseImageReference(request.name);
     if (registry.startsWith('/')) return { kind: 'archive', directory: registry, reference };
-    const dockerConfigs = [dockerConfig, await readDockerConfig?.()].filter((text) => text !== undefined);
-    return { kind: 'registry', reference, defaultRegistry: registry, mirrors, dockerConfigs, stallTimeoutMs };
+    const choice = { defaultRegistry: registry, mirrors };
+    const sources = { taskConfigs: taskConfigsOf(request), agentConfig: await readDockerConfig?.(), runsHelpers };
+    const helperCredentials: Record<string, Credentials> = {};
+    for (const endpoint of placesOf(reference, choice)) {
+      const credentials = await queryCredentialHelper(sources, endpoint, signal);
+      if (credentials !== undefined) helperCredentials[endpoint.name] = credentials;
+    }
+    return {
+      kind: 'registry',
+      reference,
+      ...choice,
+      dockerConfigs: configsOf(sources),
+      helperCredentials,
+      certsDir,
+      stallTimeoutMs,
+    };
   }
+}
+
+function taskConfigsOf({ dockerConfig, fetchedConfigs = [] }: PullRequest): readonly string[] {
+  return dockerConfig === undefined ? fetchedConfigs : [dockerConfig, ...fetchedConfigs];
 }

@@ -50,7 +50,7 @@ test('a secure registry is trusted by its certificate, and leads to secure place
   expect(await collect(source.openLayer(found.layers[0] ?? { diffId: '' }, signal))).toEqual(layers[0]?.bytes);
 
   await expect(from(unknown).resolve(signal)).rejects.toMatchObject({
-    message: `cannot be had: this machine does not trust the certificate of ${unknown.name} (UNABLE_TO_VERIFY_LEAF_SIGNATURE)`,
+    message: `cannot be had: this machine does not trust the certificate of ${unknown.name} (UNABLE_TO_GET_ISSUER_CERT_LOCALLY)`,
     remedy: expect.stringContaining('update-ca-certificates'),
   });
   await expect(from(open).resolve(signal)).rejects.toMatchObject({

@@ -179,6 +179,8 @@ export class AgentFixture {
       dockerSocket: { socket: join(this.workDir, 'no-engine.sock') },
       dockerRegistry: 'https://registry.invalid',
       dockerMirrors: {},
+      dockerCredentialHelpers: false,
+      dockerCertsDir: '/etc/docker/certs.d',
       volumeDriverDirs: [],
       imageCollection: { headroom: 0.1, intervalMs: 3_600_000, keptNames: [] },
       gcDelayMs: 604_800_000,

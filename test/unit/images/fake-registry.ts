@@ -90,7 +90,7 @@ export class FakeRegistry {
     return text;
   }
 
-  putImage(repository: string, tag: string, plainLayers: readonly string[] = ['base', 'top']): FakeImage {
+  putImage(repository: string, tag: string, plainLayers: readonly (Buffer | string)[] = ['base', 'top']): FakeImage {
     const layers = plainLayers.map((plain) => this.putBlob(repository, gzipSync(plain)));
     const diffIds = plainLayers.map(digestOf);
     const text = JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs: { type: 'layers', diff_ids: diffIds } });

@@ -70,8 +70,13 @@ test('challenges and credentials', () => {
   fc.assert(
     fc.property(fc.string(), fc.jsonValue(), (header, value) => {
       parseChallenges(header);
-      tried(() => findCredentials([header], 'registry.lan'));
-      tried(() => findCredentials([JSON.stringify({ auths: value, credHelpers: value })], 'registry.lan'));
+      tried(() => findCredentials([header], { name: 'registry.lan', repository: 'web' }));
+      tried(() =>
+        findCredentials([JSON.stringify({ auths: value, credHelpers: value })], {
+          name: 'registry.lan',
+          repository: 'web',
+        }),
+      );
     }),
   );
 });

@@ -55,7 +55,7 @@ describe('a registry is told', () => {
     });
     const kept = { dockerConfigs: [JSON.stringify({ auths: { [registry.name]: {} }, credsStore: 'desktop' })] };
     await expect(resolve(kept)).rejects.toMatchObject({
-      remedy: `give the Docker configuration an "auth" for ${registry.name}: agents do not run docker-credential-desktop`,
+      remedy: `give the Docker configuration an "auth" for ${registry.name}: docker-credential-desktop runs only for the agent's own --docker-config, with --docker-credential-helpers`,
     });
     const wrong = configFor(registry.name, { username: 'me', password: 'wrong' });
     await expect(resolve(wrong)).rejects.toMatchObject({

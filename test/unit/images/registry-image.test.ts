@@ -193,7 +193,7 @@ describe('mirrors', () => {
       `not found (404) in ${registry.name}; mirrors: cannot be had from ${nobody}: connection refused; not found (404) in ${mirror.name}`,
     );
     expect(mirror.asked.join()).not.toContain('Basic');
-    expect(registry.asked[0]).toContain(`Basic ${auth}`);
+    expect(registry.asked.join()).toContain(`Basic ${auth}`);
   });
 });
 

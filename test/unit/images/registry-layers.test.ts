@@ -74,7 +74,7 @@ describe('a layer', () => {
 
   test('of a wrong part is asked for again', async () => {
     const wrong: Answer = (_request, response) =>
-      response.writeHead(206, { 'content-range': 'bytes 5-2999/3000' }).end(DATA.subarray(5));
+      response.writeHead(206, { 'content-range': 'bytes 1005-2999/3000' }).end(DATA.subarray(1005));
     await layerThat([part(1000), wrong, part(3000)]);
     expect(await fetchLayer()).toEqual(DATA);
   });

@@ -23,6 +23,8 @@ export function createAgentImages(config: AgentConfig, logger: Logger, standIn?:
       registry: config.dockerRegistry,
       mirrors: config.dockerMirrors,
       ...(dockerConfig === undefined ? {} : { readDockerConfig: () => readDockerConfig(dockerConfig) }),
+      runsHelpers: config.dockerCredentialHelpers,
+      certsDir: absolute(config.dockerCertsDir),
       stallTimeoutMs: config.fetcherStallTimeoutMs,
       diskHeadroom: imageCollection.headroom,
       keptNames: imageCollection.keptNames,
@@ -30,6 +32,7 @@ export function createAgentImages(config: AgentConfig, logger: Logger, standIn?:
     });
   const engineImages = new EngineImages({
     engine: new EngineClient(config.dockerSocket),
+    runsHelpers: config.dockerCredentialHelpers,
     readAgentConfig: async () => (dockerConfig === undefined ? undefined : readDockerConfig(dockerConfig)),
   });
   const {

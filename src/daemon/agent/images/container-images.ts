@@ -26,6 +26,7 @@ import type { Histogram } from '../../metrics/histogram.js';
 import { TimingWindow } from '../../metrics/timing-window.js';
 import type { ContainerFate } from '../core/protocol.js';
 import type { EngineImages } from './engine-images.js';
+import { readFetchedConfigs } from './fetched-logins.js';
 
 export interface ImageProgress extends PullProgress {
   readonly name: string;
@@ -98,6 +99,7 @@ export class ContainerImages {
       );
       return undefined;
     }
+    const fetchedConfigs = await readFetchedConfigs(sandboxDir);
     const provide = (image: mesos.Image | undefined, isVolume: boolean) => {
       const isSystem = !isVolume && isSystemContainer(container);
       const name = image?.docker?.name;
@@ -106,7 +108,17 @@ export class ContainerImages {
       const cached = image?.cached !== false;
       return this.#measure({ key: containerId, name, signal }, (onProgress) =>
         this.#images.provide(
-          { containerId, isSystem, isVolume, name, dockerConfig, cached, needsDeclarations, onProgress },
+          {
+            containerId,
+            isSystem,
+            isVolume,
+            name,
+            dockerConfig,
+            fetchedConfigs,
+            cached,
+            needsDeclarations,
+            onProgress,
+          },
           signal,
         ),
       );

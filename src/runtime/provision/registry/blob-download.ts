@@ -6,52 +6,90 @@ import type { IncomingMessage } from 'node:http';
 import { reasonOf } from '../../reason-of.js';
 import { ImageFailure } from '../image-source.js';
 import type { Descriptor } from '../manifest.js';
-import { bytesOf } from './exchange.js';
-import type { Patience } from './patience.js';
 import type { RegistryClient } from './registry-client.js';
+import { bytesOf, decodedBytesOf, discard, type RequestLimits } from './transport.js';
+
+/** The statuses with which servers reject a Range header. */
+const RANGE_REJECTIONS: readonly number[] = [400, 416, 501];
 
 export class BlobDownload {
-  readonly #blob: Pick<Descriptor, 'digest' | 'size'>;
+  readonly #blob: Omit<Descriptor, 'mediaType'>;
   #received = 0;
 
-  constructor(blob: Pick<Descriptor, 'digest' | 'size'>) {
+  constructor(blob: Omit<Descriptor, 'mediaType'>) {
     this.#blob = blob;
   }
 
-  /** What has not come yet. Throws ImageFailure. */
-  async *restFrom(registry: RegistryClient, patience: Patience): AsyncGenerator<Buffer> {
-    while (this.#received < this.#blob.size) {
+  get received(): number {
+    return this.#received;
+  }
+
+  /** Makes one attempt to get the bytes that are still missing. Throws as `RegistryClient.open` does. */
+  async *restFrom(registry: RegistryClient, limits: RequestLimits): AsyncGenerator<Buffer> {
+    const { data, size } = this.#blob;
+    if (this.#received === size) return;
+    if (data !== undefined) {
+      this.#received = size;
+      yield data;
+      return;
+    }
+    try {
+      yield* this.#download(registry, limits);
+      if (this.#received < size) throw new Error('the connection ended');
+    } catch (error) {
+      throw this.#describe(error);
+    }
+  }
+
+  async *#download(registry: RegistryClient, limits: RequestLimits): AsyncGenerator<Buffer> {
+    const { digest, size } = this.#blob;
+    const response = await this.#open(registry, limits);
+    const start = this.#startOf(response);
+    let repeated = this.#received - start;
+    // Object stores can label a gzip layer with a Content-Encoding that is not an additional one. The length shows this.
+    const isVerbatim = Number(response.headers['content-length']) === size - start;
+    for await (const chunk of isVerbatim ? bytesOf(response, limits) : decodedBytesOf(response, limits)) {
+      const fresh = chunk.subarray(repeated);
+      repeated = Math.max(0, repeated - chunk.length);
+      if (fresh.length > size - this.#received)
+        throw new ImageFailure(`is damaged in ${registry.name}: ${digest} has more than ${size} bytes`);
+      this.#received += fresh.length;
+      if (fresh.length > 0) yield fresh;
+    }
+  }
+
+  /** A blob that the registry does not serve may be at one of the URLs in its descriptor. */
+  async #open(registry: RegistryClient, limits: RequestLimits): Promise<IncomingMessage> {
+    const { digest, urls = [] } = this.#blob;
+    let failure: unknown;
+    for (const path of [`blobs/${digest}`, ...urls.filter((url) => registry.allows(url))]) {
       try {
-        yield* this.#goOn(registry, patience);
-        if (this.#received < this.#blob.size) throw new Error('the connection ended');
+        return await this.#openRange(registry, path, limits);
       } catch (error) {
-        await registry.pauseAfter(this.#describe(error), patience);
+        // A transient error takes precedence, so that the download is retried.
+        if (failure === undefined || failure instanceof ImageFailure) failure = error;
       }
     }
+    throw failure;
   }
 
-  async *#goOn(registry: RegistryClient, patience: Patience): AsyncGenerator<Buffer> {
-    const { digest, size } = this.#blob;
-    const headers: Record<string, string> = this.#received === 0 ? {} : { range: `bytes=${this.#received}-` };
-    const response = await registry.open(`blobs/${digest}`, headers, [200, 206], patience);
-    let known = this.#knownOf(response);
-    for await (const chunk of bytesOf(response, patience)) {
-      const news = chunk.subarray(known);
-      known = Math.max(0, known - chunk.length);
-      if (news.length > size - this.#received)
-        throw new ImageFailure(`is damaged in ${registry.name}: ${digest} has more than ${size} bytes`);
-      this.#received += news.length;
-      if (news.length === 0) continue;
-      yield news;
-      patience.restore();
+  async #openRange(registry: RegistryClient, path: string, limits: RequestLimits): Promise<IncomingMessage> {
+    if (this.#received > 0) {
+      const range = `bytes=${this.#received}-`;
+      const response = await registry.open(path, { range }, [200, 206, ...RANGE_REJECTIONS], limits);
+      if (!RANGE_REJECTIONS.includes(response.statusCode ?? 0)) return response;
+      await discard(response, limits);
     }
+    return registry.open(path, {}, [200, 206], limits);
   }
 
-  /** How many of the bytes that come are here: a server may send all of them again. */
-  #knownOf({ headers, statusCode }: IncomingMessage): number {
-    if (statusCode === 200) return this.#received;
-    if (headers['content-range']?.startsWith(`bytes ${this.#received}-`) === true) return 0;
-    throw new Error('the server sent another part than was asked for');
+  /** Returns the offset in the blob at which the body starts. A server may repeat bytes that have arrived already. */
+  #startOf(response: IncomingMessage): number {
+    const stated = /^bytes[ =](\d+)-/i.exec(response.headers['content-range'] ?? '')?.[1];
+    const start = Number(stated ?? (response.statusCode === 206 ? this.#received : 0));
+    if (start <= this.#received) return start;
+    response.destroy();
+    throw new Error(`the server sent a range that starts at byte ${start}`);
   }
 
   #describe(error: unknown): unknown {

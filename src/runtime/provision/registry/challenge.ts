@@ -11,7 +11,7 @@ const PIECE = /([^\s,="]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*)))?[\s,]*/g
 
 export function parseChallenges(header: string): Challenge[] {
   const challenges: { scheme: string; parameters: Record<string, string> }[] = [];
-  for (const [, name = '', quoted, plain] of header.trim().matchAll(PIECE)) {
+  for (const [, name = '', quoted, plain] of header.replace(/^[\s,]+/, '').matchAll(PIECE)) {
     const value = quoted?.replace(/\\(.)/g, '$1') ?? plain;
     if (value === undefined) challenges.push({ scheme: name.toLowerCase(), parameters: {} });
     else Object.assign(challenges.at(-1)?.parameters ?? {}, { [name.toLowerCase()]: value });

@@ -1,6 +1,6 @@
 /** Names and passwords for registries, as `docker login` leaves them: `config.json`, or the older `.dockercfg`. Pure. */
 import { ImageFailure } from '../image-source.js';
-import { isNameOf, type RegistryPlace } from './places.js';
+import { isNameOf, isOfHub, type RegistryPlace } from './places.js';
 
 export interface Credentials {
   /** `name:password` */
@@ -11,6 +11,8 @@ export interface Credentials {
   readonly registryToken?: string | undefined;
   /** None of these: a program of whoever wrote the configuration has them, `docker-credential-...`. */
   readonly keeper?: string | undefined;
+  /** Why the credential helper failed. It is reported only if the registry then rejects the pull. */
+  readonly helperError?: string | undefined;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -29,6 +31,38 @@ export function findCredentials(texts: readonly string[], place: Place): Credent
 /** Whether there is anything to say to the registry. */
 export function isUsable({ basic, identityToken, registryToken }: Credentials): boolean {
   return [basic, identityToken, registryToken].some((value) => value !== undefined);
+}
+
+/** Returns the credential helper that a configuration names for a registry. Throws as `findCredentials` does. */
+export function findHelper(text: string, endpoint: Place): string | undefined {
+  const config = readConfig(text);
+  // A helper may ignore the port, and a task that names `HOST:80` must not have the password of HOST sent in plaintext.
+  const usesStore = !endpoint.name.endsWith(':80') || entriesFor(endpoint, config.auths).length > 0;
+  return keeperOf(config, endpoint, usesStore)?.keeper;
+}
+
+/** The name under which `docker login` stores a registry's credentials. */
+export function serverAddressOf(name: string): string {
+  return isOfHub(name) ? 'https://index.docker.io/v1/' : name;
+}
+
+export function splitBasic(pair: string): { readonly username: string; readonly password: string } {
+  const colon = pair.indexOf(':');
+  return { username: pair.slice(0, colon), password: pair.slice(colon + 1) };
+}
+
+/** Returns the non-empty strings of a JSON object by lower-case key, since Go ignores the case of keys. Invalid JSON has none. */
+export function parseStringFields(text: string): ReadonlyMap<string, string> {
+  try {
+    return stringFieldsOf(JSON.parse(text));
+  } catch {
+    return new Map();
+  }
+}
+
+function stringFieldsOf(value: unknown): ReadonlyMap<string, string> {
+  const entries = isObject(value) ? Object.entries(value) : [];
+  return new Map(entries.flatMap(([key, field]) => (isText(field) ? [[key.toLowerCase(), field] as const] : [])));
 }
 
 function readConfig(text: string): Fields {
@@ -66,14 +100,14 @@ function keeperOf({ credHelpers, credsStore }: Fields, place: Place, isKnown: bo
 }
 
 function readCredentials(entry: unknown): Credentials | undefined {
-  const { auth, identitytoken, password, registrytoken, username } = isObject(entry) ? entry : ({} as Fields);
+  const { auth, identitytoken, password, registrytoken, username } = Object.fromEntries(stringFieldsOf(entry));
   const pair = isText(username) && isText(password) ? `${username}:${password}` : undefined;
   // Some programs end the password with NULs.
   const basic = isText(auth) ? Buffer.from(auth, 'base64').toString('utf8').replace(/\0+$/, '') : pair;
   const credentials = {
     basic: basic?.includes(':') ? basic : undefined,
-    identityToken: isText(identitytoken) ? identitytoken : undefined,
-    registryToken: isText(registrytoken) ? registrytoken : undefined,
+    identityToken: identitytoken,
+    registryToken: registrytoken,
   };
   return isUsable(credentials) ? credentials : undefined;
 }

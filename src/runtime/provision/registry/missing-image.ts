@@ -2,19 +2,19 @@
 import { ImageFailure } from '../image-source.js';
 import { canonicalName, type ImageReference, isTag } from '../reference.js';
 import { findNearTags } from './near-tags.js';
-import type { Patience } from './patience.js';
 import type { RegistryClient } from './registry-client.js';
+import type { RequestLimits } from './transport.js';
 
 const MAX_LIST_BYTES = 4 << 20;
 
 export async function explainMissing(
   reference: ImageReference,
   registry: RegistryClient,
-  patience: Patience,
+  limits: RequestLimits,
 ): Promise<ImageFailure> {
   const { digest, tag = 'latest' } = reference;
   const missing = `not found (404) in ${registry.name}`;
-  const tags = await readTags(registry, patience);
+  const tags = await readTags(registry, limits);
   if (tags === undefined) return new ImageFailure(missing, 'check the name');
   const near = findNearTags(tag, tags);
   const [nearest] = near;
@@ -27,9 +27,9 @@ export async function explainMissing(
 }
 
 /** undefined: there is no such repository, or the registry does not say. */
-async function readTags(registry: RegistryClient, patience: Patience): Promise<readonly string[] | undefined> {
+async function readTags(registry: RegistryClient, limits: RequestLimits): Promise<readonly string[] | undefined> {
   try {
-    const list = await registry.read('tags/list', 'application/json', MAX_LIST_BYTES, patience);
+    const list = await registry.read('tags/list', 'application/json', MAX_LIST_BYTES, limits);
     if (list === undefined) return undefined;
     const { tags } = JSON.parse(list.toString('utf8')) as { readonly tags?: unknown };
     return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string' && isTag(tag)) : [];

@@ -4,19 +4,32 @@ import { type FoundImage, ImageFailure, type ImageSource, type LayerPlace } from
 import { choosePlatform, type ImageManifest, layersOf, MANIFEST_TYPES, readManifest } from '../manifest.js';
 import type { ImageReference } from '../reference.js';
 import { BlobDownload } from './blob-download.js';
-import { findCredentials } from './docker-config.js';
+import { type Credentials, findCredentials } from './docker-config.js';
+import { Failover } from './failover.js';
 import { explainMissing } from './missing-image.js';
-import { Patience } from './patience.js';
-import { placesOf, type RegistryChoice } from './places.js';
+import { placesOf, type RegistryChoice, type RegistryPlace } from './places.js';
 import { RegistryClient } from './registry-client.js';
+import type { RequestLimits } from './transport.js';
 
 /** Plain data: it comes by message. */
 export interface RegistryImageOptions extends RegistryChoice {
   readonly reference: ImageReference;
   /** Texts of Docker configurations; the first that knows a registry counts. */
   readonly dockerConfigs: readonly string[];
+  /** The results of credential helpers, by registry name. They take precedence over `dockerConfigs`. */
+  readonly helperCredentials?: Readonly<Record<string, Credentials>> | undefined;
+  /** A directory in the layout of Docker's certs.d. */
+  readonly certsDir?: string | undefined;
   /** So long nothing may come before the image has failed. */
   readonly stallTimeoutMs: number;
+}
+
+/** What one source has delivered so far. It is retained between attempts, because manifest requests count against rate limits. */
+interface PartialImage {
+  readonly digest: string;
+  readonly manifest: ImageManifest;
+  readonly configDownload: BlobDownload;
+  readonly configChunks: Buffer[];
 }
 
 const MAX_MANIFEST_BYTES = 4 << 20;
@@ -29,87 +42,91 @@ export function openRegistryImage(options: RegistryImageOptions): ImageSource {
 
 class RegistryImage implements ImageSource {
   readonly #options: RegistryImageOptions;
-  /** Those that may have it, the best first. */
-  #registries: readonly RegistryClient[] = [];
+  /** The sources of layers, in order of preference. */
+  #sources: readonly RegistryClient[] = [];
+  #registry: RegistryClient | undefined;
 
   constructor(options: RegistryImageOptions) {
     this.#options = options;
   }
 
   async resolve(signal: AbortSignal): Promise<FoundImage> {
-    const { dockerConfigs, reference } = this.#options;
-    this.#registries = placesOf(reference, this.#options).map(
-      (place) => new RegistryClient(place, findCredentials(dockerConfigs, place)),
+    const { certsDir, dockerConfigs, helperCredentials = {}, reference, stallTimeoutMs } = this.#options;
+    const fromHelpers = new Map(Object.entries(helperCredentials));
+    const credentialsFor = (endpoint: RegistryPlace) =>
+      fromHelpers.get(endpoint.name) ?? findCredentials(dockerConfigs, endpoint);
+    const clients = placesOf(reference, this.#options).map(
+      (endpoint) => new RegistryClient(endpoint, { certsDir, credentialsFor }),
     );
-    return this.#fromAny((registry) => this.#resolveAt(registry, this.#patience(signal)), signal);
-  }
-
-  async *openLayer({ digest = '', size = 0 }: LayerPlace, signal: AbortSignal): AsyncGenerator<Buffer> {
-    const download = new BlobDownload({ digest, size });
-    for (const [i, registry] of this.#registries.entries()) {
-      try {
-        return yield* download.restFrom(registry, this.#patience(signal));
-      } catch (error) {
-        if (signal.aborted || i === this.#registries.length - 1) throw error;
-      }
-    }
-  }
-
-  #patience(signal: AbortSignal): Patience {
-    return new Patience(signal, this.#options.stallTimeoutMs);
-  }
-
-  /** Mirrors that do not have it are asked no more. */
-  async #fromAny<T>(ask: (registry: RegistryClient) => Promise<T>, signal: AbortSignal): Promise<T> {
-    const complaints: string[] = [];
+    this.#registry = clients.at(-1);
+    const failover = new Failover(clients, this.#registry, { signal, stallTimeoutMs });
+    const partials = new Map<RegistryClient, PartialImage>();
     for (;;) {
-      const [registry, ...others] = this.#registries;
-      if (registry === undefined) throw new ImageFailure('is in no registry');
+      const { client, fail, limits } = await failover.next();
+      const received = () => partials.get(client)?.configDownload.received ?? 0;
+      const before = received();
       try {
-        return await ask(registry);
+        const partial = partials.get(client) ?? (await this.#fetchManifest(client, limits));
+        partials.set(client, partial);
+        const image = await fetchConfig(partial, client, limits);
+        this.#sources = failover.remaining;
+        return image;
       } catch (error) {
-        if (signal.aborted || !(error instanceof ImageFailure)) throw error;
-        if (others.length === 0 && complaints.length === 0) throw error;
-        if (others.length === 0)
-          throw new ImageFailure(`${error.message}; mirrors: ${complaints.join('; ')}`, error.remedy, error);
-        complaints.push(error.message);
-        this.#registries = others;
+        fail(error, received() > before);
       }
     }
   }
 
-  async #resolveAt(registry: RegistryClient, patience: Patience): Promise<FoundImage> {
-    const { digest, manifest } = await this.#fetchManifest(registry, patience);
-    const chunks: Buffer[] = [];
-    for await (const chunk of new BlobDownload(manifest.config).restFrom(registry, patience)) chunks.push(chunk);
-    const config = Buffer.concat(chunks);
-    verify(config, manifest.config.digest, registry);
-    return { digest, config, layers: layersOf(manifest, config) };
+  async *openLayer({ data, digest = '', size = 0, urls }: LayerPlace, signal: AbortSignal): AsyncGenerator<Buffer> {
+    const download = new BlobDownload({ data, digest, size, urls });
+    const failover = new Failover(this.#sources, this.#registry, {
+      signal,
+      stallTimeoutMs: this.#options.stallTimeoutMs,
+    });
+    for (;;) {
+      const { client, fail, limits } = await failover.next();
+      const before = download.received;
+      try {
+        return yield* download.restFrom(client, limits);
+      } catch (error) {
+        fail(error, download.received > before);
+      }
+    }
   }
 
-  async #fetchManifest(
-    registry: RegistryClient,
-    patience: Patience,
-  ): Promise<{ readonly digest: string; readonly manifest: ImageManifest }> {
+  async #fetchManifest(registry: RegistryClient, limits: RequestLimits): Promise<PartialImage> {
     const { digest, tag = 'latest' } = this.#options.reference;
     let wanted: { readonly digest?: string | undefined } = { digest };
     for (let indexes = 0; indexes <= MAX_INDEXES; indexes++) {
-      const bytes = await this.#readManifest(registry, wanted.digest ?? tag, patience);
+      const bytes = await this.#readManifest(registry, wanted.digest ?? tag, limits);
       const found = digestOf(bytes);
       if (wanted.digest !== undefined) verify(bytes, wanted.digest, registry);
       const manifest = readManifest(bytes);
-      if (manifest.kind === 'manifest') return { digest: found, manifest };
+      if (manifest.kind === 'manifest')
+        return { digest: found, manifest, configDownload: new BlobDownload(manifest.config), configChunks: [] };
       wanted = choosePlatform(manifest);
     }
     throw new ImageFailure(`has more than ${MAX_INDEXES} indexes, one in the other`);
   }
 
-  async #readManifest(registry: RegistryClient, version: string, patience: Patience): Promise<Buffer> {
-    const accept = MANIFEST_TYPES.join(', ');
-    const found = await registry.read(`manifests/${version}`, accept, MAX_MANIFEST_BYTES, patience);
-    if (found === undefined) throw await explainMissing(this.#options.reference, registry, patience);
+  async #readManifest(registry: RegistryClient, version: string, limits: RequestLimits): Promise<Buffer> {
+    const accept = [...MANIFEST_TYPES, '*/*'].join(', ');
+    const found = await registry.read(`manifests/${version}`, accept, MAX_MANIFEST_BYTES, limits);
+    if (found === undefined) throw await explainMissing(this.#options.reference, registry, limits);
     return found;
   }
+}
+
+async function fetchConfig(
+  partial: PartialImage,
+  registry: RegistryClient,
+  limits: RequestLimits,
+): Promise<FoundImage> {
+  const { configChunks, configDownload, digest, manifest } = partial;
+  for await (const chunk of configDownload.restFrom(registry, limits)) configChunks.push(chunk);
+  const config = Buffer.concat(configChunks);
+  verify(config, manifest.config.digest, registry);
+  return { digest, config, layers: layersOf(manifest, config) };
 }
 
 function verify(bytes: Buffer, digest: string, registry: RegistryClient): void {

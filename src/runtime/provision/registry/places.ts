@@ -40,17 +40,20 @@ export function isOfHub(name: string): boolean {
 
 /** Whether who wrote this, a host or a URL, means the registry of that name. */
 export function isNameOf(written: string, name: string): boolean {
-  const [, scheme, text = ''] = /^(?:(https?):\/\/)?([^/]*)/.exec(written) ?? [];
+  const [, scheme, text = ''] = /^(?:(https?):\/\/)?([^/]*)/.exec(written.toLowerCase()) ?? [];
   const host = scheme === 'http' && !/:\d+$/.test(text) ? `${text}:80` : text.replace(/:443$/, '');
-  return host === name || (isOfHub(host) && isOfHub(name));
+  return host === name.toLowerCase() || (isOfHub(host) && isOfHub(name));
+}
+
+export function isLoopback(hostname: string): boolean {
+  return hostname === 'localhost' || hostname === '127.0.0.1';
 }
 
 /** Plain HTTP only by port 80 and on this machine, as in Mesos. */
 function urlOf(registry: string): string {
   if (registry === HUB || registry === `index.${HUB}`) return HUB_ORIGIN;
   const [, host = '', port] = /^(.*?)(?::(\d+))?$/.exec(registry) ?? [];
-  const isLocal = host === 'localhost' || host === '127.0.0.1';
-  const isPlain = port === '80' || (isLocal && port !== undefined && port !== '443');
+  const isPlain = port === '80' || (isLoopback(host) && port !== undefined && port !== '443');
   return `${isPlain ? 'http' : 'https'}://${registry}`;
 }
 
@@ -64,6 +67,6 @@ function placeAt(address: string, repository: string): RegistryPlace {
 }
 
 /** What somebody may say by TLS to `registry.lan` is not for `registry.lan:80`, where all can listen. */
-function nameOf({ host, port, protocol }: URL): string {
+export function nameOf({ host, port, protocol }: URL): string {
   return protocol === 'http:' && port === '' ? `${host}:80` : host;
 }

@@ -1,109 +1,151 @@
-/** One registry, asked for the parts of one repository. */
+/** Requests for one repository of one registry or mirror, with redirects and authentication. Retries are in failover.ts. */
 import type { IncomingMessage } from 'node:http';
-import { reasonOf } from '../../reason-of.js';
-import { ImageFailure } from '../image-source.js';
-import { Authority } from './authority.js';
+import { Authorizer } from './authorizer.js';
 import type { Credentials } from './docker-config.js';
-import { discard, exchange, readWhole } from './exchange.js';
-import type { Patience } from './patience.js';
-import type { RegistryPlace } from './places.js';
+import { isLoopback, nameOf, type RegistryPlace } from './places.js';
 import { refusalOf } from './refusal.js';
+import {
+  CertificateFailure,
+  discard,
+  errorCodeOf,
+  followRedirects,
+  RegistryTransport,
+  type RequestLimits,
+  readWhole,
+  resolveSecurely,
+} from './transport.js';
 
-const MAX_REDIRECTS = 10;
+/** For one request: a configured credential, a token, and a token with a wider scope. */
+const MAX_RENEWALS = 3;
+const REPOSITORY_PATH = /^\/v2\/([\w./-]+)\/(?:manifests|blobs|tags)\/[^/]+$/;
+/** S3 rejects a request that has both a signature and an Authorization header. */
+const PRESIGNED_QUERY = /[?&](X-Amz-Signature|AWSAccessKeyId)=/;
 
 type Headers = Readonly<Record<string, string>>;
 
-export class RegistryClient {
-  readonly #place: RegistryPlace;
-  readonly #credentials: Credentials;
-  readonly #authority: Authority;
-  #hasAnswered = false;
+interface RegistryClientOptions {
+  readonly certsDir: string | undefined;
+  credentialsFor(endpoint: RegistryPlace): Credentials | undefined;
+}
 
-  constructor(place: RegistryPlace, credentials: Credentials = {}) {
-    this.#place = place;
-    this.#credentials = credentials;
-    this.#authority = new Authority(place, credentials);
+export class RegistryClient {
+  readonly #transport: RegistryTransport;
+  /** By origin and repository. */
+  readonly #authorizers = new Map<string, Authorizer>();
+  #endpoint: RegistryPlace;
+  #hasResponded = false;
+
+  constructor(
+    endpoint: RegistryPlace,
+    private readonly options: RegistryClientOptions,
+  ) {
+    this.#endpoint = endpoint;
+    this.#transport = new RegistryTransport(endpoint.name, options.certsDir);
   }
 
   get name(): string {
-    return this.#place.name;
+    return this.#endpoint.name;
   }
 
-  /** `path` is below the repository; undefined: there is no such thing. Throws ImageFailure. */
-  async read(path: string, accept: string, most: number, patience: Patience): Promise<Buffer | undefined> {
-    for (;;) {
-      try {
-        const response = await this.open(path, { accept }, [200, 404], patience);
-        if (response.statusCode === 404) {
-          await discard(response, patience);
-          return undefined;
-        }
-        const bytes = await readWhole(response, most, patience);
-        patience.restore();
-        return bytes;
-      } catch (error) {
-        await this.pauseAfter(error, patience);
-      }
-    }
+  get hasResponded(): boolean {
+    return this.#hasResponded;
   }
 
-  /** An answer with one of `statuses`. Rejects with an ordinary error when the connection breaks, or with another one that may pass. */
+  /** Whether an absolute URL from this registry may be passed to `open`. */
+  allows(url: string): boolean {
+    return URL.canParse(url) && resolveSecurely(url, new URL(this.#endpoint.origin)) !== undefined;
+  }
+
+  /** Returns the whole body, or undefined for 404. Throws as `open` does. */
+  async read(path: string, accept: string, maxBytes: number, limits: RequestLimits): Promise<Buffer | undefined> {
+    const response = await this.open(path, { accept }, [200, 404], limits);
+    if (response.statusCode === 200) return readWhole(response, maxBytes, limits);
+    await discard(response, limits);
+    return undefined;
+  }
+
+  /**
+   * Returns a response with one of `statuses`. `path` is relative to the repository, or an absolute URL. Throws ImageFailure if a retry
+   * cannot help, and another error otherwise.
+   */
   async open(
     path: string,
     headers: Headers,
     statuses: readonly number[],
-    patience: Patience,
+    limits: RequestLimits,
   ): Promise<IncomingMessage> {
-    const response = await this.#ask(
-      new URL(`/v2/${this.#place.repository}/${path}`, this.#place.origin),
-      headers,
-      patience,
-    );
-    if (statuses.includes(response.statusCode ?? 0)) return response;
-    throw await refusalOf(response, { name: this.name, credentials: this.#credentials }, patience);
-  }
-
-  /** Before the next attempt. Rethrows what will not pass; a registry that never answered is not waited for. */
-  async pauseAfter(error: unknown, patience: Patience): Promise<void> {
-    if (error instanceof ImageFailure || patience.signal.aborted) throw error;
-    if (!this.#hasAnswered || patience.isOver)
-      throw new ImageFailure(`cannot be had from ${this.name}: ${reasonOf(error)}`, undefined, error);
-    await patience.pause();
-  }
-
-  async #ask(url: URL, headers: Headers, patience: Patience): Promise<IncomingMessage> {
-    for (let renewals = 0; ; renewals++) {
-      const authorization = this.#authority.header;
-      const known: Headers = authorization === undefined ? {} : { authorization };
-      const response = await exchange(url, { headers: { ...headers, ...known } }, patience);
-      this.#hasAnswered = true;
-      if (response.statusCode !== 401 || renewals > 0) return follow(response, url, headers, patience);
-      const isRenewed = await this.#authority.renew(authorization, response.headers['www-authenticate'], patience);
-      if (!isRenewed) return response;
-      await discard(response, patience);
+    const isFirst = !this.#hasResponded;
+    let url = new URL(path, `${this.#endpoint.origin}/v2/${this.#endpoint.repository}/`);
+    let status: number | undefined;
+    const send = (next: URL) => {
+      url = next;
+      return this.#sendAuthorized(next, headers, limits);
+    };
+    try {
+      const response = await followRedirects(url, send, limits);
+      status = response.statusCode ?? 0;
+      if (statuses.includes(status)) return response;
+      throw await refusalOf(response, this.#authorizerFor(url), limits);
+    } catch (error) {
+      // A TLS server responds to plain HTTP with 400 or by closing the connection.
+      const mayRequireTls = isFirst && (status === 400 || errorCodeOf(error) === 'ECONNRESET');
+      if (mayRequireTls && (await this.#switchToTls(limits))) return this.open(path, headers, statuses, limits);
+      throw error;
     }
   }
-}
 
-/** To where the answer leads, without credentials, and never from a secure server to an open one. */
-async function follow(
-  first: IncomingMessage,
-  from: URL,
-  headers: Headers,
-  patience: Patience,
-): Promise<IncomingMessage> {
-  let response = first;
-  let url = from;
-  for (let redirects = 0; redirects < MAX_REDIRECTS; redirects++) {
-    const { location } = response.headers;
-    if (location === undefined || ![301, 302, 303, 307, 308].includes(response.statusCode ?? 0)) return response;
-    await discard(response, patience);
-    const next = URL.canParse(location, url.href) ? new URL(location, url) : undefined;
-    if (next?.protocol !== 'https:' && next?.protocol !== url.protocol)
-      throw new ImageFailure(`cannot be had: ${url.host} leads to no secure web address`);
-    url = next;
-    response = await exchange(url, { headers }, patience);
+  /** A loopback registry is addressed with plain HTTP, as in Mesos, but Docker also lets it use TLS. Returns whether it does. */
+  async #switchToTls(limits: RequestLimits): Promise<boolean> {
+    const { hostname, protocol } = new URL(this.#endpoint.origin);
+    if (protocol !== 'http:' || !isLoopback(hostname)) return false;
+    const url = new URL(`https://${this.name}/v2/`);
+    try {
+      await discard(await this.#transport.send(url, { headers: {} }, limits), limits);
+    } catch (error) {
+      if (error instanceof CertificateFailure) throw error;
+      return false;
+    }
+    this.#endpoint = { ...this.#endpoint, origin: url.origin };
+    return true;
   }
-  await discard(response, patience);
-  throw new ImageFailure(`cannot be had: ${from.host} leads to more than ${MAX_REDIRECTS} other places`);
+
+  async #sendAuthorized(url: URL, headers: Headers, limits: RequestLimits): Promise<IncomingMessage> {
+    if (PRESIGNED_QUERY.test(url.search)) return this.#transport.send(url, { headers }, limits);
+    const authorizer = this.#authorizerFor(url);
+    let answeredChallenge: string | undefined;
+    for (let renewals = 0; ; renewals++) {
+      const authorization = authorizer.header;
+      const response = await this.#transport.send(
+        url,
+        { headers: { ...headers, ...(authorization && { authorization }) } },
+        limits,
+      );
+      this.#hasResponded = true;
+      const challenge = response.headers['www-authenticate'] ?? '';
+      const isFinal = renewals === MAX_RENEWALS || challenge === answeredChallenge;
+      if (isFinal || !authorizer.isRejection(response, authorization)) return response;
+      const isRenewed = await authorizer.renew(authorization, challenge, limits).catch((error: unknown) => {
+        response.destroy();
+        throw error;
+      });
+      if (!isRenewed) return response;
+      if (authorizer.hasIssuedToken) answeredChallenge = challenge;
+      await discard(response, limits);
+    }
+  }
+
+  /** Another origin gets the credentials that are configured for it, and only on paths of the registry API. */
+  #authorizerFor(url: URL): Authorizer {
+    const endpoint =
+      url.origin === this.#endpoint.origin
+        ? this.#endpoint
+        : { origin: url.origin, name: nameOf(url), repository: REPOSITORY_PATH.exec(url.pathname)?.[1] ?? '' };
+    const key = `${endpoint.origin}/${endpoint.repository}`;
+    const known = this.#authorizers.get(key);
+    if (known !== undefined) return known;
+    const credentials = endpoint.repository === '' ? undefined : this.options.credentialsFor(endpoint);
+    const authorizer = new Authorizer(endpoint, credentials ?? {}, this.#transport);
+    this.#authorizers.set(key, authorizer);
+    return authorizer;
+  }
 }

@@ -1,0 +1,190 @@
+/** HTTP requests to a registry and to the servers that it refers to. Every wait for a response or for its next bytes has a timeout. */
+import type { IncomingMessage } from 'node:http';
+import { formatSpan } from '../../../base/text/format.js';
+import { timerDelay } from '../../../base/timer-delay.js';
+import { dialUrl, KeptConnections, type UrlTls } from '../../../net/dial.js';
+import { findProxy } from '../../../net/proxy.js';
+import type { Bytes } from '../../archive/byte-reader.js';
+import { unpacked } from '../../archive/packing.js';
+import { reasonOf } from '../../reason-of.js';
+import { ImageFailure } from '../image-source.js';
+import { readRegistryTls } from './certs-directory.js';
+
+export interface RequestLimits {
+  readonly signal: AbortSignal;
+  /** How long a server may send nothing. */
+  readonly stallTimeoutMs: number;
+}
+
+export interface RegistryRequest {
+  readonly headers: Readonly<Record<string, string>>;
+  /** If set, the request is a POST with this body. */
+  readonly form?: URLSearchParams | undefined;
+}
+
+const MAX_DISCARDED_BYTES = 64 << 10;
+/** Signed redirects can exceed Node's default of 16 KB. */
+const MAX_HEADER_BYTES = 256 << 10;
+const MAX_REDIRECTS = 10;
+
+export class RegistryTransport {
+  /** Not shared between registries, because a connection was verified with the CAs of one of them. */
+  readonly #connections = new KeptConnections();
+  readonly #tlsByHost = new Map<string, UrlTls>();
+
+  constructor(
+    private readonly registryName: string,
+    private readonly certsDir: string | undefined,
+  ) {}
+
+  /** Resolves with a response of any status. Rejects with ImageFailure if a retry cannot help, and with another error otherwise. */
+  async send(url: URL, request: RegistryRequest, limits: RequestLimits): Promise<IncomingMessage> {
+    const tls = url.protocol === 'https:' ? this.#tlsFor(url) : undefined;
+    return sendRequest(url, request, { kept: this.#connections, tls }, limits);
+  }
+
+  /** As in Docker, the registry's certificates also apply to its token server and its storage. */
+  #tlsFor({ host, port }: URL): UrlTls {
+    const tls =
+      this.#tlsByHost.get(host) ??
+      readRegistryTls(this.certsDir, [host, ...(port === '' ? [`${host}:443`] : []), this.registryName]);
+    this.#tlsByHost.set(host, tls);
+    return tls;
+  }
+}
+
+/** Calls `send` for `url` and for each redirect that `mayFollow` allows. A redirect from HTTPS to HTTP throws ImageFailure. */
+export async function followRedirects(
+  url: URL,
+  send: (url: URL) => Promise<IncomingMessage>,
+  limits: RequestLimits,
+  mayFollow: (url: URL) => boolean = () => true,
+): Promise<IncomingMessage> {
+  let current = url;
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    const response = await send(current);
+    const { location } = response.headers;
+    if (location === undefined || ![301, 302, 303, 307, 308].includes(response.statusCode ?? 0)) return response;
+    const next = resolveSecurely(location, current);
+    if (next !== undefined && !mayFollow(next)) return response;
+    await discard(response, limits);
+    if (next === undefined) throw new ImageFailure(`cannot be had: ${current.host} leads to no secure web address`);
+    current = next;
+  }
+  throw new ImageFailure(`cannot be pulled: ${url.host} redirects more than ${MAX_REDIRECTS} times`);
+}
+
+/** Resolves a URL that the server at `base` sent. Returns undefined unless it uses HTTPS or the scheme of `base`. */
+export function resolveSecurely(location: string, base: URL): URL | undefined {
+  const url = URL.canParse(location, base.href) ? new URL(location, base) : undefined;
+  return url?.protocol === 'https:' || url?.protocol === base.protocol ? url : undefined;
+}
+
+/** Returns the system's code of an error or of its cause, or the empty string. */
+export function errorCodeOf(error: unknown): string {
+  return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? errorCodeOf(error.cause)) : '';
+}
+
+/** The server speaks TLS, but one side rejected the other's certificate. */
+export class CertificateFailure extends ImageFailure {}
+
+function sendRequest(
+  url: URL,
+  { form, headers }: RegistryRequest,
+  connection: { readonly kept: KeptConnections; readonly tls: UrlTls | undefined },
+  limits: RequestLimits,
+): Promise<IncomingMessage> {
+  const proxy = findProxy(url, process.env);
+  const sent = {
+    'user-agent': 'mesoctl',
+    accept: '*/*',
+    'accept-encoding': 'identity',
+    ...headers,
+    ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
+  };
+  return new Promise((resolve, reject) => {
+    const method = form === undefined ? 'GET' : 'POST';
+    const request = dialUrl(
+      url,
+      { ...connection, headers: sent, maxHeaderSize: MAX_HEADER_BYTES, method, signal: limits.signal },
+      proxy,
+    );
+    const silence = watchSilence(request, limits);
+    request.once('response', (response) => {
+      clearTimeout(silence);
+      resolve(response);
+    });
+    request.on('error', (error) => {
+      clearTimeout(silence);
+      const by = proxy === undefined ? '' : ` (by the proxy ${proxy.host}:${proxy.port})`;
+      reject(refusedTls(error, url) ?? new Error(`${reasonOf(error)}${by}`, { cause: error }));
+    });
+    request.end(form?.toString());
+  });
+}
+
+/** What no new attempt changes; undefined: something else. */
+function refusedTls(error: NodeJS.ErrnoException, { host }: URL): ImageFailure | undefined {
+  const code = error.code ?? '';
+  // In the code or in the message, by the version of Node.
+  if (/wrong.version.number|packet.length.too.long|http.request/i.test(`${code} ${error.message}`))
+    return new ImageFailure(
+      `cannot be had: ${host} does not speak TLS`,
+      `if plain HTTP is meant, tell the agent: --docker-mirrors '${JSON.stringify({ [host]: [`http://${host}`] })}'`,
+      error,
+    );
+  if (/ALERT_(.*CERTIFICATE|UNKNOWN_CA)/.test(code))
+    return new CertificateFailure(
+      `cannot be pulled: ${host} requires a valid client certificate (${code})`,
+      `put client.cert and client.key into the directory ${host} of the agent's --docker-certs-dir`,
+      error,
+    );
+  if (!/CERT|^UNABLE_TO_/.test(code)) return undefined;
+  return new CertificateFailure(
+    `cannot be had: this machine does not trust the certificate of ${host} (${code})`,
+    `put its CA into ${host}/ca.crt of the agent's --docker-certs-dir, or install it with update-ca-certificates`,
+    error,
+  );
+}
+
+export async function* bytesOf(response: IncomingMessage, limits: RequestLimits): AsyncGenerator<Buffer> {
+  const silence = watchSilence(response, limits);
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      yield chunk;
+      silence.refresh();
+    }
+  } finally {
+    clearTimeout(silence);
+    response.destroy();
+  }
+}
+
+/** The body without its Content-Encoding. Some proxies compress it although the request asks for `identity`. */
+export function decodedBytesOf(response: IncomingMessage, limits: RequestLimits): Bytes {
+  const encoding = response.headers['content-encoding']?.toLowerCase();
+  return unpacked(bytesOf(response, limits), encoding === 'gzip' || encoding === 'zstd' ? encoding : undefined);
+}
+
+/** Throws ImageFailure if there is more than `most` bytes. */
+export async function readWhole(response: IncomingMessage, most: number, limits: RequestLimits): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of decodedBytesOf(response, limits)) {
+    size += chunk.length;
+    if (size > most) throw new ImageFailure(`cannot be had: the registry says more than ${most} bytes of it`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** Nobody wants to know what it says; the next question goes over the same connection, unless it has too much to say. */
+export async function discard(response: IncomingMessage, limits: RequestLimits): Promise<void> {
+  await readWhole(response, MAX_DISCARDED_BYTES, limits).catch(() => undefined);
+}
+
+function watchSilence(stream: { destroy(error: Error): unknown }, { stallTimeoutMs }: RequestLimits): NodeJS.Timeout {
+  const timeout = () =>
+    Object.assign(new Error(`nothing came for ${formatSpan(stallTimeoutMs)}`), { code: 'ETIMEDOUT' });
+  return setTimeout(() => stream.destroy(timeout()), timerDelay(stallTimeoutMs));
+}
