@@ -426,8 +426,8 @@ export class AgentShell {
     if (uris.length === 0) fetcher.countNothing();
     const needsDeclarations = hasDockerSemantics(request);
     const fetchFiles = (signal: AbortSignal) => this.#fetchFiles(request, uris, signal);
-    // Credentials for an engine may be among the files.
-    if (bringsOwnImage(container) && uris.length > 0)
+    // With a Docker Engine or with Docker semantics, a registry login may be among the files.
+    if ((bringsOwnImage(container) || hasDockerSemantics(request)) && uris.length > 0)
       return fetchFiles(signal).then((sandboxDir) =>
         images.provide(containerId, container, signal, { needsDeclarations, sandboxDir }),
       );
