@@ -1,0 +1,64 @@
+/** The agent's flags for registries and the image store. */
+import { type FlagTable, flag, optionalFlag } from './flag.js';
+import * as kinds from './flag-kinds.js';
+import * as imageKinds from './image-kinds.js';
+
+export const AGENT_IMAGE_FLAGS = {
+  dockerRegistry: flag<string>(
+    {
+      name: 'docker-registry',
+      summary: 'where images come from whose names have no registry: a URL, or a directory of archives',
+      kind: imageKinds.registry,
+      group: 'tasks',
+    },
+    'https://registry-1.docker.io',
+  ),
+  dockerMirrors: flag<Readonly<Record<string, readonly string[]>>>(
+    {
+      name: 'docker-mirrors',
+      summary: 'URLs that are asked for images before a registry is, by its name',
+      kind: imageKinds.mirrors,
+      group: 'tasks',
+    },
+    '{}',
+  ),
+  dockerConfig: optionalFlag<string>({
+    name: 'docker-config',
+    summary: 'file with credentials for registries, as docker login writes it; read at each pull',
+    kind: imageKinds.dockerConfig,
+    group: 'tasks',
+  }),
+  dockerCredentialHelpers: flag<boolean>(
+    {
+      name: 'docker-credential-helpers',
+      summary: "run the credHelpers and the credsStore of --docker-config, with the agent's user and environment",
+      kind: kinds.boolean,
+      group: 'tasks',
+    },
+    'false',
+  ),
+  dockerCertsDir: flag<string>(
+    {
+      name: 'docker-certs-dir',
+      summary: 'CAs and client certificates for registries, in one subdirectory per HOST[:PORT]',
+      kind: kinds.path,
+      group: 'tasks',
+    },
+    '/etc/docker/certs.d',
+  ),
+  dockerStoreDir: optionalFlag<string>({
+    name: 'docker-store-dir',
+    summary: 'where images are kept (default: in the work directory)',
+    kind: kinds.path,
+    group: 'storage',
+  }),
+  imageCollection: flag<imageKinds.ImageCollection>(
+    {
+      name: 'image-gc-config',
+      summary: 'how much of the disk is to stay free of images that nobody uses, how often to look, which stay',
+      kind: imageKinds.imageCollection,
+      group: 'storage',
+    },
+    '{}',
+  ),
+} as const satisfies FlagTable;
