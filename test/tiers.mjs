@@ -78,7 +78,6 @@ export const SYSTEM_TIERS = [
     summary: 'cgroup v2 limits in a QEMU guest',
     folders: ['vm'],
     needs: [...GUEST, ...DOCKER, 'lxc', 'xfsprogs', 'e2fsprogs'],
-      ...['bzip2', 'xz-utils', 'zstd'],
     sources: ['src/runtime/cgroups/', 'src/runtime/isolators/', 'src/runtime/disk/', 'src/runtime/devices/'],
     seconds: 220,
   },
