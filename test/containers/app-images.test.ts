@@ -7,6 +7,7 @@ import { savedFiles } from '../contract/images/saved-image.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { ask, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
+import { FakeEngine } from '../harness/fake-engine.js';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
 
@@ -14,6 +15,7 @@ describe('apps in images', () => {
   let api: string;
   let cluster: Cluster;
   let images: string;
+  let engine: FakeEngine | undefined;
   let env: Record<string, string>;
 
   beforeAll(async () => {
@@ -44,6 +46,7 @@ describe('apps in images', () => {
   });
   afterAll(async () => {
     await cluster?.stop();
+    await engine?.stop();
     rmSync(images, { recursive: true, force: true });
   });
 
@@ -112,5 +115,23 @@ describe('apps in images', () => {
     const { app } = (await (await ask(api, '/v2/apps/sysctl')).json()) as { readonly app: object };
     expect(app).toMatchObject({ tasksRunning: 0, tasksStaged: 0 });
     expect(app).not.toHaveProperty('lastTaskFailure');
+  });
+
+  test('are explained by why when their Docker engine has stopped, whether they ran before or not', async () => {
+    engine = await FakeEngine.start(join(images, 'engine.sock'));
+    await mesoctl(['app', 'delete', 'sysctl'], env);
+    await cluster.addAgent({
+      args: ['--containerizers', 'mesos,docker', '--docker-socket', engine.socketPath, '--docker-registry', images],
+    });
+    const docker = { image: 'test', parameters: [{ key: 'dns-search', value: 'lan' }] };
+    const app = { cmd: 'exec sleep 1000', cpus: 0.1, mem: 32, container: { docker } };
+    await ask(api, '/v2/apps', { ...app, id: '/before' });
+    await running(api, '/before', 1);
+    await engine.die();
+    await ask(api, '/v2/apps', { ...app, id: '/after', backoffSeconds: 300 });
+    for (const name of ['before', 'after'])
+      await until(`why app ${name} names the engine`, async () =>
+        (await mesoctl(['why', 'app', name], env)).stdout.includes('Start the Docker engine on'),
+      );
   });
 });
