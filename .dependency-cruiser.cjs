@@ -1,6 +1,4 @@
-// Import direction (docs/architecture.md#rooms): base <- {security, net, wire} <- {raft, offers, http} <- {runtime, client, simulator} <- daemon <-
-// cli <- commands, services (base, net, wire, offers, http, client) <- views (its client only) <- daemon (the master's web UI) and cli. A room may import
-// the rooms to its left only.
+// Import direction (see docs/architecture.md). Each top-level module of src may import only the modules listed for it.
 const rooms = {
   base: [],
   security: ['base'],
@@ -19,8 +17,8 @@ const rooms = {
   commands: ['base', 'security', 'net', 'wire', 'client', 'daemon', 'runtime', 'views', 'services', 'cli'],
 };
 
-// Folders of a core, in order: each may import those before it. Of the files beside them only master-core.ts or agent-core.ts, which
-// puts the core together, imports folders; no folder imports it.
+// The folders of each core, in dependency order: a folder may import those before it. Among a core's top-level files,
+// only master-core.ts or agent-core.ts, which assembles the core, imports folders. No folder imports that file.
 const cores = {
   'daemon/master/core':
     'metrics model validation step read tell offers tasks operations frameworks agents registry watchers schedulers operators',

@@ -1,29 +1,29 @@
-/** What a client shows to masters and agents that want to know who asks, and by what it knows them. */
+/** The credentials that a client presents to masters and agents, and the CAs with which it verifies them. */
 import type { Trust } from '../net/trust.js';
 import type { NodeRole } from '../security/identity.js';
 
 export interface Access {
   /**
-   * Certificates, in PEM, of the authorities that sign for the nodes of a cluster. Connections are encrypted then, and lead to such nodes
-   * only, whatever their hosts are called. undefined: plain HTTP. Read for every connection, so that a property with a getter can follow a change of
-   * the authority.
+   * The cluster's CA certificates, in PEM. If set, connections use TLS and accept only nodes signed by these CAs,
+   * regardless of host name. Undefined means plain HTTP. Read for every connection, so a getter can follow a CA
+   * rotation.
    */
   readonly authorities?: readonly string[] | undefined;
-  /** The value of the header `Authorization` at this moment; undefined: none. */
+  /** Returns the current value of the `Authorization` header, or undefined to send none. */
   readonly authorization?: (() => string | undefined) | undefined;
-  /** Awaited before a request: gets what `authorization` is to say, where that does not last. */
+  /** Awaited before each request, to refresh a short-lived credential that `authorization` returns. */
   readonly refresh?: (() => Promise<void>) | undefined;
   /** Called with the value that a server answered with 401. Resolves to true if `authorization` now has another value to try. Never rejects. */
   readonly renew?: ((refused: string | undefined) => Promise<boolean>) | undefined;
 }
 
-/** The same to one kind of node. */
+/** An `Access` with the TLS verification settings for one node role (master or agent). */
 export interface AccessTo extends Access {
-  /** undefined: plain HTTP. */
+  /** How the server's certificate is verified. Undefined means plain HTTP. */
   readonly trust: Trust | undefined;
 }
 
-/** `access` as such a node is reached by it; undefined where there is none. */
+/** Binds `access` to the role that the server's certificate must have. */
 export function accessTo(role: NodeRole, access: Access | undefined): AccessTo | undefined {
   if (access === undefined) return undefined;
   const trust = access.authorities && {
@@ -43,12 +43,12 @@ export function accessTo(role: NodeRole, access: Access | undefined): AccessTo |
   };
 }
 
-/** With an access token, `mct_...`, or a ticket. */
+/** Returns the `Authorization` header value for an access token (`mct_...`) or a ticket. */
 export function bearer(token: string): string {
   return `Bearer ${token}`;
 }
 
-/** With a principal and its secret, as Mesos has it. */
+/** Returns the HTTP Basic `Authorization` header value for a Mesos principal and secret. */
 export function basic(principal: string, secret: string): string {
   return `Basic ${Buffer.from(`${principal}:${secret}`).toString('base64')}`;
 }

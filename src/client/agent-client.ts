@@ -1,4 +1,6 @@
-/** The v1 operator API of one agent, as far as frameworks and the command line need it. See docs/protocol.md#agent-calls. */
+/**
+ * Client for the parts of an agent's v1 operator API that frameworks and the CLI use. See docs/protocol.md#agent-calls.
+ */
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
@@ -15,17 +17,17 @@ import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from '
 import { errorOfFailure, errorOfResponse } from './response-error.js';
 
 export interface AgentClientOptions {
-  /** `HOST:PORT`, or parsed; `addressOfOffer` finds it in an offer. */
+  /** The agent's address, as `HOST:PORT` or parsed. `addressOfOffer` extracts it from an offer. */
   readonly agent: string | Address;
   /** Default protobuf. */
   readonly format?: MessageFormat | undefined;
-  /** For each step of one call; default 10 s. */
+  /** Timeout for each phase of a call. Defaults to 10 s. */
   readonly timeoutMs?: number | undefined;
-  /** To an agent that wants to know who asks: `OperatorClient.accessToAgent`. */
+  /** Credentials for an agent that requires authentication. Get them from `OperatorClient.accessToAgent`. */
   readonly access?: Access | undefined;
 }
 
-/** A part of a file and how long the file is now. */
+/** A chunk of a file, with the file's current total size. */
 export interface FilePart {
   readonly sizeBytes: number;
   readonly data: Uint8Array;
@@ -34,7 +36,10 @@ export interface FilePart {
 const PATH = '/api/v1';
 const EXTENSION_PATH = '/api/mesoctl/v1';
 const DEFAULT_TIMEOUT_MS = 10_000;
-/** Asks for links as links and for each file of a rotated log, as agents of every release can show them. */
+/**
+ * Requests the physical file view, which agents of every release support: symlinks are not resolved, and each rotated
+ * log file is separate.
+ */
 const PHYSICAL_FILES = { 'Mesoctl-File-View': 'physical' } as const;
 const CONNECT_TIMEOUT_MS = 3_000;
 const MAX_RESPONSE_BYTES = 512 * 1024 ** 2;
@@ -43,7 +48,7 @@ interface AskedApi<Call extends object, Response extends object> {
   readonly path: string;
   readonly call: MessageType<Call>;
   readonly response: MessageType<Response>;
-  /** Names the call. */
+  /** Name of the call, for error messages. */
   readonly what: string;
   readonly isRepeatable: boolean;
   readonly responseTimeoutMs?: number | undefined;
@@ -56,7 +61,7 @@ export class AgentClient {
   readonly #access: AccessTo | undefined;
   readonly #connections: Agent;
 
-  /** Throws BAD_INPUT for an address that is none. */
+  /** Throws BAD_INPUT if the address is invalid. */
   constructor(options: AgentClientOptions) {
     const address = typeof options.agent === 'string' ? parseAddress(options.agent, DEFAULT_AGENT_PORT) : options.agent;
     if (isRejection(address)) throw new MesoError('BAD_INPUT', address.message);
@@ -71,14 +76,14 @@ export class AgentClient {
     return this.#address;
   }
 
-  /** Any call that is answered at once, as it is on the wire. An empty answer is `{}`. */
+  /** Sends a raw, non-streaming call. An empty response is returned as `{}`. */
   call(call: agent.Call, signal?: AbortSignal): Promise<agent.Response> {
     const what = call.type ?? 'UNKNOWN';
     const isRepeatable = what.startsWith('GET_') || what === 'READ_FILE' || what === 'LIST_FILES';
     return this.#ask({ path: PATH, call: agent.Call, response: agent.Response, what, isRepeatable }, call, signal);
   }
 
-  /** A call of the extension API (docs/extension-api.md#agents). That of a pull is answered when the image is there. */
+  /** Sends an extension API call (docs/extension-api.md#agents). PULL_IMAGE resolves when the pull has finished. */
   callExtension(call: extension.Call, signal?: AbortSignal): Promise<extension.Response> {
     const api = { path: EXTENSION_PATH, call: extension.Call, response: extension.Response };
     const responseTimeoutMs = call.type === 'PULL_IMAGE' ? LONGEST_TIMER_MS : undefined;
@@ -106,7 +111,7 @@ export class AgentClient {
       });
       if (response.status !== 200 && response.status !== 202) throw await errorOfResponse(response, what, 'agent');
       const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: this.#timeoutMs });
-      // Only the Mesos API answers so, whose answers may lack everything.
+      // Only the Mesos API sends empty responses, and all of its response fields are optional.
       if (body.length === 0) return {} as Response;
       const decoded = decodeMessage(api.response, body, this.#format);
       if (isRejection(decoded))
@@ -117,18 +122,21 @@ export class AgentClient {
     }
   }
 
-  /** At most `length` bytes and 64 KiB from `offset` on. Throws NOT_FOUND where there is no such file. */
+  /** Reads up to `length` bytes (at most 64 KiB) from `offset`. Throws NOT_FOUND if the file does not exist. */
   async readFile(path: string, offset: number, length?: number, signal?: AbortSignal): Promise<FilePart> {
     const { read_file } = await this.call({ type: 'READ_FILE', read_file: { path, offset, length } }, signal);
     return { sizeBytes: Number(read_file?.size ?? 0), data: read_file?.data ?? new Uint8Array() };
   }
 
-  /** The entries of a directory. Throws NOT_FOUND where there is none. */
+  /** Lists a directory. Throws NOT_FOUND if it does not exist. */
   async listFiles(path: string, signal?: AbortSignal): Promise<readonly mesos.FileInfo[]> {
     return (await this.call({ type: 'LIST_FILES', list_files: { path } }, signal)).list_files?.file_infos ?? [];
   }
 
-  /** All of a file, as long as it is now, however large. Must be read to its end or destroyed. Throws NOT_FOUND where there is none. */
+  /**
+   * Streams a whole file up to its current size. The caller must consume or destroy the stream. Throws NOT_FOUND if the
+   * file does not exist.
+   */
   async openFile(path: string, signal?: AbortSignal): Promise<IncomingMessage> {
     const what = 'GET files/download';
     try {
@@ -152,7 +160,7 @@ export class AgentClient {
     return (await this.call({ type: 'GET_STATE' }, signal)).get_state ?? {};
   }
 
-  /** Those of executors; `more`: which others as well. */
+  /** Lists executor containers. `more` selects additional kinds of container. */
   async getContainers(
     signal?: AbortSignal,
     more: agent.Call_GetContainers = {},
@@ -167,7 +175,7 @@ export class AgentClient {
   }
 }
 
-/** The agent behind an offer; undefined if the offer does not say. */
+/** Returns the address of the offer's agent, or undefined if the offer has no URL. */
 export function addressOfOffer(offer: mesos.Offer): Address | undefined {
   const address = offer.url?.address;
   if (address === undefined) return undefined;
@@ -175,8 +183,9 @@ export function addressOfOffer(offer: mesos.Offer): Address | undefined {
 }
 
 /**
- * Directory of a task's newest run as agents show it. A command task's executor has the id of the task. `memberId`: of a task in a group of the
- * built-in executor, which has a sandbox of its own. `runId`: the container of its executor, which may have begun anew since.
+ * Returns the virtual path of a task's sandbox on its agent. For a command task, `executorId` is the task id.
+ * `memberId` selects the sandbox of one task in a group of the built-in executor. `runId` is the executor's container
+ * id, which selects a run other than the latest.
  */
 export function sandboxPath(frameworkId: string, executorId: string, memberId?: string, runId = 'latest'): string {
   const run = `/frameworks/${frameworkId}/executors/${executorId}/runs/${runId}`;

@@ -1,4 +1,4 @@
-/** Where an agent is, and which one it is: what it is shown counts there alone. */
+/** An agent's address together with its id. The id is needed because a ticket is valid at only one agent. */
 import type { Address } from '../net/address.js';
 import type { Access } from './access.js';
 import { AgentClient, type AgentClientOptions } from './agent-client.js';
@@ -8,7 +8,7 @@ export interface AgentPlace extends Address {
   readonly agentId: string;
 }
 
-/** The same with what is shown there. */
+/** An agent's endpoint with the credentials to present to it. */
 export interface ReachedAgent extends AgentPlace {
   readonly access: Access | undefined;
 }
@@ -17,7 +17,7 @@ export function reachAgent(cluster: Pick<OperatorClient, 'accessToAgent'>, place
   return { ...place, access: cluster.accessToAgent(place.agentId) };
 }
 
-/** A client of an agent, by the rights that `cluster` has. */
+/** Creates an agent client that has the same permissions as the `cluster` client. */
 export function openAgent(
   cluster: Pick<OperatorClient, 'accessToAgent'>,
   { agentId, host, port }: AgentPlace,

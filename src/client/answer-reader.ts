@@ -1,27 +1,27 @@
 /**
- * Reads the HTTP answers of one connection. Nearly all that a scheduler gets are the same bytes, a 202 without a body: the last such answer is
- * remembered, and what equals it is not parsed again.
+ * Parses the HTTP responses of one connection. Almost every response to a scheduler is an identical 202 without a body,
+ * so the last bodyless response is cached and matching bytes are not parsed again.
  */
 import { HTTPParser } from 'http-parser-js';
 
 export interface Answer {
   readonly status: number;
   readonly text: string;
-  /** The server closes after it, and looks at no later call. */
+  /** True if the server closes the connection after this response and ignores later pipelined calls. */
   readonly isLast: boolean;
 }
 
 const END_OF_HEAD = Buffer.from('\r\n\r\n');
-/** Of an answer; only refusals have a text. */
+/** Maximum body size that is retained. Only error responses have a body. */
 const MAX_TEXT_BYTES = 64 * 1024;
 
 export class AnswerReader {
   readonly #parser = new HTTPParser('RESPONSE');
   readonly #onAnswer: (answer: Answer) => void;
   #usual: { readonly bytes: Buffer; readonly answer: Answer } | undefined;
-  /** The next byte is known to be the first of an answer. */
+  /** True if the next byte is known to start a response. */
   #isAtStart = true;
-  /** What the parser has told last, if that is the end of an answer without a body. */
+  /** The response that the parser has just completed, if it had no body. */
   #bare: Answer | undefined;
   #heads = 0;
 
@@ -47,7 +47,7 @@ export class AnswerReader {
     };
   }
 
-  /** Returns what is wrong with bytes that are no answers. */
+  /** Parses a chunk. Returns an error if it is not valid HTTP. */
   push(chunk: Buffer): Error | undefined {
     for (let at = 0; at < chunk.length; ) {
       const usual = this.#isAtStart ? this.#usual : undefined;
@@ -65,7 +65,9 @@ export class AnswerReader {
     return undefined;
   }
 
-  /** The parser does not tell where an answer ends; one without a body ends with an empty line. */
+  /**
+   * The parser does not report where a response ends, so this relies on a bodyless response ending with an empty line.
+   */
   #parse(piece: Buffer, endsWithEmptyLine: boolean): Error | undefined {
     this.#bare = undefined;
     this.#heads = 0;

@@ -1,4 +1,4 @@
-/** Waits between attempts: doubling from `firstMs` to `maxMs`, each a random part of that, so that clients spread out. */
+/** Exponential backoff from `firstMs` to `maxMs`, with jitter so that clients do not retry together. */
 import type { Random } from '../base/random.js';
 import { timerDelay } from '../base/timer-delay.js';
 
@@ -7,7 +7,7 @@ export interface BackOffOptions {
   readonly maxMs: number;
 }
 
-/** What schedulers of Mesos are told to do after a lost connection (docs/protocol.md#event-streams). */
+/** The reconnect backoff that Mesos recommends for schedulers (docs/protocol.md#event-streams). */
 export const RECONNECT_BACK_OFF: BackOffOptions = { firstMs: 200, maxMs: 15_000 };
 
 export class BackOff {
@@ -20,20 +20,20 @@ export class BackOff {
     this.#random = random;
   }
 
-  /** The next wait: between half of the current step and all of it. */
+  /** Returns the next delay: a random value between 50% and 100% of the current step. */
   nextMs(): number {
     const step = Math.min(this.#options.maxMs, this.#options.firstMs * 2 ** Math.min(this.#attempts, 30));
     this.#attempts += 1;
     return Math.round(step * (0.5 + this.#random.next() / 2));
   }
 
-  /** After a success. */
+  /** Returns to the initial delay. Call it after a successful attempt. */
   reset(): void {
     this.#attempts = 0;
   }
 }
 
-/** Resolves after `ms`; at once, without an error, when `signal` aborts. */
+/** Resolves after `ms`, or immediately and without an error when `signal` aborts. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();

@@ -1,10 +1,12 @@
 /**
- * Carries calls to one master over one connection: they leave in the order in which they were made and do not wait for each
- * other's answers, which come in the same order (RFC 9112, section 9.3.2). A framework with thousands of offers would
- * otherwise pay a round trip for each. All calls of one turn leave in one write.
+ * Sends calls to one master over one connection with HTTP pipelining (RFC 9112, section 9.3.2). Calls are sent in order
+ * without waiting for responses; otherwise a framework with thousands of offers would pay a round trip for each. All
+ * calls of one event-loop tick are sent in one write.
  *
- * Invariants: every call ends, by its answer or by a ConnectionFailure; a call that has left is never sent again, and one that
- * has not goes out over the next connection; the time for an answer begins when the call leaves and the answer before it is there.
+ * Invariants:
+ * - Every call settles, with a response or a `ConnectionFailure`.
+ * - A call that the server may have processed is never resent. Unsent calls go out on the next connection.
+ * - A call's response timeout starts once it has been sent and the previous response has arrived.
  */
 import type { Socket } from 'node:net';
 import { timerDelay } from '../base/timer-delay.js';
@@ -19,15 +21,15 @@ export interface PipeOptions {
   readonly address: Address;
   readonly connectTimeoutMs: number;
   readonly responseTimeoutMs: number;
-  /** Nothing is left to wait for, and nothing will be sent. */
+  /** Called when the pipeline has closed and no call is pending. */
   readonly onClosed: () => void;
-  /** The master took a call and said nothing for `responseTimeoutMs`. */
+  /** Called when the master has not responded to a call within `responseTimeoutMs`. */
   readonly onSilent?: (() => void) | undefined;
 }
 
 export interface PipedCall {
   readonly path: string;
-  /** Calls that name the same object share the work of writing it down. */
+  /** Pass the same object for consecutive calls so that the headers are serialized only once. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string;
 }
@@ -45,24 +47,27 @@ interface Pending {
   readonly reject: (error: unknown) => void;
 }
 
-/** The head of a request, up to the digits of its length. */
+/** A serialized request head, up to the value of Content-Length. */
 interface Head extends Pick<PipedCall, 'headers' | 'path'> {
   readonly authorization: string | undefined;
   readonly bytes: Buffer;
 }
 
-/** More would only wait in the master. */
+/** Maximum number of calls in flight. Further calls would only queue in the master. */
 const MAX_UNANSWERED = 1_000;
-/** What is not written is known not to have been seen: a write ends with the call that fills this. */
+/** Soft size limit of one write. Calls that are not yet written are known not to have reached the server. */
 const WRITE_BYTES = 256 * 1024;
 
 export class CallPipe {
   readonly #options: PipeOptions;
   #socket: Socket | undefined;
   #isConnected = false;
-  /** Nothing has come since the connection was idle: the server may have closed it at the same moment. */
+  /**
+   * True if nothing was received since the connection was last idle, so a write may have raced with the server closing
+   * it.
+   */
   #wasIdle = false;
-  /** The server takes connections and does not answer. */
+  /** True if the server accepted the connection but a response timed out. */
   #isSilent = false;
   #waiting: Pending[] = [];
   #sent: Pending[] = [];
@@ -76,7 +81,7 @@ export class CallPipe {
     this.#options = options;
   }
 
-  /** Since when an answer or a connection is waited for, by `performance.now()`; undefined: none is. */
+  /** When the current wait for a connection or response began, by `performance.now()`. Undefined while idle. */
   get waitingSinceMs(): number | undefined {
     return this.#timer === undefined ? undefined : this.#armedMs;
   }
@@ -95,13 +100,13 @@ export class CallPipe {
     });
   }
 
-  /** Answers what was made, then closes. */
+  /** Closes the connection once all pending calls have settled. */
   end(): void {
     this.#isEnding = true;
     this.#finishIfDone();
   }
 
-  /** Calls that have no answer yet fail with `reason`. */
+  /** Closes the connection and rejects all pending calls with `reason`. */
   destroy(reason: unknown): void {
     const calls = [...this.#sent.splice(0), ...this.#waiting.splice(0)];
     for (const { reject } of calls) reject(reason);
@@ -136,7 +141,7 @@ export class CallPipe {
     }
   }
 
-  /** The requests of the next write, which count as sent from now on. */
+  /** Serializes the next batch of queued calls and marks them as sent. */
   #takeWaiting(): Buffer | undefined {
     const parts: Uint8Array[] = [];
     let [taken, size] = [0, 0];
@@ -200,7 +205,7 @@ export class CallPipe {
     });
   }
 
-  /** Those of one read. */
+  /** Resolves the calls whose responses arrived in one socket read. */
   #onAnswers(answers: readonly Answer[]): void {
     const { address } = this.#options;
     for (const { isLast, status, text } of answers) {
@@ -216,14 +221,17 @@ export class CallPipe {
     this.#finishIfDone();
   }
 
-  /** An idle connection keeps no process alive. */
+  /** Marks the connection as idle, so that it does not keep the process alive. */
   #rest(): void {
     this.#disarm();
     this.#wasIdle = true;
     this.#socket?.unref();
   }
 
-  /** After the time is over sockets get one turn: a process that was busy itself has not looked at them. */
+  /**
+   * Starts a timeout. On expiry it waits one more event-loop tick, because a busy process may have unread data on the
+   * socket.
+   */
   #arm(ms: number, what: 'connection' | 'answer'): void {
     clearTimeout(this.#timer);
     const timer = setTimeout(() => {
@@ -242,7 +250,10 @@ export class CallPipe {
     this.#timer = undefined;
   }
 
-  /** What has left may have been seen; what has not goes on, unless nobody answers there at all. */
+  /**
+   * Fails the sent calls, which the server may have received. Unsent calls move to a new connection unless the server
+   * is unreachable or unresponsive.
+   */
   #onClosed(cause: Error | undefined): void {
     this.#disarm();
     const isThere = this.#isConnected && !this.#isSilent;
@@ -259,7 +270,10 @@ export class CallPipe {
   }
 }
 
-/** By the length of the body. Most calls are short, and of a few lengths. */
+/**
+ * Cache of the Content-Length value and head terminator, indexed by body length. Most calls have one of a few small
+ * sizes.
+ */
 const ENDS_OF_HEADS: Buffer[] = new Array(1024);
 
 function endOfHead(length: number): Buffer {

@@ -1,6 +1,6 @@
 /**
- * A program in the container of a task, for as long as somebody uses it: its output is the answer to the call that launches it, its input a
- * request of its own. Both wait for whoever is slower. See docs/protocol.md#agent-calls.
+ * An interactive session with a process in a task's container. Output streams in the response to the launch call, and
+ * input streams in a separate request. Both apply backpressure. See docs/protocol.md#agent-calls.
  */
 import type { ClientRequest } from 'node:http';
 import { MesoError } from '../base/error.js';
@@ -24,23 +24,23 @@ export interface SessionOutput {
   readonly data: Uint8Array;
 }
 
-/** How a client asks for output: a launch, or a look at what runs. */
+/** A call that streams output: it either launches a session or attaches to a running container. */
 export type OutputCall = Pick<agent.Call, 'type' | 'launch_nested_container_session' | 'attach_container_output'>;
 
 const PATH = '/api/v1';
 const CONNECT_TIMEOUT_MS = 3_000;
-/** A container is made before the answer begins. */
+/** The agent creates the container before it starts to respond. */
 const LAUNCH_TIMEOUT_MS = 30_000;
 const CONFLICT = 409;
-/** Three heartbeats of an agent. */
+/** Inactivity timeout of the output stream: three agent heartbeats. */
 const SILENCE_MS = 100_000;
 
-/** Where the agent is that has the container, and how it is reached. */
+/** Address of the agent that runs the container, with the credentials for it. */
 export interface SessionPlace extends Address {
   readonly access?: Access | undefined;
 }
 
-/** Sends the call; what comes back is the output from then on, until `signal` aborts. Throws as AgentClient does. */
+/** Sends the call and streams the output until `signal` aborts. Throws the same errors as `AgentClient`. */
 export async function openOutput(
   place: SessionPlace,
   call: OutputCall,
@@ -69,7 +69,7 @@ export async function openOutput(
   }
 }
 
-/** Throws CONNECTION_LOST where the stream is cut instead of ended, or nothing comes of it. */
+/** Decodes the output stream. Throws CONNECTION_LOST if the stream breaks or times out. */
 async function* readOutput(response: HttpResponse, signal?: AbortSignal): AsyncGenerator<SessionOutput> {
   for await (const records of readRecords(response, { silenceTimeoutMs: () => SILENCE_MS, signal, mayEnd: true }))
     for (const record of records) {
@@ -80,15 +80,19 @@ async function* readOutput(response: HttpResponse, signal?: AbortSignal): AsyncG
     }
 }
 
-/** `taken`: somebody else has the input; `lost`: the connection ended before the agent had said that everything arrived. */
+/**
+ * `taken`: another client is attached to the input. `lost`: the connection closed before the agent confirmed all input.
+ */
 export type InputFailure = 'taken' | 'lost';
 
-/** What one client gives to a program. Nothing here throws: whether the program goes on shows in its output. */
+/** Streams a client's input to a process. Never throws; the output stream shows whether the process still runs. */
 export class SessionInput {
   readonly #request: ClientRequest;
   #isOpen = true;
 
-  /** After `openOutput`, whose access counts. `onFailure`: what is written from now on is for nobody. */
+  /**
+   * Create it after `openOutput`, which refreshes the credentials. Once `onFailure` is called, writes are discarded.
+   */
   constructor(
     place: SessionPlace,
     containerId: mesos.ContainerID,
@@ -106,7 +110,7 @@ export class SessionInput {
       headers,
       trust: accessTo('agent', place.access)?.trust,
     });
-    // An answer before our end means that nobody wants more.
+    // A response before the request has finished means that the agent accepts no more input.
     const stop = () => {
       this.#isOpen = false;
       this.#request.destroy();
@@ -125,12 +129,12 @@ export class SessionInput {
     void this.#send({ type: 'CONTAINER_ID', container_id: containerId });
   }
 
-  /** Settles when more is welcome. */
+  /** Writes to stdin. Resolves when the connection can accept more data. */
   async write(data: Uint8Array): Promise<void> {
     if (data.length > 0) await this.#sendIo({ type: 'DATA', data: { type: 'STDIN', data } });
   }
 
-  /** The program reads an end, unless it has a terminal. */
+  /** Sends end-of-file, which has no effect on a process with a terminal. */
   async endInput(): Promise<void> {
     await this.#sendIo({ type: 'DATA', data: { type: 'STDIN', data: new Uint8Array() } });
   }
@@ -142,7 +146,7 @@ export class SessionInput {
     });
   }
 
-  /** Gives up the input; the program's stays open. */
+  /** Detaches from the input and leaves the process's stdin open. */
   close(): void {
     if (this.#isOpen) this.#request.end();
   }

@@ -1,6 +1,6 @@
 /**
- * The records of an event stream, in the pieces in which they arrive, as long as the server gives signs of life. Silence is measured only while we
- * wait for bytes: a consumer that thinks for a minute does not make the server look dead, it makes it wait.
+ * Reads the RecordIO records of an event stream in batches, with an inactivity timeout. The timeout runs only while
+ * waiting for bytes, so a slow consumer causes backpressure and does not make the server appear dead.
  */
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
@@ -12,16 +12,20 @@ import type { HttpResponse } from './http-request.js';
 const MAX_RECORD_BYTES = 512 * 1024 ** 2;
 
 export interface RecordOptions {
-  /** Asked before each wait: the server says its heartbeat interval in its first event. */
+  /**
+   * Returns the inactivity timeout. Called before each read, because the server announces its heartbeat interval in the
+   * first event.
+   */
   readonly silenceTimeoutMs: () => number;
-  /** The server may have said everything; default: it never has. */
+  /** Treats a clean end of the stream as success. By default it is an error. */
   readonly mayEnd?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Ends when the signal aborts, or the server does and may. Throws CONNECTION_LOST when it falls silent or the connection breaks, and
- * PROTOCOL for what is no RecordIO. Leaving the loop closes the connection. What is handed over is never empty.
+ * Yields non-empty batches of records until the signal aborts or, with `mayEnd`, the stream ends. Throws
+ * CONNECTION_LOST on a timeout or broken connection, and PROTOCOL on invalid RecordIO. Leaving the loop closes the
+ * connection.
  */
 export async function* readRecords(
   response: HttpResponse,

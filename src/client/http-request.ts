@@ -1,8 +1,8 @@
 /**
- * One HTTP request over node:http, with what the Mesos APIs need and fetch does not give: a deadline for connecting, the
- * knowledge whether a failed request can have been seen by the server, and a response that stays open for ever.
+ * Sends one HTTP request with node:http. Unlike fetch, it has a connect timeout, reports whether a failed request may
+ * have reached the server, and lets a response stay open indefinitely.
  *
- * Invariants: every request ends, by an answer, by a failure or by its signal; a body that nobody reads is destroyed.
+ * Invariants: every request settles with a response, a failure or an abort. Unread bodies are destroyed.
  */
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -21,12 +21,12 @@ export interface HttpRequest {
   readonly method?: 'PUT' | 'DELETE' | undefined;
   readonly body?: Uint8Array | string | undefined;
   readonly connectTimeoutMs: number;
-  /** From the end of the request to the head of the answer. */
+  /** Maximum time from the end of the request to the response headers. */
   readonly responseTimeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** If `signal` aborts with TIMEOUT after the server may have seen a change, the result is a ConnectionFailure: the outcome is unknown. */
   readonly isChange?: boolean | undefined;
-  /** Connections to reuse; undefined: a connection of its own. */
+  /** Connection pool. If undefined, the request gets its own connection. */
   readonly agent?: Agent | undefined;
   readonly access?: AccessTo | undefined;
 }
@@ -39,13 +39,13 @@ export interface HttpResponse {
   readonly address: Address;
 }
 
-/** No answer came. Internal to the SDK, which turns it into a MesoError. */
+/** A request got no response. Internal to the SDK, which converts it to a `MesoError`. */
 export class ConnectionFailure extends Error {
   override readonly name = 'ConnectionFailure';
 
   constructor(
     readonly address: Address,
-    /** For people: "refused", "no answer within 3000 ms". */
+    /** Human-readable cause, such as "refused". */
     readonly reason: string,
     /** False: the server cannot have seen the request, so repeating it is safe. */
     readonly maybeSeen: boolean,
@@ -55,7 +55,7 @@ export class ConnectionFailure extends Error {
   }
 }
 
-/** Somebody took the connection, and did not finish the handshake of TLS in time: a server that is busy, or hangs. */
+/** The server accepted the connection but did not finish the TLS handshake in time, because it is busy or hung. */
 export class LateHandshake extends ConnectionFailure {}
 
 const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
@@ -69,7 +69,7 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'timeout',
 };
 
-/** For people. */
+/** Returns a short human-readable cause for a socket error. */
 export function reasonOf(error: Error): string {
   if (speaksNoTls(error)) return 'it speaks no TLS';
   const { code } = error as NodeJS.ErrnoException;
@@ -77,8 +77,8 @@ export function reasonOf(error: Error): string {
 }
 
 /**
- * Resolves with the head of the answer; rejects with a ConnectionFailure, or with the signal's reason. After a 401 the request is sent once more if
- * the access can replace the refused ticket.
+ * Resolves when the response headers arrive. Rejects with a `ConnectionFailure` or the signal's reason. Retries once
+ * after a 401 if `access` can renew the rejected ticket.
  */
 export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
   const { access, signal } = options;
@@ -95,7 +95,7 @@ export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
   return send(options);
 }
 
-/** What others wait for as well goes on. */
+/** Waits for `work` until `signal` aborts. The work is not cancelled, because other requests may share it. */
 function orAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
   signal.throwIfAborted();
@@ -143,7 +143,7 @@ function send(options: HttpRequest): Promise<HttpResponse> {
   });
 }
 
-/** The deadlines of one request and what is known about how far it came. */
+/** Enforces the timeouts of one request and tracks whether it may have reached the server. */
 class RequestWatch {
   readonly #options: HttpRequest;
   readonly #onExpired: (failure: ConnectionFailure) => void;
@@ -154,7 +154,7 @@ class RequestWatch {
   constructor(options: HttpRequest, onExpired: (failure: ConnectionFailure) => void) {
     this.#options = options;
     this.#onExpired = onExpired;
-    // Covers the wait for a free connection and the look-up of the name as well.
+    // This also covers waiting for a pooled connection and the DNS lookup.
     this.#arm(options.connectTimeoutMs + options.responseTimeoutMs, false);
   }
 
@@ -168,10 +168,10 @@ class RequestWatch {
     socket.once('connect', () => {
       this.#isShakingHands = isSecure;
     });
-    // Before it is known who is there, nothing is sent.
+    // Nothing is sent until the server's certificate has been verified.
     socket.once(isSecure ? 'secureConnect' : 'connect', () => {
       this.#isShakingHands = false;
-      // Of a server that is not believed nothing was asked.
+      // Verification failed, so the request was never sent.
       if (socket.destroyed) return;
       this.#isConnected = true;
       this.#arm(this.#options.responseTimeoutMs, true);

@@ -1,6 +1,6 @@
 /**
- * The public TypeScript SDK, `mesoctl/client`: what frameworks and tools need to talk to mesoctl and to Apache Mesos.
- * Everything here is what `mesoctl task launch` itself is built on. Errors are `MesoError`s with a closed code.
+ * The public TypeScript SDK, `mesoctl/client`, for frameworks and tools that talk to mesoctl or Apache Mesos. `mesoctl
+ * task launch` is built on it. Errors are `MesoError`s with a code from a fixed set.
  */
 export { MesoError, type MesoErrorCode } from '../base/error.js';
 export { type Address, formatAddress, parseAddress, parseAddresses } from '../net/address.js';

@@ -1,10 +1,12 @@
 /**
- * Finds the leading master among those that were named, and sends requests to it: follows the 307 of the others (Location
- * `//host:port/path`), waits through 503 (no leader yet), passes over the dead. See docs/protocol.md#redirects.
+ * Finds the leader among the configured masters and sends requests to it. Follows 307 redirects (Location
+ * `//host:port/path`), retries on 503 (no leader yet) and skips unreachable masters. See docs/protocol.md#redirects.
  *
- * Invariants: a request that a master may have seen is sent again only if `isRepeatable`; every attempt has a deadline;
- * masters that cannot be reached are given up within a small, fixed time, so that a wrong address is noticed at once;
- * one that was late with its handshake gets more time when it is asked again.
+ * Invariants:
+ * - A request that a master may have received is retried only if `isRepeatable`.
+ * - Every attempt has a timeout. Unreachable masters fail within a short fixed time, so a wrong address is noticed
+ *   quickly.
+ * - A master whose TLS handshake timed out gets more time on the next attempt.
  */
 
 import { MesoError } from '../base/error.js';
@@ -20,19 +22,19 @@ import { errorOfFailure } from './response-error.js';
 
 export interface LeaderRouteOptions {
   readonly masters: readonly Address[];
-  /** For all masters together, one round; default 1500. */
+  /** Total connect timeout for one round, divided among the masters. Defaults to 1500. */
   readonly unreachableTimeoutMs?: number | undefined;
-  /** How long an answering cluster may be without a leader; default 10 s. */
+  /** How long to wait for reachable masters to elect a leader. Defaults to 10 s. */
   readonly leaderTimeoutMs?: number | undefined;
-  /** To a cluster that wants to know who asks; it goes to every master that one of them names. */
+  /** Credentials for a cluster that requires authentication. They are also sent to redirect targets. */
   readonly access?: Access | undefined;
 }
 
 export type RoutedRequest = Omit<HttpRequest, 'access' | 'address' | 'connectTimeoutMs'> & {
-  /** For messages: the name of the call. */
+  /** Name of the call, for error messages. */
   readonly what: string;
   readonly isRepeatable: boolean;
-  /** 503 is an answer like any other: whoever is asked says more with it than that nobody leads. */
+  /** Returns a 503 to the caller instead of retrying, for endpoints where it can mean more than "no leader". */
   readonly takesUnavailable?: boolean | undefined;
 };
 
@@ -43,12 +45,12 @@ const LONGEST_HANDSHAKE_MS = 8_000;
 /** A redirect names the leader; more than a few in a row means that the masters disagree. */
 const MAX_HOPS = 3;
 
-/** What a round found at the masters that did not take the request. */
+/** Why one master did not accept the request. */
 interface Miss {
   readonly address: Address;
   readonly reason: string;
   readonly isAlive: boolean;
-  /** It is not who it should be. */
+  /** Set if the server's certificate failed verification. */
   readonly impostor?: UntrustedServer | undefined;
 }
 
@@ -57,7 +59,10 @@ export class LeaderRoute {
   readonly #connectTimeoutMs: number;
   readonly #leaderTimeoutMs: number;
   readonly #access: AccessTo | undefined;
-  /** By master, since a leader last answered. After an election all are busy with handshakes, and each that is given up is one more. */
+  /**
+   * Extended connect timeouts by master address, cleared when a leader responds. After an election the masters are busy
+   * with handshakes, and each abandoned handshake adds another.
+   */
   readonly #longerConnectMs = new Map<string, number>();
   #leader: Address | undefined;
   #doubted: Address | undefined;
@@ -70,29 +75,29 @@ export class LeaderRoute {
     this.#access = accessTo('master', options.access);
   }
 
-  /** How masters are reached. */
+  /** The credentials and TLS settings used for masters. */
   get access(): AccessTo | undefined {
     return this.#access;
   }
 
-  /** Where the last request was taken. */
+  /** The master that accepted the last request. */
   get leader(): Address | undefined {
     return this.#leader;
   }
 
-  /** It does not answer: ask the others first. */
+  /** Marks the cached leader as unresponsive, so that the next request tries the other masters first. */
   doubtLeader(): void {
     this.#doubted = this.#leader;
   }
 
-  /** Start from the named masters again. */
+  /** Clears the cached leader, so that the next request starts from the configured masters. */
   forgetLeader(): void {
     this.#leader = undefined;
   }
 
   /**
-   * The leader's answer, whatever its status but 307 and, mostly, 503. Rejects with NO_MASTER, NO_LEADER, CONNECTION_LOST or
-   * OUTCOME_UNKNOWN, or with the signal's reason.
+   * Resolves with the leader's response. The status is never 307, and is 503 only with `takesUnavailable`. Rejects with
+   * NO_MASTER, NO_LEADER, CONNECTION_LOST, OUTCOME_UNKNOWN or the signal's reason.
    */
   async send(request: RoutedRequest): Promise<HttpResponse> {
     const startedMs = systemClock.now().monotonicMs;
@@ -116,7 +121,7 @@ export class LeaderRoute {
     return [...this.#masters.filter((address) => formatAddress(address) !== name), known];
   }
 
-  /** Asks the last leader, then each master once. */
+  /** Tries the last known leader, then each master once. */
   async #round(request: RoutedRequest, misses: Miss[]): Promise<HttpResponse | undefined> {
     const asked = new Set<string>();
     const order = this.#order();
@@ -140,7 +145,9 @@ export class LeaderRoute {
     return undefined;
   }
 
-  /** The answer, or where to ask next, or undefined after noting a miss. */
+  /**
+   * Tries one master. Returns its response, a redirect target, or undefined after recording the failure in `misses`.
+   */
   async #ask(address: Address, request: RoutedRequest, misses: Miss[]): Promise<HttpResponse | Address | undefined> {
     const name = formatAddress(address);
     const connectTimeoutMs = this.#longerConnectMs.get(name) ?? this.#connectTimeoutMs;

@@ -1,9 +1,11 @@
 /**
- * A lease that this process has, or waits for: one of several, chosen by the masters.
+ * Acquires and renews a lease, which the masters grant to one of several competing processes.
  *
- * Invariants: `lost` is aborted before anybody else can have it. Its time counts from when a call was sent, and ends after four fifths: clocks do not run
- * alike. Whoever looks at `lost` looks at the clock, so that a process that was stopped does not go on as if nothing had been; a machine that slept shows in its
- * wall clock only, so the faster of the two counts.
+ * Invariants:
+ * - `lost` aborts before another process can acquire the lease.
+ * - The TTL is measured from when the call was sent, and only 80% of it is used, to allow for clock drift.
+ * - Reading `lost` checks the clock, so a process that was paused notices the expiry. A machine suspend shows only in
+ *   the wall clock, so the larger of the wall and monotonic elapsed times applies.
  */
 import type { Clock, Instant } from '../base/clock.js';
 import { MesoError, type MesoErrorCode, messageOf } from '../base/error.js';
@@ -15,43 +17,43 @@ import type { OperatorClient } from './operator-client.js';
 export interface LeaseOptions {
   /** 2 to 60 seconds. */
   readonly ttlMs: number;
-  /** Told to whoever asks: an address, mostly. */
+  /** Value that other clients can read from the lease, usually the holder's address. */
   readonly value: string;
-  /** The same holder gets its lease back at once after a restart. */
+  /** Identifies the holder. A restarted process with the same value reacquires its lease immediately. */
   readonly holder: string;
-  /** Ends the wait for it. */
+  /** Cancels the wait for the lease. */
   readonly signal?: AbortSignal | undefined;
-  /** Why we do not have it yet: somebody else has it, or no master can give it. Called after each attempt. */
+  /** Called after each failed attempt with the reason: another process holds the lease, or no master can grant it. */
   readonly onWaiting?: ((reason: MesoError) => void) | undefined;
 }
 
 export interface Lease {
   /** "NAMESPACE/NAME/TOKEN", for the header `Mesoctl-Lease`. */
   readonly id: string;
-  /** Aborted when we can no longer be sure that it is ours. */
+  /** Aborts when this process can no longer be sure that it holds the lease. */
   readonly lost: AbortSignal;
-  /** At once to somebody else. */
+  /** Releases the lease, so that another process can acquire it immediately. */
   release(): Promise<void>;
 }
 
 export interface LeaseSource {
-  /** One that does not wait for a leader. */
+  /** Must be configured not to wait for a leader election. */
   readonly client: Pick<OperatorClient, 'callExtension'>;
   readonly clock: Clock;
   readonly namespace: string;
-  /** Ends the wait, and gives the lease back. */
+  /** Cancels the wait, or releases the lease if it is already held. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Of its time. */
+/** Fractions of the TTL: how long the lease is considered held, and when it is renewed. */
 const SURE = 0.8;
 const RENEW = 0.2;
-/** Between attempts, of whoever waits and of a renewal that failed. Ms. */
+/** Retry delays for acquiring the lease and for a failed renewal. */
 const WAIT_MS = 500;
 const AGAIN_MS = 100;
 const LEAST_TIMEOUT_MS = 500;
 
-/** What the next attempt may mend. */
+/** Transient errors, which are worth retrying. */
 const PASSING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'REFUSED',
   'NO_MASTER',
@@ -63,7 +65,7 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'TIMEOUT',
 ]);
 
-/** Resolves when we have it. Rejects with the reason of a signal, or with what asking again cannot mend. */
+/** Resolves when the lease is acquired. Rejects with a signal's reason or a non-retryable error. */
 export async function takeLease(source: LeaseSource, name: string, options: LeaseOptions): Promise<Lease> {
   const { client, clock, namespace } = source;
   const { holder, onWaiting, ttlMs, value } = options;
@@ -94,7 +96,7 @@ class HeldLease implements Lease {
   readonly #sureMs: number;
   readonly #ttlMs: number;
   readonly #lost = new AbortController();
-  /** When the last call was sent that gave or prolonged it. */
+  /** When the last successful acquire or renew call was sent. */
   #since: Instant;
   #timer: NodeJS.Timeout | undefined;
 
@@ -128,7 +130,7 @@ class HeldLease implements Lease {
     );
   }
 
-  /** Renews it until it is lost. */
+  /** Renews the lease until it is lost. */
   async #keep(): Promise<void> {
     const { client, clock, signal: ending } = this.#source;
     const { signal } = this.#lost;
@@ -158,7 +160,7 @@ class HeldLease implements Lease {
 
   #watch(): void {
     clearTimeout(this.#timer);
-    // Timers may end by less than a millisecond too early.
+    // Timers can fire up to a millisecond early.
     this.#timer = setTimeout(() => this.lost, Math.max(0, this.#leftMs) + 1);
     this.#timer.unref();
   }
@@ -175,12 +177,12 @@ class HeldLease implements Lease {
   }
 }
 
-/** A leader that knows no leases will be replaced by one of this version. */
+/** Whether an error is transient. A 501 is, because a leader too old for leases will be replaced by an upgraded one. */
 function isPassing(error: unknown): error is MesoError {
   return error instanceof MesoError && (PASSING.has(error.code) || error.details.status === 501);
 }
 
-/** Several attempts must fit into its time. */
+/** Returns the timeout of one call, short enough for several attempts within the TTL. */
 function timeoutOf(ttlMs: number): number {
   return Math.max(LEAST_TIMEOUT_MS, ttlMs * RENEW);
 }

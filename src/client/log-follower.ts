@@ -1,15 +1,15 @@
 /**
- * Follows a growing file of a sandbox through LIST_FILES and READ_FILE, over rotations (`stdout` becomes `stdout.1`, that
- * one `stdout.2`, and so on), without losing or repeating a byte.
+ * Follows a growing sandbox file through LIST_FILES and READ_FILE, across log rotations (`stdout` becomes `stdout.1`,
+ * then `stdout.2`), without losing or repeating a byte.
  *
- * How: the API names files, not inodes, so between two reads a name may have come to mean another file. A rotated file
- * never changes again: its size and time tell it from others. We remember the newest one that is older than the file we
- * read (the anchor); wherever the anchor is now, our file is one place before it. What was read counts only if a listing
- * made afterwards shows the anchor where it was before.
+ * The API addresses files by name, so a name may refer to a different file between two reads. A rotated file never
+ * changes, so its size and mtime identify it. The follower remembers the newest rotated file older than the one it
+ * reads (the anchor); the current file is always one position before the anchor. A read is accepted only if a later
+ * listing shows that the anchor has not moved.
  *
- * Invariants: bytes come out in the order in which they were written, each once; the only gap is one that the retention of
- * old files makes, and it is reported (`skipped`), also if that was before the first step: an empty file `stdout.truncated`
- * says that old files were deleted.
+ * Invariants: bytes are returned in order and exactly once. The only possible gap comes from deleted old files, and is
+ * reported as `skipped`. An empty `stdout.truncated` file marks deletions, so gaps before the first step are reported
+ * too.
  */
 import { MesoError } from '../base/error.js';
 import type * as mesos from '../wire/gen/mesos.js';
@@ -17,11 +17,11 @@ import type * as mesos from '../wire/gen/mesos.js';
 export interface FileSource {
   /** Entries of the directory. */
   list(): Promise<readonly mesos.FileInfo[]>;
-  /** From `offset` on, at most 64 KiB; `name` is relative to the directory. */
+  /** Reads up to 64 KiB from `offset`. `name` is relative to the directory. */
   read(name: string, offset: number): Promise<{ readonly sizeBytes: number; readonly data: Uint8Array }>;
 }
 
-/** What one step found. */
+/** The result of one `LogFollower.step` call. */
 export interface LogStep {
   readonly data: readonly Uint8Array[];
   /** Old files were deleted before they were read: something is missing before `data`. */
@@ -31,7 +31,7 @@ export interface LogStep {
 }
 
 export interface LogFollowerOptions {
-  /** Begin that many bytes before the end of what there is at the first step; default: at the beginning. */
+  /** Starts this many bytes before the current end of the log. By default, starts at the beginning. */
   readonly lastBytes?: number | undefined;
 }
 
@@ -40,18 +40,18 @@ interface Rotated {
   readonly sizeBytes: number;
 }
 
-/** Where we read: 0 is the live file, N is `name.N`. */
+/** A read position. `index` 0 is the live file, and N is `name.N`. */
 interface Place {
   readonly index: number;
   readonly offset: number;
   readonly skipped: boolean;
 }
 
-/** Bytes of one step: what a rotation in between would make us read again. */
+/** Maximum bytes per step, which limits how much must be read again after a concurrent rotation. */
 const STEP_BYTES = 1024 * 1024;
-/** By what a file is known again after its anchor was deleted. */
+/** Number of recently read bytes used to recognize the current file after its anchor was deleted. */
 const TAIL_BYTES = 64;
-/** A file that rotates faster than we can look is read in a later step. */
+/** Maximum attempts per step. If the log rotates during all of them, a later step tries again. */
 const ATTEMPTS = 8;
 const NOTHING: LogStep = { data: [], skipped: false, isAtEnd: true };
 const AGAIN: LogStep = { data: [], skipped: false, isAtEnd: false };
@@ -61,17 +61,17 @@ export class LogFollower {
   readonly #name: string;
   #lastBytes: number;
   #beganInside = false;
-  /** Of the live file, at the newest listing. */
+  /** Size of the live file in the latest listing. */
   #liveBytes = 0;
-  /** Newest rotated file that is older than ours; undefined: there is none. */
+  /** Identity of the newest rotated file older than the one being read, if any. */
   #anchor: string | undefined;
   #offset = 0;
   /** The last bytes before the offset. */
   #tail: Uint8Array = new Uint8Array();
   #hasStarted = false;
-  /** Something was deleted already, at the newest listing. */
+  /** True if the latest listing shows that old log files were deleted. */
   #isTruncated = false;
-  /** The newest listing; undefined: none yet, or the live file was missing. */
+  /** The latest listing. Undefined before the first one, or if the live file was missing. */
   #listing: readonly Rotated[] | undefined;
 
   /** `name`: `stdout` or `stderr`. */
@@ -82,8 +82,8 @@ export class LogFollower {
   }
 
   /**
-   * The next bytes, if there are any now. `final`: nobody writes any more, and `isAtEnd` is to be a proof. Throws what the
-   * source throws; a later step goes on where this one began.
+   * Returns the next available bytes. Pass `final` once the writer has exited, to make `isAtEnd` definitive. Errors of
+   * the source propagate and leave the read position unchanged.
    */
   async step(final = false): Promise<LogStep> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -95,14 +95,14 @@ export class LogFollower {
     return AGAIN;
   }
 
-  /** Whether the first bytes, or those after `skipToLast`, came from the middle of a file: perhaps of a line. */
+  /** Whether reading started, or resumed after `skipToLast`, in the middle of a file and so possibly mid-line. */
   get beganInside(): boolean {
     return this.#beganInside;
   }
 
   /**
-   * Passes over everything but the last `keepBytes`, for those who need the newest more than all of it. Returns how many
-   * bytes that were; what retention deleted meanwhile does not count.
+   * Skips ahead to the last `keepBytes`, for readers that prefer recent output to complete output. Returns the number
+   * of bytes skipped, excluding files that were already deleted.
    */
   async skipToLast(keepBytes: number): Promise<number> {
     const rotated = await this.#listRotated();
@@ -116,7 +116,7 @@ export class LogFollower {
     return aheadBytes - keepBytes;
   }
 
-  /** Bytes from our place to the end; from the oldest on where our place was deleted. */
+  /** Returns the number of unread bytes. Counts from the oldest file if the current file was deleted. */
   #bytesAhead(rotated: readonly Rotated[]): number {
     const anchored = this.#anchor === undefined ? -1 : rotated.findIndex(({ identity }) => identity === this.#anchor);
     const index = anchored < 0 ? rotated.length : anchored;
@@ -124,7 +124,7 @@ export class LogFollower {
     return sizes.reduce((sum, size) => sum + size, 0) - this.#offset;
   }
 
-  /** undefined: the files moved meanwhile. Then nothing is taken over, so nothing is lost or read twice. */
+  /** Tries one read. If the log rotated meanwhile, discards the data, keeps the position and returns undefined. */
   async #attempt(before: readonly Rotated[], final: boolean): Promise<LogStep | undefined> {
     const place = await this.#locate(before);
     const read = await this.#readFrom(nameAt(this.#name, place.index), place.offset);
@@ -144,7 +144,7 @@ export class LogFollower {
   ): LogStep {
     this.#hasStarted = true;
     this.#anchor = listing[place.index]?.identity;
-    // Emptied in place, which the agent does where a task obstructs the rotation.
+    // The file was truncated in place, which the agent does when a task obstructs rotation.
     if (place.index === 0 && sizeBytes < place.offset) {
       this.#restart();
       return { data: [], skipped: true, isAtEnd: false };
@@ -173,10 +173,10 @@ export class LogFollower {
     const ours = index < 0 ? undefined : rotated[index - 1];
     if (this.#anchor !== undefined && ours !== undefined && ours.sizeBytes >= this.#offset)
       return { index, offset: this.#offset, skipped: false };
-    // Without an anchor, or when it was deleted: ours may be the oldest that is left, or gone as well.
+    // Without an anchor, the current file is either the oldest remaining one or has been deleted too.
     if (this.#anchor === undefined && this.#offset === 0) return { index, offset: 0, skipped: false };
     if (await this.#isOldestOurs(rotated)) return { index: rotated.length, offset: this.#offset, skipped: false };
-    // Where we were is forgotten only once it is sure that nothing moved while we looked: see #take.
+    // The stored position changes only after a listing confirms that no rotation happened; see `#take`.
     return { index: rotated.length, offset: 0, skipped: true };
   }
 
@@ -204,7 +204,7 @@ export class LogFollower {
     return bytes.equals(this.#tail);
   }
 
-  /** undefined: the file went away. */
+  /** Reads about `STEP_BYTES` at most. Returns undefined if the file no longer exists. */
   async #readFrom(
     name: string,
     from: number,
@@ -225,7 +225,7 @@ export class LogFollower {
     }
   }
 
-  /** Newest first; undefined: the live file is not there (yet). */
+  /** Lists the rotated files, newest first. Returns undefined if the live file does not exist. */
   async #listRotated(): Promise<readonly Rotated[] | undefined> {
     const byName = new Map(
       (await this.#source.list()).map((info) => [info.path.slice(info.path.lastIndexOf('/') + 1), info]),

@@ -1,4 +1,4 @@
-/** Where masters tell their release: in MEMBERS, and all that there ever were at `GET /version`. */
+/** Reads the release versions of masters, from MEMBERS or from `GET /version`, which every release serves. */
 import type { Response_Members } from '../wire/gen/mesoctl-api.js';
 import { readBody } from './http-request.js';
 import type { LeaderRoute } from './leader-route.js';
@@ -11,7 +11,10 @@ export function versionsIn({ members = [] }: Response_Members): readonly MemberV
   return members.flatMap(({ id, version }) => (version === undefined ? [] : [[id, version] as const]));
 }
 
-/** Of the master that `route` begins with; undefined: its answer has none. Rejects as the route does. */
+/**
+ * Fetches the version of the first master of `route`. Returns undefined if the response has none. Routing errors
+ * propagate.
+ */
 export async function askVersion(
   route: LeaderRoute,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },

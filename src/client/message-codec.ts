@@ -1,4 +1,4 @@
-/** Calls and answers of one API in one of its two representations; which one is the caller's choice, not a difference. */
+/** Encodes and decodes API messages as JSON or protobuf. The two formats are equivalent. */
 import type { Rejection } from '../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../wire/codec.js';
 import { decodeJson, encodeJson } from '../wire/json.js';

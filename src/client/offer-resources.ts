@@ -1,9 +1,9 @@
-/** Choosing from an offer what a task needs, in the form in which the offer has it. Pure. */
+/** Pure functions that select a task's resources from an offer, preserving the offer's resource format. */
 import type { Random } from '../base/random.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { milliOf, OfferRoom } from './offer-room.js';
 
-/** Amounts by name: cores, MB. */
+/** Requested amounts: `cpus` in cores, `mem` and `disk` in MB. */
 export interface ScalarRequest {
   readonly cpus?: number | undefined;
   readonly mem?: number | undefined;
@@ -11,13 +11,13 @@ export interface ScalarRequest {
   readonly gpus?: number | undefined;
 }
 
-/** Mesos counts in thousandths. */
+/** Mesos scalars have a precision of one thousandth. */
 const MILLI = 1000;
 const LOWEST: Random = { next: () => 0 };
 
 /**
- * Resources for a task out of an offer: what is reserved to a role first, then what is not; never shared ones, never volumes, and revocable
- * ones only `onLoan`, where there are no others. undefined: the offer is too small.
+ * Selects scalar resources from an offer, reserved before unreserved. Never selects shared resources or volumes. With
+ * `onLoan`, it falls back to revocable resources. Returns undefined if the offer is too small.
  */
 export function takeScalars(
   offered: readonly mesos.Resource[],
@@ -29,7 +29,7 @@ export function takeScalars(
   return new OfferRoom(offered, options).takeScalars(Object.fromEntries(milli));
 }
 
-/** Ports out of an offer, with the resources that they are. */
+/** Ports selected from an offer, with the corresponding resources. */
 export interface TakenPorts {
   readonly resources: mesos.Resource[];
   /** In the order of the request. */
@@ -37,8 +37,9 @@ export interface TakenPorts {
 }
 
 /**
- * As `takeScalars`, for ports: a number is that port, undefined any. The same number may be asked for twice, as for two protocols. undefined:
- * the offer does not have them. `random` chooses among those that are free, so that who tries again gets another one; without it, the lowest.
+ * Selects ports from an offer. In `wanted`, a number requests that port and undefined requests any. A number may appear
+ * twice, for example for two protocols. Returns undefined if the ports are unavailable. Picks the lowest free ports
+ * unless `random` is given, which lets a retry get different ones.
  */
 export function takePorts(
   offered: readonly mesos.Resource[],
@@ -52,7 +53,7 @@ export function hasPort({ ranges }: mesos.Resource, port: number): boolean {
   return ranges?.range?.some(({ begin, end }) => port >= Number(begin) && port <= Number(end)) === true;
 }
 
-/** How much of `name` an offer has for `takeScalars`. */
+/** Returns the amount of resource `name` that `takeScalars` can select from an offer. */
 export function availableScalar(offered: readonly mesos.Resource[], name: string): number {
   const plain = offered.filter(
     ({ disk, name: other, revocable, shared, type }) =>

@@ -1,6 +1,7 @@
 /**
- * An offer while tasks take from it, one after the other. Scalars are counted in thousandths, as Mesos does; ports as ranges, so that ten
- * thousand of them cost no more than one. Shared resources and volumes are not looked at.
+ * Tracks the remaining resources of an offer as tasks are assigned to it. Scalars are stored in thousandths, as in
+ * Mesos. Ports are stored as ranges, so the cost does not depend on their number. Shared resources and volumes are
+ * ignored.
  */
 import { present } from '../base/assert.js';
 import type { Random } from '../base/random.js';
@@ -8,7 +9,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 
 export type ScalarName = 'cpus' | 'mem' | 'disk' | 'gpus';
 
-/** Reserved resources come first where both will do. */
+/** Which kinds of resources a task accepts. If it accepts both, reserved resources are used first. */
 export interface AcceptedResources {
   readonly reserved: boolean;
   readonly unreserved: boolean;
@@ -16,13 +17,13 @@ export interface AcceptedResources {
 
 export const ALL_RESOURCES: AcceptedResources = { reserved: true, unreserved: true };
 
-/** Thousandths, and the number of ports. */
+/** Remaining scalars in thousandths, and the number of remaining ports. */
 export type FreeAmounts = Readonly<Record<ScalarName | 'ports', number>>;
 
 export interface PortChoice {
   readonly random: Random;
   readonly accepted?: AcceptedResources | undefined;
-  /** Taken only if there are no others. */
+  /** Returns true for ports to avoid if others are available. */
   readonly isLastChoice?: ((port: number) => boolean) | undefined;
 }
 
@@ -35,14 +36,14 @@ interface ScalarSource {
 interface PortSource {
   readonly resource: mesos.Resource;
   readonly isReserved: boolean;
-  /** First and last port of each range, one after the other. */
+  /** Inclusive port ranges as a flat list: begin, end, begin, end. */
   ranges: number[];
   count: number;
 }
 
 const MILLI = 1000;
 const NOTHING = { cpus: 0, mem: 0, disk: 0, gpus: 0, ports: 0 };
-/** How many ports are looked at for one that is no last choice. */
+/** Number of candidates to examine before accepting a port that `isLastChoice` would avoid. */
 const PORT_TRIES = 8;
 
 export class OfferRoom {
@@ -80,7 +81,7 @@ export class OfferRoom {
     this.#all[name] += change;
   }
 
-  /** What is left now. */
+  /** Returns the remaining amounts of the accepted kinds of resources. */
   free({ reserved, unreserved }: AcceptedResources = ALL_RESOURCES): FreeAmounts {
     if (reserved) return unreserved ? this.#all : this.#reserved;
     return unreserved ? this.#unreserved : NOTHING;
@@ -90,14 +91,14 @@ export class OfferRoom {
     return this.#sourceOf(port, accepted) !== undefined;
   }
 
-  /** One after the other. */
+  /** Iterates over the remaining ports. */
   *ports(): Iterable<number> {
     for (const { ranges } of this.#ports)
       for (let i = 0; i < ranges.length; i += 2)
         for (let port = ranges[i] ?? 0; port <= (ranges[i + 1] ?? 0); port++) yield port;
   }
 
-  /** All of it or nothing; `request` in thousandths. undefined: there is not enough. */
+  /** Takes the requested amounts, given in thousandths. Takes nothing and returns undefined if any is insufficient. */
   takeScalars(
     request: Partial<Readonly<Record<ScalarName, number>>>,
     accepted: AcceptedResources = ALL_RESOURCES,
@@ -178,7 +179,7 @@ export class OfferRoom {
   }
 }
 
-/** Mesos counts in thousandths; what an offer has is never rounded up. */
+/** Converts a scalar to thousandths, rounding down so that an offer is never overestimated. */
 export function milliOf({ scalar }: mesos.Resource): number {
   return Math.floor((scalar?.value ?? 0) * MILLI + 1e-6);
 }
@@ -201,13 +202,13 @@ function countOf(ranges: readonly number[]): number {
   return count;
 }
 
-/** -1: in none. */
+/** Returns the index of the range that contains `port`, or -1. */
 function rangeOf(ranges: readonly number[], port: number): number {
   for (let i = 0; i < ranges.length; i += 2) if ((ranges[i] ?? 0) <= port && port <= (ranges[i + 1] ?? 0)) return i;
   return -1;
 }
 
-/** `n` is less than their count. */
+/** Returns the port at zero-based position `n`, which must be less than the number of ports. */
 function nthPort(ranges: readonly number[], n: number): number {
   let left = n;
   let i = 0;

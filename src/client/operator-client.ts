@@ -1,6 +1,6 @@
 /**
- * The v1 operator API of masters: calls, the event stream, and our extension API. Calls that change something are not sent
- * twice: a lost answer is OUTCOME_UNKNOWN. See docs/protocol.md#operator-calls.
+ * Client for the master's v1 operator API and the mesoctl extension API. Mutating calls are not retried; a lost
+ * response is reported as OUTCOME_UNKNOWN. See docs/protocol.md#operator-calls.
  */
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError, type MesoErrorCode } from '../base/error.js';
@@ -25,7 +25,7 @@ export interface OperatorClientOptions extends Omit<LeaderRouteOptions, 'masters
   readonly masters: string | readonly Address[];
   /** Default protobuf. */
   readonly format?: MessageFormat | undefined;
-  /** For the whole of one call; default 30 s. */
+  /** Timeout of each call. Defaults to 30 s. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -34,30 +34,30 @@ export interface CallOptions {
 }
 
 export interface ChangeOptions extends CallOptions {
-  /** How long the answer may take; default: that of the client. */
+  /** Response timeout. Defaults to the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 
 /** The masters of a cluster, as one of them sees them. */
 export interface SeenMembers {
   readonly members: extension.Response_Members;
-  /** Who was asked. */
+  /** The master that responded. */
   readonly master: Address;
-  /** It leads: only a leader knows how far the others are. */
+  /** Whether that master is the leader. Only the leader knows the replication progress of the others. */
   readonly isLeader: boolean;
 }
 
-/** A snapshot of the registry on its way. */
+/** A registry snapshot download in progress. */
 export interface SnapshotDownload {
-  /** The file itself; must be read to its end or destroyed. */
+  /** The snapshot file. The caller must consume or destroy the stream. */
   readonly body: IncomingMessage;
   readonly sizeBytes: number;
 }
 
 export interface WebUiAddress {
-  /** Signs in once, by what stands after the #. */
+  /** URL of the web UI. In a secured cluster, the fragment holds a one-time sign-in code. */
   readonly url: string;
-  /** Unix seconds; undefined: the cluster is open, and nobody signs in. */
+  /** When the code expires, in Unix seconds. Undefined if the cluster has no authentication. */
   readonly expiresAt?: number | undefined;
 }
 
@@ -67,7 +67,7 @@ interface SignInCode {
 }
 
 export interface WatchOptions {
-  /** Go on trying although the first attempt found no master; default false. */
+  /** Keeps retrying if the first attempt finds no master. Defaults to false. */
   readonly waitForMaster?: boolean | undefined;
 }
 
@@ -79,9 +79,9 @@ const MAX_CODE_BYTES = 16 * 1024;
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** The master writes at least once a second; a view should show a lost leader within three. */
 const WATCH_HEARTBEATS: HeartbeatOptions = { initialMs: 1_000, maxMissed: 2.5 };
-/** A master that takes so long to accept a stream is as good as lost: another may lead. */
+/** A master that takes longer to accept a stream is treated as lost, because another may be the leader. */
 const WATCH_RESPONSE_TIMEOUT_MS = 5_000;
-/** What is looked up in memory is answered at once, or by another master: a wedged one must not hold up the user. */
+/** Short timeout for in-memory lookups, so that a hung master does not block the user and another master is tried. */
 const LOOKUP_TIMEOUT_MS = 5_000;
 const LOOKUPS: ReadonlySet<string> = new Set([
   'FIND',
@@ -99,14 +99,14 @@ const LOOKUPS: ReadonlySet<string> = new Set([
   'STORE_READ',
   'LEASE_GET',
 ]);
-/** Doing these twice does no more than doing them once. */
+/** Idempotent calls, which are safe to retry. */
 const REPEATABLE: ReadonlySet<string> = new Set(['LEASE_TAKE', 'LEASE_RELEASE']);
-/** Changes of the masters: when one fails, the leader's own words say why, and asking again at once would not help. */
+/** Raft membership changes. Their 503 responses carry the leader's reason and are not retried. */
 const MEMBERSHIP_CHANGES: ReadonlySet<string> = new Set(['ADD_MEMBER', 'REMOVE_MEMBER', 'TRANSFER_LEADERSHIP']);
 /** The state of a cluster of 100,000 tasks is some 100 MB as JSON. */
 const MAX_RESPONSE_BYTES = 1024 ** 3;
 
-/** What is sent where, and what comes back. */
+/** The path and message types of one API. */
 interface Exchange<Call extends object, Response extends object> {
   readonly path: string;
   readonly callType: MessageType<Call>;
@@ -115,11 +115,11 @@ interface Exchange<Call extends object, Response extends object> {
 
 interface ExchangeOptions extends ChangeOptions {
   readonly what: string;
-  /** Whom to ask; default: the leader. */
+  /** Where to send the call. Defaults to the leader. */
   readonly route?: LeaderRoute | undefined;
 }
 
-/** Of a master that cannot be asked. */
+/** Error codes that mean a master is unavailable. */
 const AWAY: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST']);
 
 const MASTER_API: Exchange<master.Call, master.Response> = {
@@ -140,7 +140,7 @@ export class OperatorClient {
   readonly #timeoutMs: number;
   readonly #connections: Agent;
 
-  /** Throws BAD_INPUT for addresses that are none. */
+  /** Throws BAD_INPUT if an address is invalid. */
   constructor(options: OperatorClientOptions) {
     const masters = typeof options.masters === 'string' ? parseAddresses(options.masters) : options.masters;
     if (isRejection(masters)) throw new MesoError('BAD_INPUT', masters.message);
@@ -156,12 +156,12 @@ export class OperatorClient {
     return this.#route.leader;
   }
 
-  /** Any call that is answered at once, as it is on the wire. An empty answer is `{}`. */
+  /** Sends a raw, non-streaming call. An empty response is returned as `{}`. */
   call(call: master.Call, options: CallOptions = {}): Promise<master.Response> {
     return this.#exchange(MASTER_API, call, { what: call.type ?? 'UNKNOWN', signal: options.signal });
   }
 
-  /** Any call of the extension API that is answered at once, as it is on the wire. */
+  /** Sends a raw, non-streaming extension API call. */
   callExtension(call: extension.Call, options: ChangeOptions = {}): Promise<extension.Response> {
     return this.#exchange(EXTENSION_API, call, { what: call.type ?? 'UNKNOWN', ...options });
   }
@@ -182,39 +182,40 @@ export class OperatorClient {
     return (await this.call({ type: 'GET_TASKS' }, options)).get_tasks ?? {};
   }
 
-  /** Ends a framework and its tasks. */
+  /** Removes a framework and kills its tasks. */
   async teardown(frameworkId: mesos.FrameworkID, options: CallOptions = {}): Promise<void> {
     await this.call({ type: 'TEARDOWN', teardown: { framework_id: frameworkId } }, options);
   }
 
   /**
-   * Resolves when a call that changes quota, maintenance or drains an agent would be carried out now, and rejects as the call would;
-   * changes nothing; an extension of mesoctl.
+   * Dry-runs a quota, maintenance or drain call. Resolves if the call would succeed now, and otherwise rejects with its
+   * error. Specific to mesoctl.
    */
   async check(call: master.Call, options: CallOptions = {}): Promise<void> {
     await this.callExtension({ type: 'CHECK', check: call }, options);
   }
 
-  /** Why a request of this shape gets no offer now; an extension of mesoctl. */
+  /** Explains why the given resource request currently gets no offer. Specific to mesoctl. */
   async why(request: extension.Call_Why, options: CallOptions = {}): Promise<extension.Response_Why> {
     return (await this.callExtension({ type: 'WHY', why: request }, options)).why ?? { summary: '' };
   }
 
-  /** Cluster id, leader and version; an extension of mesoctl. */
+  /** Returns the cluster id, leader and version. Specific to mesoctl. */
   getInfo(options: CallOptions = {}): Promise<extension.Response_Info> {
     return this.#ask({ type: 'GET_INFO' }, 'info', options);
   }
 
   /**
-   * What a reference that a person typed may mean, in the order of the schema's comment on `Find`; an extension of mesoctl.
+   * Resolves an id or name typed by a user to matching objects, ranked as documented on `Find` in the schema. Specific
+   * to mesoctl.
    */
   async find(request: extension.Call_Find, options: CallOptions = {}): Promise<extension.Response_Find> {
     return (await this.callExtension({ type: 'FIND', find: request }, options)).find ?? { total: 0 };
   }
 
   /**
-   * What a framework's scheduler called lately and what became of it; an extension of mesoctl. PROTOCOL with the status 501 in its
-   * details: the master is older than this call.
+   * Returns a scheduler's recent calls and their outcomes. Specific to mesoctl. Rejects with PROTOCOL and
+   * `details.status` 501 if the master is too old.
    */
   frameworkCalls(
     frameworkId: mesos.FrameworkID,
@@ -225,31 +226,31 @@ export class OperatorClient {
   }
 
   /**
-   * Kills a task of any framework; an extension of mesoctl. Resolves when the kill is on its way, the end of the task follows
-   * as status updates. NOT_FOUND: no such task; REFUSED: it has ended, is unreachable, or several frameworks have one of
-   * this id.
+   * Kills a task of any framework. Specific to mesoctl. Resolves once the kill is sent; status updates report the
+   * result. Rejects with NOT_FOUND for an unknown task, and with REFUSED if the task is terminal or unreachable or its
+   * id exists in several frameworks.
    */
   killTask(request: extension.Call_KillTask, options: CallOptions = {}): Promise<extension.Response_KillTask> {
     return this.#ask({ type: 'KILL_TASK', kill_task: request }, 'kill_task', options);
   }
 
   /**
-   * Changes what a running task of any framework has; an extension of mesoctl. Resolves when it has it. NOT_FOUND: no such task; REFUSED: more
-   * than there is, or less memory than is in use, or its agent cannot. OUTCOME_UNKNOWN: what the task has shows.
+   * Changes the resources of a running task of any framework. Specific to mesoctl. Resolves once the change is applied.
+   * Rejects with NOT_FOUND for an unknown task, and with REFUSED if resources are insufficient, the memory is below
+   * current usage, or the agent cannot resize. After OUTCOME_UNKNOWN, check the task's resources.
    */
   resizeTask(request: extension.Call_ResizeTask, options: CallOptions = {}): Promise<extension.Response_ResizeTask> {
     return this.#ask({ type: 'RESIZE_TASK', resize_task: request }, 'resize_task', options);
   }
 
   /**
-   * The masters of the cluster: as their leader sees them, or as another one does where the leader does not answer or nobody
-   * leads; an extension of mesoctl.
+   * Returns the masters as the leader sees them, or as another master does if no leader responds. Specific to mesoctl.
    */
   async members(options: CallOptions = {}): Promise<SeenMembers> {
     const seen = await this.#membersBy(this.#route, options);
     const leader = addressOfLeader(seen.members);
     if (seen.isLeader) return seen;
-    // One that was removed, or is cut off, knows no leader although there is one.
+    // A removed or partitioned master reports no leader even when there is one.
     const others = leader === undefined ? this.#options.masters : [leader];
     for (const master of others) {
       if (formatAddress(master) === formatAddress(seen.master)) continue;
@@ -260,8 +261,8 @@ export class OperatorClient {
   }
 
   /**
-   * By member id, the versions that `seen` tells. Where it tells none of somebody in `wanted`, as older masters do, all masters whose address is
-   * known are asked; those that do not answer are left out. An extension of mesoctl.
+   * Returns the masters' versions by member id. If a member in `wanted` has no version, as with older masters, queries
+   * every known master directly and omits those that do not respond. Specific to mesoctl.
    */
   async memberVersions(
     seen: SeenMembers,
@@ -277,21 +278,21 @@ export class OperatorClient {
   }
 
   /**
-   * Which releases the agents run, and the format of the registry; an extension of mesoctl. PROTOCOL with the status 501 in its details: the
-   * master is older than this call.
+   * Returns the agents' releases and the registry format. Specific to mesoctl. Rejects with PROTOCOL and
+   * `details.status` 501 if the master is too old.
    */
   getReleases(options: CallOptions = {}): Promise<extension.Response_Releases> {
     return this.#ask({ type: 'GET_RELEASES' }, 'releases', options);
   }
 
-  /** A change of the masters; resolves with them when it is done. Not sent twice; an extension of mesoctl. */
+  /** Applies a Raft membership change and resolves with the resulting members. Never retried. Specific to mesoctl. */
   changeMembers(call: extension.Call, options: ChangeOptions = {}): Promise<extension.Response_Members> {
     return this.#ask(call, 'members', options);
   }
 
-  /** The registry as the leader has it, as the file that `mesoctl master snapshot restore` takes; an extension of mesoctl. */
+  /** Downloads the leader's registry as a file for `mesoctl master snapshot restore`. Specific to mesoctl. */
   async openSnapshot(options: ChangeOptions = {}): Promise<SnapshotDownload> {
-    // Finds the leader, also through an election; what it then says to the request itself is its own answer.
+    // Wait for a leader first, so that a 503 for the download is the leader's own error.
     await this.getInfo({ signal: options.signal });
     const what = 'GET snapshot';
     const response = await this.#route.send({
@@ -312,7 +313,7 @@ export class OperatorClient {
     return { body: response.body, sizeBytes };
   }
 
-  /** Where a browser finds the web UI, signed in as whoever asks; an extension of mesoctl. */
+  /** Returns a web UI URL that signs the browser in as the caller. Specific to mesoctl. */
   async findWebUi(options: CallOptions = {}): Promise<WebUiAddress> {
     const what = 'POST code';
     const response = await this.#route.send({
@@ -326,7 +327,7 @@ export class OperatorClient {
     });
     const scheme = this.#route.access?.authorities === undefined ? 'http' : 'https';
     const url = `${scheme}://${formatAddress(response.address)}/`;
-    // An open cluster has no codes, and an older master knows none.
+    // Unsecured clusters and older masters issue no sign-in codes.
     const isOpen = response.status === 409 || response.status === 404;
     if (response.status !== 200 && !isOpen) throw await errorOfResponse(response, what);
     const body = await readBody(response, { maxBytes: MAX_CODE_BYTES, timeoutMs: this.#timeoutMs });
@@ -336,9 +337,9 @@ export class OperatorClient {
   }
 
   /**
-   * The extension's event stream; reconnects by itself and follows the leader. SUBSCRIBED comes first and after each
-   * reconnection, then the whole state in parts up to SNAPSHOT_END: events are not replayed. With `snapshot_only` it ends
-   * there. Two and a half seconds of silence count as a loss.
+   * Streams extension API events, reconnecting and following the leader automatically. Each connection starts with
+   * SUBSCRIBED, then a full snapshot up to SNAPSHOT_END; missed events are not replayed. With `snapshot_only`, the
+   * stream stops there. The connection is considered lost after 2.5 s without data.
    */
   async *watch(
     request: extension.Call_Subscribe,
@@ -352,7 +353,9 @@ export class OperatorClient {
       }
   }
 
-  /** The same for who follows a large cluster: several events at once, as they arrived; it does not end by itself. */
+  /**
+   * Like `watch`, but yields batches of events, which is faster for large clusters. It does not stop at SNAPSHOT_END.
+   */
   watchInBatches(
     request: extension.Call_Subscribe,
     signal: AbortSignal,
@@ -373,8 +376,8 @@ export class OperatorClient {
   }
 
   /**
-   * The event stream; reconnects by itself. SUBSCRIBED comes first and after each reconnection, with the whole state: events
-   * are not replayed.
+   * Streams operator API events and reconnects automatically. Each connection starts with SUBSCRIBED, which holds the
+   * full state; missed events are not replayed.
    */
   events(signal: AbortSignal): AsyncGenerator<master.Event | Disconnected, void> {
     return subscribe<master.Event>(
@@ -392,8 +395,8 @@ export class OperatorClient {
   }
 
   /**
-   * For an `AgentClient` of that agent: undefined in a cluster to which this client has no access of its own. Nothing is asked before the first
-   * request to the agent, and tickets are renewed, as long as this client can.
+   * Returns credentials for an `AgentClient` of this agent, or undefined if this client has no `access`. A ticket is
+   * fetched on the first request to the agent and renewed through this client.
    */
   accessToAgent(agentId: string): Access | undefined {
     const { access } = this.#options;
@@ -432,7 +435,7 @@ export class OperatorClient {
     throw await refusalOf(response, request.path, 'SUBSCRIBE');
   }
 
-  /** undefined: it does not answer. */
+  /** Queries one specific master. Returns undefined if it is unavailable. */
   async #membersAt(master: Address, options: CallOptions): Promise<SeenMembers | undefined> {
     try {
       return await this.#membersBy(
@@ -445,7 +448,7 @@ export class OperatorClient {
     }
   }
 
-  /** What that master knows of others and says of itself; nothing where it cannot be asked. */
+  /** Returns the versions that one master reports for itself and its peers, or an empty list if it is unavailable. */
   async #versionsAt(master: Address, { signal }: CallOptions): Promise<readonly MemberVersion[]> {
     const route = new LeaderRoute({ ...this.#options, masters: [master], leaderTimeoutMs: 0 });
     try {
@@ -469,7 +472,7 @@ export class OperatorClient {
     return { members, master, isLeader };
   }
 
-  /** A call of the extension API whose answer is in `field`. */
+  /** Sends an extension API call and returns `field` of the response. */
   async #ask<Field extends keyof extension.Response>(
     call: extension.Call,
     field: Field,
@@ -502,7 +505,7 @@ export class OperatorClient {
     if (response.status !== 200 && response.status !== 202) throw await refusalOf(response, path, what);
     try {
       const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: this.#timeoutMs });
-      // A call without a result has an empty body; no response type of these APIs has a field that must be there then.
+      // A call without a result has an empty body, and its caller reads no response fields.
       if (body.length === 0) return {} as Response;
       const decoded = decodeMessage(responseType, body, this.#format);
       if (isRejection(decoded))
@@ -519,7 +522,7 @@ async function refusalOf(response: HttpResponse, path: string, what: string): Pr
   return path === EXTENSION_PATH ? errorOfExtension(error) : error;
 }
 
-/** Where whoever leads says that it is, by the name that redirects use too. */
+/** Returns the leader's advertised address, with the host name that redirects also use. */
 function addressOfLeader({ leader }: extension.Response_Members): Address | undefined {
   const host = leader?.address?.hostname ?? leader?.hostname ?? leader?.address?.ip;
   const port = leader?.address?.port ?? leader?.port;

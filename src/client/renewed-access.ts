@@ -1,6 +1,7 @@
 /**
- * Access by what lasts for minutes only: a ticket. It is asked for when the first request needs it, and again before it ends; several requests
- * at once ask once. A ticket that a server refuses is replaced immediately: a clock may have stepped, or its CA may have been retired.
+ * An `Access` backed by a short-lived ticket. The ticket is fetched on first use and renewed before it expires;
+ * concurrent requests share one fetch. A rejected ticket is replaced immediately, because a clock may have stepped or
+ * its CA may have been retired.
  */
 import { MesoError } from '../base/error.js';
 import { systemClock } from '../base/system/clock.js';
@@ -9,15 +10,15 @@ import { type Access, bearer } from './access.js';
 
 export interface Shown {
   readonly authorization: string | undefined;
-  /** Unix seconds, by the clock of who gave it. */
+  /** Expiry in Unix seconds, by the issuer's clock. */
   readonly expiresAt: number;
 }
 
 type Ticket = NonNullable<Response['ticket']>;
 
-/** A request that leaves with a ticket must arrive before it ends. */
+/** How long before expiry a ticket is renewed, so that it is still valid when a request arrives. */
 const SPARE_MS = 60_000;
-/** Clocks differ: whatever a ticket says, it is neither asked for with each request nor kept for long. */
+/** Limits on the renewal interval, because clock skew can make the expiry appear too near or too far. */
 const SHORTEST_MS = 30_000;
 const LONGEST_MS = 240_000;
 /** The minimum time between renewals that refusals cause, in case the server refuses every ticket. */
@@ -27,7 +28,7 @@ export class RenewedAccess implements Access {
   readonly authorities: readonly string[] | undefined;
   readonly #fetch: () => Promise<Shown>;
   #authorization: string | undefined;
-  /** Of the monotonic clock: that of the machine may be set anew. */
+  /** When to renew next. Uses the monotonic clock, because the wall clock can be stepped. */
   #renewAtMs = Number.NEGATIVE_INFINITY;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
   #renewing: Promise<void> | undefined;
@@ -39,7 +40,7 @@ export class RenewedAccess implements Access {
 
   readonly authorization = (): string | undefined => this.#authorization;
 
-  /** Throws what `fetch` does. */
+  /** Fetches a new ticket if one is due. Errors of `fetch` propagate. */
   readonly refresh = async (): Promise<void> => {
     if (systemClock.now().monotonicMs < this.#renewAtMs) return;
     this.#renewing ??= this.#renew().finally(() => {
@@ -68,7 +69,9 @@ export class RenewedAccess implements Access {
   }
 }
 
-/** Agents never see access tokens: a master gives a ticket, which counts at one agent alone. */
+/**
+ * Returns an `Access` that presents a master-issued ticket, valid at only one agent. Agents never see access tokens.
+ */
 export function accessByTicket(master: Access, fetch: () => Promise<Ticket>): Access {
   const { authorization, refresh, renew } = new RenewedAccess(undefined, async () => {
     try {
@@ -89,12 +92,12 @@ export function accessByTicket(master: Access, fetch: () => Promise<Ticket>): Ac
   };
 }
 
-/** An open cluster, or one of Apache Mesos. */
+/** Whether the error means that the cluster issues no tickets, because it is unsecured or runs Apache Mesos. */
 function isWithoutTickets(error: unknown): boolean {
   return error instanceof MesoError && (error.code === 'REFUSED' || error.code === 'PROTOCOL');
 }
 
-/** Agents of Mesos know the principals of masters; whatever may be an access token stays with us. */
+/** Returns the master's Basic credentials for use at a Mesos agent, unless the secret may be an access token. */
 function principalOf(master: Access): string | undefined {
   const value = master.authorization?.();
   const [, encoded] = /^Basic (\S+)$/i.exec(value ?? '') ?? [];

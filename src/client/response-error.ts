@@ -1,4 +1,6 @@
-/** From what a server answered, or did not, to the closed codes of MesoError. See docs/protocol.md#requests-and-answers. */
+/**
+ * Maps HTTP error responses and connection failures to `MesoError` codes. See docs/protocol.md#requests-and-answers.
+ */
 
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { sh } from '../base/text/shell-word.js';
@@ -25,17 +27,20 @@ const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
   504: 'OUTCOME_UNKNOWN',
 };
 
-/** What Mesos says with a 401 and a 403, which says nothing. */
+/** The generic bodies that Mesos sends with 401 and 403. */
 const USUAL_401 = '401 Unauthorized';
 const USUAL_403 = '403 Forbidden';
 
-/** An answer that was read already. */
+/** A response whose body has been read. */
 interface Answer extends PipedAnswer {
-  /** Of a 401: what would do, and what was wrong. */
+  /** The WWW-Authenticate header of a 401. */
   readonly challenge?: string | undefined;
 }
 
-/** Reads the error text and makes the error; `what` names the request ("SUBSCRIBE"), `role` who answered. */
+/**
+ * Reads an error response and converts it to a `MesoError`. `what` names the request ("SUBSCRIBE"), and `role` is the
+ * kind of server.
+ */
 export async function errorOfResponse(
   response: HttpResponse,
   what: string,
@@ -48,7 +53,7 @@ export async function errorOfResponse(
   return errorOfAnswer({ status, address, text, challenge: headers['www-authenticate'] }, what, role);
 }
 
-/** The same for an answer that was read already. */
+/** Like `errorOfResponse`, for a response whose body has been read. */
 export function errorOfAnswer(answer: Answer, what: string, role: NodeRole = 'master'): MesoError {
   const { address, status, text } = answer;
   const shown = text.trim().slice(0, SHOWN_CHARS);
@@ -58,12 +63,15 @@ export function errorOfAnswer(answer: Answer, what: string, role: NodeRole = 'ma
   const verb = status === 504 ? 'could not confirm' : 'refused';
   return new MesoError(CODE_OF_STATUS[status] ?? 'PROTOCOL', `${formatAddress(address)} ${verb} ${what}: ${reason}`, {
     details: { status, address: formatAddress(address), call: what, reason },
-    // Who one is there, and of which level.
+    // That command shows the user's identity and access level.
     suggestions: status === 403 && reason.startsWith(USUAL_403) ? ['mesoctl whoami'] : [],
   });
 }
 
-/** What tells people to log in; undefined: it is something else. Agents take what a login at the masters gives. */
+/**
+ * Returns the error for a response that requires login or TLS, or undefined for any other response. Suggests a login
+ * only for masters, because it also grants access to agents.
+ */
 function errorOfStranger(
   { address: from, challenge, status, text }: Answer,
   { reason, role, what }: { readonly what: string; readonly reason: string; readonly role: NodeRole },
@@ -88,7 +96,7 @@ function errorOfStranger(
   );
 }
 
-/** Calls of the extension API that have no other reason to be answered with 404: the path itself is unknown there. */
+/** Extension API calls for which a 404 can only mean that the server lacks the API. */
 const CALLS_WITHOUT_404: ReadonlySet<unknown> = new Set([
   'GET_INFO',
   'WHY',
@@ -99,7 +107,7 @@ const CALLS_WITHOUT_404: ReadonlySet<unknown> = new Set([
   'CHECK',
 ]);
 
-/** What a refusal by the path of our extension API means: a master of Apache Mesos has no such path. */
+/** Replaces a 404 for the extension API's path, which Apache Mesos does not serve, with a clearer error. */
 export function errorOfExtension(error: MesoError): MesoError {
   const { status, address, call } = error.details;
   if (status !== 404 || !CALLS_WITHOUT_404.has(call)) return error;
@@ -113,7 +121,10 @@ export function errorOfExtension(error: MesoError): MesoError {
   );
 }
 
-/** `isRepeatable`: doing it twice does no harm, so nothing is unknown about its outcome. */
+/**
+ * Converts a `ConnectionFailure` to OUTCOME_UNKNOWN if the server may have received a call that is not `isRepeatable`,
+ * and otherwise to CONNECTION_LOST. Other errors pass through.
+ */
 export function errorOfFailure(failure: unknown, what: string, isRepeatable: boolean): unknown {
   if (!(failure instanceof ConnectionFailure)) return failure;
   const address = formatAddress(failure.address);

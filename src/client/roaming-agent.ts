@@ -1,6 +1,6 @@
 /**
- * The files of an agent that may come back from another address while they are read; its old one may be another agent's by
- * then. Whoever reads need not know.
+ * Reads an agent's files and transparently follows the agent if it restarts at another address. The old address may
+ * belong to a different agent by then.
  */
 import { MesoError } from '../base/error.js';
 import { type Address, formatAddress } from '../net/address.js';
@@ -11,7 +11,7 @@ export type AgentFiles = Pick<AgentClient, 'listFiles' | 'readFile' | 'callExten
 
 export interface RoamingAgentOptions {
   readonly address: Address;
-  /** Where it is now; undefined: nobody knows. Asked after each failure. */
+  /** Looks up the agent's current address, or undefined if unknown. Called after each failure. */
   readonly find: () => Promise<Address | undefined>;
   readonly connect?: ((agent: Address) => AgentClient) | undefined;
 }
@@ -38,7 +38,7 @@ export class RoamingAgent implements AgentFiles {
     return this.#ask((client) => client.openFile(path, signal), signal);
   }
 
-  /** Only for calls that can be repeated. */
+  /** Use only for idempotent calls, because a failed call may be retried. */
   callExtension(...[call, signal]: Parameters<AgentClient['callExtension']>): ReturnType<AgentClient['callExtension']> {
     return this.#ask((client) => client.callExtension(call, signal), signal);
   }
@@ -63,7 +63,7 @@ export class RoamingAgent implements AgentFiles {
     }
   }
 
-  /** Both streams of a task fail at the same time and ask once. */
+  /** Shares one address lookup among concurrent callers, since stdout and stderr reads fail together. */
   #follow(): Promise<void> {
     this.#search ??= this.#move().finally(() => {
       this.#search = undefined;
@@ -79,7 +79,7 @@ export class RoamingAgent implements AgentFiles {
   }
 }
 
-/** Where the masters see an agent. */
+/** Looks up an agent's address at the master. */
 export async function findAgentAddress(
   client: Pick<OperatorClient, 'find'>,
   agentId: string,

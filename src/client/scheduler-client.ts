@@ -1,12 +1,12 @@
 /**
- * A framework's side of the v1 scheduler API: one subscription that outlives masters and connections, and the calls.
+ * Client for the v1 scheduler API, with a subscription that survives reconnections and master failovers.
  *
- * Life: made, `events()` iterated (once), calls while subscribed, then `teardown()` (the framework and its tasks end) or
- * `close()` (they stay for `failover_timeout`). Calls leave in the order in which they are made, and do not wait for answers.
+ * Create the client, iterate `events()` once, and make calls while subscribed. Finish with `teardown()`, which removes
+ * the framework and kills its tasks, or `close()`, which keeps them for `failover_timeout`. Calls are pipelined in
+ * order.
  *
- * Invariants: the stream id of the current subscription goes with every call and dies with it; after a reconnection the
- * framework id, the framework info and the suppressed roles are those of the moment, not of the beginning.
- * See docs/protocol.md#subscribing.
+ * Invariants: every call carries the current subscription's stream id. A reconnection uses the latest framework id,
+ * framework info and suppressed roles. See docs/protocol.md#subscribing.
  */
 import { setMaxListeners } from 'node:events';
 import { MesoError } from '../base/error.js';
@@ -27,21 +27,21 @@ import { SuccessorWatch } from './successor-watch.js';
 export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** `HOST:PORT[,HOST:PORT...]`, or parsed. */
   readonly masters: string | readonly Address[];
-  /** With `id`: takes that framework over. */
+  /** If `id` is set, this client takes over that existing framework. */
   readonly framework: mesos.FrameworkInfo;
   readonly suppressedRoles?: readonly string[] | undefined;
   readonly offerConstraints?: scheduler.OfferConstraints | undefined;
   /** Default protobuf. */
   readonly format?: MessageFormat | undefined;
   readonly backOff?: BackOffOptions | undefined;
-  /** Start although no master answers yet, and go on trying; default false: the first failure is thrown. */
+  /** Keeps retrying if no master responds at first. By default, the first failure is thrown. */
   readonly waitForMaster?: boolean | undefined;
   /**
-   * The lease that this process schedules by (`Lease.id`), at this moment: the master refuses its SUBSCRIBE and ACCEPT once somebody else has it.
-   * undefined: none.
+   * Returns the current `Lease.id` for fencing, if any. The master rejects SUBSCRIBE and ACCEPT once another process
+   * holds the lease.
    */
   readonly lease?: (() => string | undefined) | undefined;
-  /** Aborting it is `close()`. */
+  /** Aborting this signal calls `close()`. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface KillOptions {
   readonly killPolicy?: mesos.KillPolicy | undefined;
 }
 
-/** Where calls go while a subscription stands. */
+/** The connection state of the active subscription. */
 interface Stream {
   readonly headers: Readonly<Record<string, string>>;
   readonly address: Address;
@@ -60,7 +60,7 @@ interface Stream {
 
 const PATH = '/api/v1/scheduler';
 const RESPONSE_TIMEOUT_MS = 15_000;
-/** Doing these twice is doing them once. */
+/** Idempotent calls. */
 const REPEATABLE: ReadonlySet<scheduler.Call_Type> = new Set([
   'DECLINE',
   'REVIVE',
@@ -79,7 +79,7 @@ export class SchedulerClient {
   readonly #route: LeaderRoute;
   readonly #format: MessageFormat;
   readonly #options: SchedulerClientOptions;
-  /** Of the subscription that stands, and of earlier ones whose calls are not answered yet. */
+  /** Call pipelines of the active subscription, and of earlier ones that still have pending calls. */
   readonly #pipes = new Set<CallPipe>();
   readonly #closing = new AbortController();
   readonly #suppressed: Set<string>;
@@ -90,7 +90,7 @@ export class SchedulerClient {
   #heardMs = 0;
   #isIterated = false;
 
-  /** Throws BAD_INPUT for addresses that are none. */
+  /** Throws BAD_INPUT if an address is invalid. */
   constructor(options: SchedulerClientOptions) {
     const masters = typeof options.masters === 'string' ? parseAddresses(options.masters) : options.masters;
     if (isRejection(masters)) throw new MesoError('BAD_INPUT', masters.message);
@@ -101,13 +101,13 @@ export class SchedulerClient {
     this.#framework = options.framework;
     this.#constraints = options.offerConstraints;
     this.#suppressed = new Set(options.suppressedRoles ?? []);
-    // Every call under way listens to it; how many there are is the caller's business.
+    // Every call in flight listens to this signal, so disable the listener limit.
     setMaxListeners(0, this.#closing.signal);
     if (options.signal?.aborted === true) this.close();
     options.signal?.addEventListener('abort', () => this.close(), { once: true });
   }
 
-  /** Given by the first SUBSCRIBED; undefined before, unless the framework came with one. */
+  /** The framework id from the options or from SUBSCRIBED. Undefined until a new framework has subscribed. */
   get frameworkId(): mesos.FrameworkID | undefined {
     return this.#framework.id;
   }
@@ -116,21 +116,21 @@ export class SchedulerClient {
     return this.#stream !== undefined;
   }
 
-  /** The master that leads as far as we know. */
+  /** The last known leader. */
   get master(): Address | undefined {
     return this.#stream?.address ?? this.#route.leader;
   }
 
   /**
-   * Subscribes and delivers events until `close()`, `teardown()` or the signal; reconnects by itself. Iterate it once.
-   * Throws REFUSED when the master ends the subscription (ERROR: failed over, removed, invalid framework), BAD_INPUT or
-   * NOT_ALLOWED when it refuses it, and NO_MASTER or NO_LEADER when the first attempt finds none.
+   * Subscribes and yields events until `close()`, `teardown()` or an abort, reconnecting automatically. Iterate it only
+   * once. Throws REFUSED on an ERROR event (framework failed over, removed or invalid), BAD_INPUT or NOT_ALLOWED if the
+   * subscription is rejected, and NO_MASTER or NO_LEADER if the first attempt finds no leader.
    */
   async *events(): AsyncGenerator<SchedulerEvent, void> {
     for await (const events of this.eventsInBatches()) for (const event of events) yield event;
   }
 
-  /** The same for who has thousands a second: several at once, as they arrived. */
+  /** Like `events`, but yields batches, for schedulers that handle thousands of events per second. */
   async *eventsInBatches(): AsyncGenerator<readonly SchedulerEvent[], void> {
     if (this.#isIterated) throw new MesoError('REFUSED', 'the events of this client are being iterated already');
     this.#isIterated = true;
@@ -155,7 +155,7 @@ export class SchedulerClient {
     }
   }
 
-  /** Uses offers of one agent and role; what the operations leave goes back with `filters` (default: 5 s). */
+  /** Accepts offers of one agent and role. Unused resources are declined with `filters` (default: 5 s). */
   accept(
     offerIds: readonly mesos.OfferID[],
     operations: readonly mesos.Offer_Operation[],
@@ -189,20 +189,20 @@ export class SchedulerClient {
     });
   }
 
-  /** Offers again, filters forgotten; no roles: all of the framework's. */
+  /** Resumes offers and clears filters for `roles`, by default all of the framework's roles. */
   async revive(roles: readonly string[] = []): Promise<void> {
     if (roles.length === 0) this.#suppressed.clear();
     for (const role of roles) this.#suppressed.delete(role);
     await this.call({ type: 'REVIVE', revive: { roles: [...roles] } });
   }
 
-  /** No more offers; no roles: all of the framework's. Kept over reconnections. */
+  /** Stops offers for `roles`, by default all of the framework's roles. Persists across reconnections. */
   async suppress(roles: readonly string[] = []): Promise<void> {
     for (const role of roles.length === 0 ? rolesOf(this.#framework) : roles) this.#suppressed.add(role);
     await this.call({ type: 'SUPPRESS', suppress: { roles: [...roles] } });
   }
 
-  /** The task's end comes as an UPDATE. */
+  /** Requests a kill. The terminal state arrives as an UPDATE event. */
   async kill(taskId: mesos.TaskID, options: KillOptions = {}): Promise<void> {
     await this.call({
       type: 'KILL',
@@ -215,8 +215,8 @@ export class SchedulerClient {
   }
 
   /**
-   * To be called for every UPDATE once it is safe with the framework; does nothing for updates that need no
-   * acknowledgement. The next update of the task comes after it.
+   * Acknowledges a status update, after which the task's next update is sent. Call it for every UPDATE once it is
+   * safely processed. Does nothing if the update needs no acknowledgement.
    */
   acknowledge(status: mesos.TaskStatus): Promise<void> {
     const { uuid, agent_id, task_id } = status;
@@ -237,7 +237,7 @@ export class SchedulerClient {
     });
   }
 
-  /** Asks for the state of tasks; none: of all that the master knows. Answers come as UPDATEs. */
+  /** Requests the state of `tasks`, by default all tasks that the master knows. Results arrive as UPDATE events. */
   async reconcile(tasks: readonly scheduler.Call_Reconcile_Task[] = []): Promise<void> {
     await this.call({ type: 'RECONCILE', reconcile: { tasks: [...tasks] } });
   }
@@ -246,17 +246,17 @@ export class SchedulerClient {
     await this.call({ type: 'RECONCILE_OPERATIONS', reconcile_operations: { operations: [...operations] } });
   }
 
-  /** Best effort: no answer, no guarantee. */
+  /** Sends a message to an executor. Delivery is best effort and unconfirmed. */
   async message(agentId: mesos.AgentID, executorId: mesos.ExecutorID, data: Uint8Array): Promise<void> {
     await this.call({ type: 'MESSAGE', message: { agent_id: agentId, executor_id: executorId, data } });
   }
 
-  /** Hints; the hierarchical allocator ignores them. */
+  /** Sends resource hints, which the hierarchical allocator ignores. */
   async request(requests: readonly mesos.Request[]): Promise<void> {
     await this.call({ type: 'REQUEST', request: { requests: [...requests] } });
   }
 
-  /** All or nothing; used for reconnections from then on. */
+  /** Updates the framework atomically. Later reconnections use the new settings. */
   async updateFramework(update: scheduler.Call_UpdateFramework): Promise<void> {
     const framework_info = { ...update.framework_info, id: this.#framework.id };
     await this.call({ type: 'UPDATE_FRAMEWORK', update_framework: { ...update, framework_info } });
@@ -266,13 +266,13 @@ export class SchedulerClient {
     for (const role of update.suppressed_roles ?? []) this.#suppressed.add(role);
   }
 
-  /** Ends the framework: the master kills its tasks. Then `close()`. */
+  /** Removes the framework, which kills its tasks, then closes the client. */
   async teardown(): Promise<void> {
     await this.call({ type: 'TEARDOWN' });
     this.close();
   }
 
-  /** Ends the subscription; the framework stays for its `failover_timeout`. Calls under way fail. */
+  /** Closes the subscription and fails pending calls. The framework stays registered for its `failover_timeout`. */
   close(): void {
     const reason = new MesoError('REFUSED', 'this client is closed');
     this.#closing.abort(reason);
@@ -281,14 +281,15 @@ export class SchedulerClient {
   }
 
   /**
-   * Any call but SUBSCRIBE, as it is on the wire; `framework_id` is added. Throws CONNECTION_LOST without a subscription,
-   * OUTCOME_UNKNOWN when the master went away in between, BAD_INPUT, NOT_ALLOWED or NOT_LEADER as the master answers.
+   * Sends any raw call except SUBSCRIBE, adding `framework_id`. Throws CONNECTION_LOST if not subscribed,
+   * OUTCOME_UNKNOWN if the connection broke during the call, and BAD_INPUT, NOT_ALLOWED or NOT_LEADER if the master
+   * rejects it.
    */
   call(call: scheduler.Call): Promise<void> {
     return this.#send({ ...call, framework_id: this.#framework.id });
   }
 
-  /** The calls that come with every task are made whole, and come here directly: a spread costs as much as their encoding. */
+  /** Sends a complete call. Per-task calls bypass `call`, because its object spread costs as much as encoding. */
   async #send(call: scheduler.Call): Promise<void> {
     this.#closing.signal.throwIfAborted();
     const what = call.type ?? 'UNKNOWN';
@@ -327,11 +328,11 @@ export class SchedulerClient {
     const pipe: CallPipe = new CallPipe({
       access,
       address,
-      // It has just answered, so the address is right; one that is busy is as late with a handshake as with an answer.
+      // The address is known to be right, and a busy master delays handshakes as much as responses.
       connectTimeoutMs: RESPONSE_TIMEOUT_MS,
       responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       onClosed: () => this.#pipes.delete(pipe),
-      // It may be cut off or hang, and another lead: the missing heartbeats would tell so a minute later.
+      // The master may be partitioned or hung. Missed heartbeats would take another minute to show that.
       onSilent: () => leave('does not answer calls'),
     });
     this.#pipes.add(pipe);
@@ -369,7 +370,7 @@ export class SchedulerClient {
       headers: this.#withLease(mediaHeaders(this.#format)),
       body: encodeMessage(scheduler.Call, call, this.#format),
       responseTimeoutMs: RESPONSE_TIMEOUT_MS,
-      // A subscription that nobody reads ends with its connection.
+      // Retrying is safe, because an abandoned subscription is dropped with its connection.
       isRepeatable: true,
       signal,
     });

@@ -1,6 +1,6 @@
 /**
- * What a master and its process of services say to each other, over the channel that Node makes between them. The process has no settings and no
- * credentials of its own: all of them come this way.
+ * IPC messages between a master and its services subprocess. The subprocess receives all of its settings and
+ * credentials over this channel.
  */
 import type { LogLevel } from '../base/system/logger.js';
 import type { Address } from '../net/address.js';
@@ -11,35 +11,35 @@ import type { Shown } from './renewed-access.js';
 import type { AccessRequest, AccessSettings, AccessUpdate } from './services-access-channel.js';
 
 export interface ServicesSettings {
-  /** The master itself; others are found by it. */
+  /** Address of the parent master, through which the other masters are discovered. */
   readonly master: Address;
-  /** Names the process among those of the cluster; the same after a restart. */
+  /** Lease holder name of this process. Unique in the cluster and stable across restarts. */
   readonly holder: string;
   readonly ip: string;
   readonly port: number;
-  /** Somebody asked for the port: no other will do. */
+  /** True if the operator set the port explicitly, so there is no fallback to another port. */
   readonly isPortWanted: boolean;
-  /** undefined: it answers no DNS. */
+  /** Undefined disables the DNS server. */
   readonly dnsPort?: number | undefined;
-  /** By which name others reach this machine. */
+  /** The advertised host name of this machine. */
   readonly hostname: string;
-  /** Other names that requests may be sent to. */
+  /** Additional names accepted in the Host header. */
   readonly ownNames: readonly string[];
-  /** Of tasks that name none. */
+  /** Default user for tasks that specify none. */
   readonly user: string;
   /** The value of --task-launch-timeout. */
   readonly launchTimeoutMs?: number | undefined;
-  /** Before it tries to schedule. */
+  /** Delay before the process tries to become the active scheduler. */
   readonly delayMs: number;
   readonly logLevel: LogLevel;
-  /** undefined: plain HTTP. */
+  /** Undefined means plain HTTP. */
   readonly tls?: ServicesTls | undefined;
-  /** Whoever asks has to say who they are. */
+  /** Whether clients must authenticate. */
   readonly isSecured: boolean;
   readonly accessControl: AccessSettings;
 }
 
-/** As the port of the master has it. */
+/** TLS settings of the services port, copied from the master's port. */
 export interface ServicesTls extends Pick<SecurePort, 'plain' | 'rules' | 'shown'> {
   readonly identity?: NodeIdentity | undefined;
 }
@@ -47,7 +47,7 @@ export interface ServicesTls extends Pick<SecurePort, 'plain' | 'rules' | 'shown
 export type ToServices =
   | AccessUpdate
   | { readonly kind: 'start'; readonly settings: ServicesSettings }
-  /** Keys of the node, or the authorities, are others. */
+  /** The node's keys or the trusted CAs have changed. */
   | { readonly kind: 'identity'; readonly identity: NodeIdentity }
   | { readonly kind: 'shown'; readonly certificate: OwnCertificate }
   | {
@@ -56,12 +56,12 @@ export type ToServices =
       readonly ticket: Shown | { readonly error: string };
     }
   | { readonly kind: 'ping' }
-  /** End, and say so to whoever waits. */
+  /** Requests a graceful shutdown, in which waiting clients are notified. */
   | { readonly kind: 'stop' };
 
 export type FromServices =
   | AccessRequest
-  /** It listens to us. */
+  /** The subprocess is ready to receive IPC messages. */
   | { readonly kind: 'ready' }
   | { readonly kind: 'serving'; readonly url: string }
   | { readonly kind: 'ticket'; readonly number: number }

@@ -1,9 +1,10 @@
 /**
- * A small durable store in the masters' registry, for frameworks that kept their state in ZooKeeper: keys and values of one namespace, changed
- * by compare-and-set, and leases, by which one of several processes is chosen. See docs/extension-api.md#the-store.
+ * Client for the small durable key-value store in the masters' registry, which replaces ZooKeeper for frameworks. It
+ * provides compare-and-set writes within one namespace, and leases for leader election. See
+ * docs/extension-api.md#the-store.
  *
- * Invariant: a write that may have happened is not sent again; what the masters refused for their rate, or could not take for want of a leader, is, for
- * ten seconds.
+ * Invariant: a write that may have been applied is never retried. Calls that were rate-limited or found no leader are
+ * retried for ten seconds.
  */
 import { setMaxListeners } from 'node:events';
 import { MesoError } from '../base/error.js';
@@ -25,42 +26,45 @@ export type { Lease, LeaseOptions } from './lease.js';
 export interface StoreEntry {
   readonly key: string;
   readonly value: Uint8Array;
-  /** Of the write that it came with; grows with each write of the store. */
+  /** Revision of the write that set this value. Revisions increase with every write to the store. */
   readonly revision: number;
 }
 
 export interface StoreChange {
   readonly key: string;
-  /** undefined: it is to go. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** Nothing of the write happens if the key has another one by now; 0: it must not exist. */
+  /** The whole write fails unless the key has this revision. 0 requires that the key does not exist. */
   readonly ifRevision?: number | undefined;
 }
 
-/** What a watch tells, in this order: what is there, the end of that, then each write. Anew after each DISCONNECTED. */
+/**
+ * Watch events: existing entries (ENTRIES), SNAPSHOT_END, then CHANGED for each write. The sequence restarts after
+ * DISCONNECTED.
+ */
 export type StoreEvent =
   | { readonly type: 'ENTRIES' | 'CHANGED'; readonly entries: readonly WatchedEntry[] }
-  /** What was not told by now is not there. */
+  /** The snapshot is complete; keys that it did not include do not exist. */
   | { readonly type: 'SNAPSHOT_END' }
   | Disconnected;
 
 export interface WatchedEntry extends Omit<StoreEntry, 'value'> {
-  /** undefined: it is no more. */
+  /** Undefined if the key was deleted. */
   readonly value: Uint8Array | undefined;
 }
 
 export interface StoreClient {
-  /** All below `prefix`, in the order of their keys, in several answers. */
+  /** Yields all entries under `prefix` in key order, fetching them page by page. */
   list(prefix: string): AsyncIterable<StoreEntry>;
   read(keys: readonly string[]): Promise<readonly StoreEntry[]>;
   /**
-   * All or nothing. Rejects with REFUSED where a key differs, and where `lease` has gone to somebody else; with OUTCOME_UNKNOWN if it may have happened:
-   * then read what is there. Resolves with the revision.
+   * Applies the changes atomically and resolves with the new revision. Rejects with REFUSED if a revision does not
+   * match or `lease` was lost. After OUTCOME_UNKNOWN, read the keys to learn whether the write was applied.
    */
   write(changes: readonly StoreChange[], options?: { readonly lease?: Lease | undefined }): Promise<number>;
-  /** Resolves when we have it; asks again until then, or until `signal`. */
+  /** Acquires a lease, retrying until it succeeds or `signal` aborts. */
   lease(name: string, options: LeaseOptions): Promise<Lease>;
-  /** Who has it now. */
+  /** Returns the current holder of a lease, if any. */
   holderOf(name: string): Promise<LeaseHolder | undefined>;
 }
 
@@ -79,18 +83,18 @@ export interface StoreCapacity {
 export interface StoreOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** `HOST:PORT[,HOST:PORT...]`, or parsed. */
   readonly masters: string | readonly Address[];
-  /** Letters, digits, dots, dashes and underscores. Whoever writes to it first owns it. */
+  /** May contain letters, digits, dots, dashes and underscores. The first writer becomes the namespace's owner. */
   readonly namespace: string;
-  /** Aborting it is `close()`. */
+  /** Aborting this signal calls `close()`. */
   readonly signal?: AbortSignal | undefined;
 }
 
 const PATH = '/api/mesoctl/v1';
 const WRITE_TIMEOUT_MS = 30_000;
 const WATCH_TIMEOUT_MS = 5_000;
-/** In one call. */
+/** Maximum number of keys per read call. */
 const MAX_KEYS = 1_000;
-/** Of a namespace that is written too fast. */
+/** Delay before retrying a rate-limited call. */
 const RATE_PAUSE_MS = 1_000;
 const MOST_PAUSES_MS = 10_000;
 
@@ -98,11 +102,11 @@ export class Store implements StoreClient {
   readonly #options: StoreOptions;
   readonly #route: LeaderRoute;
   readonly #client: OperatorClient;
-  /** Leases count from when a call was sent: it must not wait for a leader. */
+  /** Client for lease calls. It does not wait for a leader, because the TTL runs from when a call is sent. */
   readonly #leases: OperatorClient;
   readonly #closing = new AbortController();
 
-  /** Throws BAD_INPUT for addresses that are none. */
+  /** Throws BAD_INPUT if an address is invalid. */
   constructor(options: StoreOptions) {
     const masters = typeof options.masters === 'string' ? parseAddresses(options.masters) : options.masters;
     if (isRejection(masters)) throw new MesoError('BAD_INPUT', masters.message);
@@ -110,7 +114,7 @@ export class Store implements StoreClient {
     this.#route = new LeaderRoute({ ...options, masters });
     this.#client = new OperatorClient({ ...options, masters });
     this.#leases = new OperatorClient({ ...options, masters, leaderTimeoutMs: 0 });
-    // All that is under way listens to it; how much that is is the caller's business.
+    // Every call in flight listens to this signal, so disable the listener limit.
     setMaxListeners(0, this.#closing.signal);
     if (options.signal?.aborted === true) this.close();
     options.signal?.addEventListener('abort', () => this.close(), { once: true });
@@ -151,7 +155,7 @@ export class Store implements StoreClient {
     return capacity && { bytes: Number(capacity.bytes), keys: capacity.keys };
   }
 
-  /** What is below `prefix`, and what becomes of it; ends with `signal`. */
+  /** Streams the entries under `prefix` and later changes to them, until `signal` aborts. */
   async *watch(prefix: string, signal: AbortSignal): AsyncGenerator<StoreEvent, void> {
     const { namespace } = this.#options;
     const body = encodeMessage(extension.Call, { type: 'STORE_WATCH', store_watch: { namespace, prefix } }, 'protobuf');
@@ -170,7 +174,7 @@ export class Store implements StoreClient {
       onClosed: () => undefined,
     };
     const until = AbortSignal.any([signal, this.#closing.signal]);
-    // The master writes each second.
+    // The master sends a heartbeat every second.
     const heartbeats = { initialMs: 1_000, maxMissed: 2.5 };
     for await (const event of subscribe<wire.Event>(source, { signal: until, waitForMaster: true, heartbeats })) {
       if (event.type === 'DISCONNECTED') yield event;
@@ -192,10 +196,10 @@ export class Store implements StoreClient {
     return lease && { holder: lease.holder, value: lease.value ?? '' };
   }
 
-  /** Ends all that is under way, and gives leases back. */
+  /** Aborts pending calls and releases leases. */
   close(): void {
     this.#closing.abort(new MesoError('REFUSED', 'this store is closed'));
-    // The other one still has leases to give back.
+    // The lease client stays open to send the releases.
     this.#client.close();
   }
 

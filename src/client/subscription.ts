@@ -1,11 +1,11 @@
 /**
- * An event stream that outlives its connections: subscribe, deliver, and after a loss wait and subscribe again. What cannot
- * be mended by trying again (a refused call, a bad request) is thrown.
+ * An event stream that resubscribes when its connection is lost. Non-retryable errors, such as a rejected call, are
+ * thrown.
  *
- * Invariants: at most one connection at a time; waits double and are jittered; the first event after each (re)connection is
- * the server's SUBSCRIBED; the consumer sees every loss as a DISCONNECTED event.
+ * Invariants: there is at most one connection at a time. Retries use exponential backoff with jitter. Every connection
+ * starts with SUBSCRIBED, and every loss yields a DISCONNECTED event.
  *
- * Events are handed on in batches, what one read of the connection brought: one by one each would cost a dozen promises.
+ * Events are passed on in one batch per socket read, because yielding them singly costs a dozen promises each.
  */
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
@@ -14,7 +14,7 @@ import { BackOff, type BackOffOptions, pause, RECONNECT_BACK_OFF } from './back-
 import { readRecords } from './event-records.js';
 import type { HttpResponse } from './http-request.js';
 
-/** The connection is gone; another attempt follows by itself. */
+/** The connection was lost, and the client will reconnect automatically. */
 export interface Disconnected {
   readonly type: 'DISCONNECTED';
   readonly error: MesoError;
@@ -26,29 +26,31 @@ export interface SubscriptionSource<Event> {
   /** Sends SUBSCRIBE; resolves with the 200. */
   open(signal: AbortSignal): Promise<HttpResponse>;
   decode(record: Buffer, response: HttpResponse): Event | Rejection;
-  /** Looks at each event before the consumer does; returns the heartbeat interval where the event tells it. */
+  /**
+   * Called for each event before the consumer sees it. Returns the heartbeat interval in ms if the event announces one.
+   */
   onEvent(event: Event, response: HttpResponse): number | undefined;
-  /** The connection is gone. */
+  /** Called when the connection has closed. */
   onClosed(): void;
 }
 
 export interface SubscriptionOptions {
   readonly signal: AbortSignal;
   readonly backOff?: BackOffOptions | undefined;
-  /** Go on trying although the first attempt found no master; default false. */
+  /** Keeps retrying if the first attempt finds no master. Defaults to false. */
   readonly waitForMaster?: boolean | undefined;
-  /** When silence makes a connection count as lost; default: what Mesos announces, five missed. */
+  /** Inactivity timeout. Defaults to five of the heartbeat intervals that the master announces. */
   readonly heartbeats?: HeartbeatOptions | undefined;
 }
 
 export interface HeartbeatOptions {
-  /** Used until an event tells the interval. */
+  /** Heartbeat interval to assume until an event announces one. */
   readonly initialMs: number;
-  /** So many intervals without a byte, and the connection is gone. */
+  /** Number of intervals without data after which the connection is considered lost. */
   readonly maxMissed: number;
 }
 
-/** That many heartbeats missed make a partition (docs/protocol.md#event-streams). */
+/** The Mesos convention for detecting a partition (docs/protocol.md#event-streams). */
 const MESOS_HEARTBEATS: HeartbeatOptions = { initialMs: 15_000, maxMissed: 5 };
 
 const TRANSIENT: ReadonlySet<MesoErrorCode> = new Set([
@@ -60,7 +62,7 @@ const TRANSIENT: ReadonlySet<MesoErrorCode> = new Set([
   'PROTOCOL',
 ]);
 
-/** Ends when the signal aborts or the consumer leaves; throws what trying again cannot mend. */
+/** Yields events until the signal aborts or the consumer stops. Throws non-retryable errors. */
 export async function* subscribe<Event>(
   source: SubscriptionSource<Event>,
   options: SubscriptionOptions,
@@ -68,7 +70,7 @@ export async function* subscribe<Event>(
   for await (const events of subscribeInBatches(source, options)) for (const event of events) yield event;
 }
 
-/** The same, several events at once; no batch is empty, and a loss comes alone. */
+/** Like `subscribe`, but yields non-empty batches. DISCONNECTED is always alone in its batch. */
 export async function* subscribeInBatches<Event>(
   source: SubscriptionSource<Event>,
   options: SubscriptionOptions,
@@ -108,7 +110,7 @@ async function* connection<Event>(
       for (const record of records) {
         const event = source.decode(record, response);
         if (isRejection(event)) {
-          // What came before it counts.
+          // Deliver the events that preceded the invalid one.
           if (events.length > 0) yield events;
           throw new MesoError('PROTOCOL', `an event that cannot be read: ${event.message}`);
         }

@@ -1,8 +1,10 @@
 /**
- * A leader that was stopped or cut off says no goodbye, and the deadlines of calls and heartbeats are long. So while something is overdue the other masters
- * are asked whether one of them leads (`GET /leader`). Those of Apache Mesos do not know the question: there the deadlines decide.
+ * Detects a leader change early. A frozen or partitioned leader does not close its connections, and call and heartbeat
+ * timeouts are long. So while a response is overdue, this polls `GET /leader` on the other masters. Apache Mesos lacks
+ * that endpoint, so there only the timeouts apply.
  *
- * Invariants: nobody is asked while nothing is overdue; one round at a time, the more rarely the longer it lasts; nothing is called after `close`.
+ * Invariants: it polls only while a response is overdue, one round at a time and with backoff. No callback runs after
+ * `close`.
  */
 import type { Address } from '../net/address.js';
 import type { AccessTo } from './access.js';
@@ -11,23 +13,23 @@ import { readBody, sendRequest } from './http-request.js';
 export interface SuccessorWatchOptions {
   readonly others: readonly Address[];
   readonly access: AccessTo | undefined;
-  /** MasterInfo.id of the leader that is doubted: by its address it may be among the others. */
+  /** MasterInfo.id of the current leader, which may also appear in `others` under another address. */
   readonly leaderId: string;
-  /** Since when something is due from it, by `performance.now()`. */
+  /** Returns when a response or heartbeat from the leader became due, by `performance.now()`. */
   dueMs(): number;
   onSuccessor(): void;
 }
 
-/** Who leads, as one master has it. */
+/** One master's response to `GET /leader`. */
 interface Word {
   readonly leader?: { readonly id?: unknown };
   readonly self?: unknown;
 }
 
 const LOOK_MS = 250;
-/** No election is over sooner. */
+/** How overdue a response must be before polling starts. No election finishes sooner. */
 const PATIENCE_MS = 1_000;
-/** Of the time that has been waited, until the next round. */
+/** Delay before the next round, as a fraction of the time already overdue. */
 const PAUSE_PART = 0.25;
 const ANSWER_MS = 1_000;
 const MAX_ANSWER_BYTES = 16 * 1024;
@@ -56,7 +58,8 @@ export class SuccessorWatch {
     const { leaderId, onSuccessor, others } = this.#options;
     const words = await Promise.all(others.map((address) => this.#ask(address).catch(() => undefined)));
     this.#nextRoundMs = nowMs + overdueMs * PAUSE_PART;
-    // Who says that it leads may be deposed and not know it yet, or be of another cluster; to leave a leader that lives may end the framework.
+    // A master that claims leadership may be deposed without knowing it, or belong to another cluster. Be cautious,
+    // because disconnecting from a live leader can tear down the framework.
     const isFollowed = words.some((word) => word?.leader?.id === leaderId);
     if (this.#isClosed || isFollowed || !words.some((word) => word?.self === true)) return;
     this.close();

@@ -1,16 +1,15 @@
 /**
- * What a TaskStatus says about the end of a task. The API has no field for the exit status: agents write it into `message`,
- * in words that have not changed in the life of Mesos (docs/protocol.md#how-tasks-end), and this is the one place that
- * reads them. Pure.
+ * Extracts how a task exited from its TaskStatus. The API has no exit status field, so agents write it into `message`
+ * in a wording that Mesos has never changed (docs/protocol.md#how-tasks-end). Only this file parses that text. Pure.
  */
 import type * as mesos from '../wire/gen/mesos.js';
 
-/** How the task's process ended; undefined where the status does not tell. */
+/** The exit status or terminating signal of a task's process. */
 export type ProcessEnd =
   | { readonly kind: 'exited'; readonly exitStatus: number }
   | { readonly kind: 'signaled'; readonly signal: number };
 
-/** The names that strsignal(3) of glibc gives; real-time signals have a number in theirs. */
+/** Signal numbers by their glibc strsignal(3) description. Real-time signals are parsed separately. */
 const SIGNAL_OF_NAME: Readonly<Record<string, number>> = {
   Hangup: 1,
   Interrupt: 2,
@@ -55,7 +54,7 @@ export function findProcessEnd({ message }: Pick<mesos.TaskStatus, 'message'>): 
   return number === undefined ? undefined : { kind: 'signaled', signal: number };
 }
 
-/** The task that took this one along, as those of a group do; undefined: none did. */
+/** Returns the id of the task in the same group whose failure or kill terminated this task, if any. */
 export function findCulprit({ message = '' }: Pick<mesos.TaskStatus, 'message'>): string | undefined {
   return /: task '(.+)' of its group (?:has failed|was killed)$/.exec(message)?.[1];
 }

@@ -1,4 +1,4 @@
-/** Flags of agents about who has to say who they are, and what they may do: those of Mesos, with all the names that they had. */
+/** Agent flags for authentication and authorization. They match the Mesos flags, including former names. */
 import { AUTHENTICATION_FLAGS, type AuthenticationConfig } from './authentication-flags.js';
 import { AUTHORIZATION_FLAGS, type AuthorizationConfig } from './authorization-flags.js';
 import { optionalFlag } from './flag.js';
@@ -44,11 +44,11 @@ export const AGENT_ACCESS_FLAGS = {
   }),
 };
 
-/** What they are in the settings of an agent. */
+/** Parsed values of `AGENT_ACCESS_FLAGS`. */
 export interface AgentAccessConfig
   extends Pick<AuthorizationConfig, 'acls'>,
     Pick<AuthenticationConfig, 'authenticatesReaders' | 'authenticatesOperators' | 'httpAuthenticators'> {
-  /** undefined: as the cluster is secured. */
+  /** If undefined, the default depends on whether the cluster is secured. */
   readonly authenticatesExecutors?: boolean | undefined;
   readonly jwtSecretKey?: string | undefined;
   readonly httpCredentials?: string | undefined;

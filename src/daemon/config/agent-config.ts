@@ -12,59 +12,62 @@ import type { ImageCollection } from './image-kinds.js';
 export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDriverConfig {
   /** HOST:PORT of the masters, at least one. */
   readonly masters: readonly string[];
-  /** Somebody has chosen `ip`. If not, an agent of a secured cluster listens where it reaches its masters from. */
+  /**
+   * True if `ip` was set explicitly. Otherwise an agent in a secured cluster listens on the local address that routes
+   * to its masters.
+   */
   readonly hasOwnIp?: boolean | undefined;
-  /** Mesos text format or a JSON array; undefined: all detected. */
+  /** Mesos text format or a JSON array. If undefined, all resources are detected. */
   readonly resources?: string | undefined;
   readonly attributes?: string | undefined;
   readonly defaultRole: string;
   /** Names as in runtime/containerizer-names.ts. */
   readonly containerizers: readonly string[];
-  /** undefined or `auto`: what this machine offers (shell/settled-isolation). */
+  /** Isolator names. Undefined or `auto` selects those that this machine supports. */
   readonly isolation?: readonly string[] | undefined;
   /** Directory below the cgroup v2 mount. */
   readonly cgroupsRoot: string;
   readonly cgroupsEnableCfs: boolean;
-  /** Who says what is lent; undefined: nobody. */
+  /** Estimator of revocable resources for oversubscription. Undefined means `none`. */
   readonly resourceEstimator?: 'none' | 'fixed' | 'pressure' | undefined;
   /** Mesos text format or a JSON array. */
   readonly oversubscribedResources?: string | undefined;
   readonly oversubscribedResourcesIntervalMs?: number | undefined;
-  /** Who takes it back; undefined: nobody. */
+  /** Controller that evicts revocable tasks. Undefined means `none`. */
   readonly qosController?: 'none' | 'load' | 'pressure' | undefined;
   readonly qosCorrectionIntervalMinMs?: number | undefined;
   readonly qosLoad5Threshold?: number | undefined;
   readonly qosLoad15Threshold?: number | undefined;
-  /** undefined: true. */
+  /** Defaults to true. */
   readonly revocableCpuLowPriority?: boolean | undefined;
   readonly pidsLimit: number;
-  /** A list as of the kernel; undefined: all. */
+  /** CPUs that tasks may use, in the kernel's list format. Defaults to all. */
   readonly cpusetCpus?: string | undefined;
-  /** Of each container, on the disk of the work directory. */
+  /** Per-container I/O limits for the disk that holds the work directory. */
   readonly ioLimits?: IoLimits | undefined;
   readonly hugetlbLimits?: HugetlbLimits | undefined;
   readonly allowedDevices?: readonly mesos.DeviceAccess[] | undefined;
-  /** Places in the list of nvidia-smi; undefined: all. */
+  /** GPU indexes as listed by nvidia-smi. Defaults to all. */
   readonly nvidiaGpuDevices?: readonly number[] | undefined;
   readonly effectiveCapabilities?: readonly CapabilityName[] | undefined;
-  /** undefined: all. */
+  /** Defaults to all capabilities. */
   readonly boundingCapabilities?: readonly CapabilityName[] | undefined;
   readonly seccompConfigDir?: string | undefined;
   readonly seccompProfileName?: string | undefined;
-  /** undefined: half of the machine's memory. */
+  /** Defaults to half of the machine's memory. */
   readonly defaultShmSizeBytes?: number | undefined;
   readonly disallowsAgentIpc: boolean;
   readonly disallowsAgentPids: boolean;
   readonly userNamespaceFirstId?: number | undefined;
   readonly enforcesDiskQuota: boolean;
   readonly containerDiskWatchIntervalMs: number;
-  /** Inclusive pairs. */
+  /** Project id ranges, as a flat list of inclusive begin and end values. */
   readonly xfsProjectRange: readonly number[];
   readonly xfsKillsContainers: boolean;
   readonly enforcesPorts: boolean;
   readonly containerPortsWatchIntervalMs: number;
   readonly checksAgentPortsOnly: boolean;
-  /** Inclusive pairs; undefined: all. */
+  /** Port ranges to check, as a flat list of inclusive begin and end values. Defaults to all ports. */
   readonly isolatedPorts?: readonly number[] | undefined;
   readonly switchUser: boolean;
   readonly executorEnvironmentVariables: Readonly<Record<string, string>>;
@@ -73,42 +76,45 @@ export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDrive
   readonly executorRegistrationTimeoutMs: number;
   readonly executorReregistrationTimeoutMs: number;
   readonly registrationBackoffFactorMs: number;
-  /** What may differ from the agent's last start: nothing, or additions; undefined: `equal` (docs/protocol.md#agent-recovery). */
+  /**
+   * Whether the configuration must equal that of the last start (the default) or may add to it. See
+   * docs/protocol.md#agent-recovery.
+   */
   readonly reconfigurationPolicy?: 'equal' | 'additive' | undefined;
-  /** undefined: in the work directory. */
+  /** Defaults to a directory in the work directory. */
   readonly fetcherCacheDir?: string | undefined;
   readonly fetcherCacheSizeBytes: number;
   readonly fetcherStallTimeoutMs: number;
-  /** By scheme of a URI. */
+  /** Shell commands that fetch files, keyed by URI scheme. */
   readonly fetcherCommands: Readonly<Record<string, string>>;
   readonly frameworksHome?: string | undefined;
-  /** Of the Docker engine. */
+  /** Endpoint of the Docker daemon. */
   readonly dockerSocket: Place;
   /** A URL, or an absolute directory. */
   readonly dockerRegistry: string;
-  /** URLs by the name of a registry. */
+  /** Mirror URLs, keyed by registry name. */
   readonly dockerMirrors: Readonly<Record<string, readonly string[]>>;
-  /** A path, or the text itself. */
+  /** Path of a Docker config.json, or its inline JSON. */
   readonly dockerConfig?: string | undefined;
   readonly dockerCredentialHelpers: boolean;
   readonly dockerCertsDir: string;
-  /** undefined: in the work directory. */
+  /** Defaults to a directory in the work directory. */
   readonly dockerStoreDir?: string | undefined;
   readonly imageCollection: ImageCollection;
-  /** Absolute, without `..`. */
+  /** Directories under which missing host path volumes are created. Absolute and without `..`. */
   readonly volumeCreationDirs?: readonly string[] | undefined;
-  /** Absolute, in the order in which to look. */
+  /** Absolute directories to search for volume drivers, in order. */
   readonly volumeDriverDirs: readonly string[];
-  /** undefined: the usual place. */
+  /** Defaults to /etc/cni/net.d. */
   readonly networkCniConfigDir?: string | undefined;
-  /** undefined: the usual places. */
+  /** Defaults to the standard CNI plugin directories. */
   readonly networkCniPluginsDirs?: readonly string[] | undefined;
-  /** undefined: one that this machine does not use. */
+  /** Defaults to a subnet that this machine does not use. */
   readonly networkBridgeSubnet?: string | undefined;
   readonly gcDelayMs: number;
   readonly gcDiskHeadroom: number;
   readonly diskWatchIntervalMs: number;
-  /** Size at which stdout and stderr are rotated, bytes, and how many old files stay. */
+  /** Size at which stdout and stderr are rotated. `maxLogFiles` rotated files are retained. */
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
 }

@@ -1,11 +1,11 @@
-/** Flags of agents about executors on the old driver, MesosExecutorDriver. */
+/** Agent flags for executors that use the v0 driver, MesosExecutorDriver. */
 import { reject } from '../../base/rejection.js';
 import { type FlagKind, flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 
 const group = 'tasks';
 
-/** Those who open it are in their sandboxes. */
+/** The path must be absolute, because executors open it from their own sandboxes. */
 const absolutePath: FlagKind<string> = {
   label: 'PATH',
   allowed: 'an absolute path',
@@ -32,7 +32,7 @@ export const AGENT_DRIVER_FLAGS = {
 };
 
 export interface AgentDriverConfig {
-  /** undefined: true. */
+  /** Defaults to true. */
   readonly v0Drivers?: boolean | undefined;
   readonly nativeJavaLibrary?: string | undefined;
 }

@@ -524,7 +524,7 @@ function checkResources(text: string): Rejection | undefined {
   return isRejection(resources) ? resources : undefined;
 }
 
-/** Without roles, disks and the like: none of these can be revocable. */
+/** Validates --oversubscribed-resources. Reservations and disk info are rejected, because they cannot be revocable. */
 function checkLent(text: string): Rejection | undefined {
   const resources = Resources.parse(text);
   if (isRejection(resources)) return resources;

@@ -1,4 +1,4 @@
-/** Flags of masters about who has to say who they are: those of Mesos, with all the names that they had. */
+/** Master flags for authentication. They match the Mesos flags, including former names. */
 import { optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 
@@ -55,9 +55,9 @@ export const AUTHENTICATION_FLAGS = {
   }),
 };
 
-/** What they are in the settings of a master. */
+/** Parsed values of `AUTHENTICATION_FLAGS`. */
 export interface AuthenticationConfig {
-  /** undefined, as of the next four: as the cluster is secured. */
+  /** This field and the next four default to true in a secured cluster. */
   readonly authenticatesReaders?: boolean | undefined;
   readonly authenticatesOperators?: boolean | undefined;
   readonly authenticatesHttpFrameworks?: boolean | undefined;

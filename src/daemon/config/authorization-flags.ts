@@ -1,4 +1,4 @@
-/** Flags of masters about who may do what, as in Mesos. */
+/** Master flags for authorization, matching those of Mesos. */
 import type { Acls } from '../../security/rules/acls.js';
 import { optionalFlag } from './flag.js';
 import { acls, authorizer } from './rule-kinds.js';
@@ -18,9 +18,9 @@ export const AUTHORIZATION_FLAGS = {
   }),
 };
 
-/** What they are in the settings of a master. */
+/** Parsed values of `AUTHORIZATION_FLAGS`. */
 export interface AuthorizationConfig {
-  /** undefined: they allow everything. */
+  /** If undefined, ACLs restrict nothing. */
   readonly acls?: Acls | undefined;
   readonly authorizers?: 'local' | undefined;
 }

@@ -6,29 +6,29 @@ import type { TlsConfig } from './tls-flags.js';
 /** Validated settings that masters and agents have in common; one field per flag (docs/protocol.md#flags). */
 export interface DaemonConfig extends TlsConfig {
   readonly ip: string;
-  /** undefined: the machine has the address, or it is a mistake. */
+  /** How long to wait for `ip` to be assigned to this machine. If undefined, a missing address fails immediately. */
   readonly ipWaitMs?: number | undefined;
   /** 0: any free port. */
   readonly port: number;
   readonly insecure: boolean;
-  /** undefined: as address and work directory say (daemon/security/security-mode.ts). */
+  /** If undefined, the mode is derived from the address and work directory (daemon/security/security-mode.ts). */
   readonly security?: SecurityMode | undefined;
-  /** To join a secured cluster with. */
+  /** Join token for a secured cluster. */
   readonly token?: string | undefined;
   readonly tokenFile?: string | undefined;
   readonly readyFile?: string | undefined;
   readonly hostname?: string | undefined;
-  /** Names besides `hostname` that requests may be sent to. */
+  /** Names accepted in the Host header in addition to `hostname`. */
   readonly allowedHosts?: readonly string[] | undefined;
   readonly advertiseIp?: string | undefined;
   readonly advertisePort?: number | undefined;
   readonly workDir: string;
   readonly domain?: mesos.DomainInfo | undefined;
   readonly logLevel: LogLevel;
-  /** Written by others; shown as `/master/log` or `/slave/log`. */
+  /** Log file that another program writes. Served as `/master/log` or `/slave/log`. */
   readonly externalLogFile?: string | undefined;
-  /** `none`, or a path; undefined: in the work directory, if the cluster is secured. */
+  /** A path, or `none`. By default, a secured daemon writes its audit log to the work directory. */
   readonly auditLog?: string | undefined;
-  /** As given, for GET_FLAGS and /state: Mesos flag name (underscores) to text. */
+  /** Unparsed values by Mesos flag name (with underscores), for GET_FLAGS and /state. */
   readonly flags: Readonly<Record<string, string>>;
 }

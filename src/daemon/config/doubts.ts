@@ -1,4 +1,4 @@
-/** Values that are legal, because Mesos takes any text for them, and probably not meant: see `FlagKind.doubt`. Pure. */
+/** Warnings for flag values that Mesos accepts but that are probably mistakes. See `FlagKind.doubt`. Pure. */
 import { isIpAddress } from '../../net/ip.js';
 
 export function doubtAboutHostname(hostname: string): string | undefined {
@@ -13,8 +13,8 @@ export function doubtAboutAttributes(attributes: string): string | undefined {
 }
 
 export function doubtAboutPath(path: string): string | undefined {
-  // A shell replaces it at the beginning of a word only: `--work-dir=~/mesos` makes a directory called "~".
+  // A shell expands "~" only at the start of a word, so `--work-dir=~/mesos` creates a directory named "~".
   if (/^~(?:\/|$)/.test(path)) return 'no shell has replaced the "~": that is a directory of this name here';
-  // systemd passes on the whole line of an EnvironmentFile.
+  // systemd does not strip trailing comments in an EnvironmentFile.
   return /\s#(?:\s|$)/.test(path) ? 'all of that is the path: a comment needs a line of its own' : undefined;
 }

@@ -1,10 +1,10 @@
-/** Variables that are probably meant as flags and are none. Nobody checks a file of them before a service manager passes them on. */
+/** Warns about misspelled MESOS_* environment variables, which service managers pass on unchecked. */
 import { findNearest, mistakesIn } from '../../base/text/nearest.js';
 import { environmentNamesOf, type FlagTable } from './flag.js';
 import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS } from './mesos-flags.js';
 
 const PREFIX = 'MESOS_';
-/** With more, variables of Mesos that mean nothing here would be taken for ours. */
+/** Maximum edit distance. A higher value would report unrelated Mesos variables as typos. */
 const MOST_MISTAKES = 2;
 /** Variables of Mesos and of its start scripts, which are not misspellings of ours. */
 const OF_OTHERS = [
@@ -14,7 +14,9 @@ const OF_OTHERS = [
   ...Object.keys({ ...MESOS_MASTER_FLAGS, ...MESOS_AGENT_FLAGS }).map((name) => name.toUpperCase()),
 ];
 
-/** `other`: the flags of the other daemon, which may share the environment. */
+/**
+ * Returns a warning for each likely typo. `other` holds the flags of the other daemon, which may share the environment.
+ */
 export function doubtsAboutEnvironment(
   env: Readonly<Record<string, string | undefined>>,
   own: FlagTable,
@@ -31,7 +33,7 @@ export function doubtsAboutEnvironment(
   });
 }
 
-/** Without the prefix. */
+/** Returns the table's environment variable names without the MESOS_ prefix. */
 function namesOf(table: FlagTable): readonly string[] {
   return Object.values(table)
     .flatMap(({ spec }) => environmentNamesOf(spec))

@@ -1,6 +1,6 @@
 /**
- * The kinds of values that flags take: text in, value or Rejection out. A Rejection says what is wrong with the value;
- * the flag's name is added by whoever knows it. Pure. See docs/protocol.md#flags.
+ * Parsers for flag values. Each returns the value or a `Rejection`, to which the caller adds the flag name. Pure. See
+ * docs/protocol.md#flags.
  */
 import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
@@ -34,7 +34,7 @@ function rangeText(noun: string, min: string, max: string | undefined): string {
   return max === undefined ? `${noun} of at least ${min}` : `${noun} from ${min} to ${max}`;
 }
 
-/** Milliseconds. */
+/** Parses a duration into milliseconds. */
 export function duration(range: Range = { min: 0 }): FlagKind<number> {
   const max = range.max === undefined ? undefined : formatDuration(range.max);
   const allowed =
@@ -49,7 +49,10 @@ export function duration(range: Range = { min: 0 }): FlagKind<number> {
   };
 }
 
-/** Bytes. `bareBytes`: what a number alone counts; undefined: it is refused. */
+/**
+ * Parses a size into bytes. `bareBytes` is the multiplier for a number without a unit; if undefined, a unit is
+ * required.
+ */
 export function size({ bareBytes, ...range }: Range & { readonly bareBytes?: number }): FlagKind<number> {
   const allowed = rangeText('a size', `${range.min}B`, range.max === undefined ? undefined : `${range.max}B`);
   return {
@@ -91,7 +94,7 @@ export function fraction(range: { readonly min: number; readonly max: number }):
   };
 }
 
-/** Inclusive pairs. */
+/** Parses ranges into a flat list of inclusive begin and end values. */
 export function ranges({ max, min }: { readonly min: number; readonly max: number }): FlagKind<RangeList> {
   const allowed = `ranges of whole numbers from ${min} to ${max}, for example [5000-10000]`;
   return {
@@ -132,7 +135,7 @@ export function textOf(
   return { label, allowed, parse: (value) => check(value) ?? value };
 }
 
-/** A path of this machine; `file:///path` is accepted for it. */
+/** A local path. A `file://` prefix is accepted and stripped. */
 export const path: FlagKind<string> = {
   label: 'PATH',
   allowed: 'a path',
@@ -144,7 +147,7 @@ export const path: FlagKind<string> = {
   doubt: doubtAboutPath,
 };
 
-/** As in PATH. */
+/** A colon-separated list of absolute directories, like PATH. */
 export const directories: FlagKind<readonly string[]> = {
   label: 'DIR:...',
   allowed: 'absolute directories with colons between them',
@@ -183,7 +186,7 @@ export function oneOf<const T extends string>(
   };
 }
 
-/** Names joined by commas; empty ones vanish. */
+/** A comma-separated list. Empty items are dropped. */
 export function list(
   label: string,
   check: (items: readonly string[]) => Rejection | undefined,
@@ -199,7 +202,7 @@ export function list(
   };
 }
 
-/** HOST:PORT, the port always written. */
+/** HOST:PORT with a mandatory port. */
 export const address: FlagKind<string> = {
   label: 'HOST:PORT',
   allowed: 'an address, HOST:PORT',
@@ -219,7 +222,7 @@ export const memberName: FlagKind<string> = {
     MEMBER_NAME.test(value.trim()) ? value.trim() : reject('invalid', `must be ${memberName.allowed}`),
 };
 
-/** `m1=HOST:PORT,m2=HOST:PORT`; each name and each address once. */
+/** A list such as `m1=HOST:PORT,m2=HOST:PORT`. Names and addresses must be unique. */
 export const namedAddresses: FlagKind<readonly NamedAddress[]> = {
   label: 'NAME=HOST:PORT,...',
   allowed: 'masters with their raft addresses, NAME=HOST:PORT[,NAME=HOST:PORT...]',
@@ -236,7 +239,7 @@ export const namedAddresses: FlagKind<readonly NamedAddress[]> = {
   },
 };
 
-/** `m4=HOST:PORT`: a member and where its Raft port is. */
+/** Parses a member name and its Raft address, such as `m4=HOST:PORT`. */
 export function parseNamedAddress(text: string): NamedAddress | Rejection {
   const [name = '', ...rest] = text.trim().split('=');
   const full = parseFullAddress(rest.join('='));
@@ -255,7 +258,7 @@ export const masters: FlagKind<readonly string[]> = {
   },
 };
 
-/** `50%`. */
+/** A percentage such as `50%`. */
 export const percent: FlagKind<number> = {
   label: 'PERCENT',
   allowed: 'a percentage from 0% to 100%',
@@ -272,7 +275,7 @@ export interface Rate {
   readonly perMs: number;
 }
 
-/** `1/20mins`. */
+/** A rate such as `1/20mins`. */
 export const rate: FlagKind<Rate> = {
   label: 'N/DURATION',
   allowed: 'a number per duration, for example 1/20mins',
@@ -286,7 +289,7 @@ export const rate: FlagKind<Rate> = {
   },
 };
 
-/** `role=2,other=0.5`. */
+/** Role weights such as `role=2,other=0.5`. */
 export const weights: FlagKind<Readonly<Record<string, number>>> = {
   label: 'ROLE=WEIGHT,...',
   allowed: 'role=weight pairs joined by commas, weights above 0',
@@ -315,11 +318,11 @@ export const domain: FlagKind<mesos.DomainInfo> = {
     if (isRejection(written)) return written;
     return decodeJsonValue(mesos.DomainInfo, written);
   },
-  // Fields that nobody knows are skipped, as everywhere in Mesos; here that leaves no domain at all.
+  // Unknown fields are ignored, as in Mesos, so a misspelled key silently leaves no domain.
   doubt: (value) => (value.includes('"fault_domain"') ? undefined : 'it has no "fault_domain", so there is none'),
 };
 
-/** A JSON object of texts. */
+/** A JSON object with string values. */
 export const environmentVariables: FlagKind<Readonly<Record<string, string>>> = {
   label: 'JSON',
   allowed: 'a JSON object of texts, {"NAME": "value"}',
@@ -335,7 +338,7 @@ export const environmentVariables: FlagKind<Readonly<Record<string, string>>> = 
   },
 };
 
-/** Schemes in small letters. */
+/** A JSON object that maps URI schemes to commands. Schemes are lowercased. */
 export const commandsByScheme: FlagKind<Readonly<Record<string, string>>> = {
   label: 'JSON',
   allowed: String.raw`a JSON object of schemes and commands, {"hdfs": "hadoop fs -cat \"$URI\""}`,
@@ -348,7 +351,7 @@ export const commandsByScheme: FlagKind<Readonly<Record<string, string>>> = {
   },
 };
 
-/** `NET_RAW,SYS_TIME`, or as Mesos has it. */
+/** A list such as `NET_RAW,SYS_TIME`, or the CapabilityInfo JSON of Mesos. */
 export const capabilities: FlagKind<readonly CapabilityName[]> = {
   label: 'NAME,...',
   allowed: 'capabilities joined by commas, for example NET_RAW,SYS_TIME',

@@ -1,28 +1,28 @@
 /**
- * What a flag of a daemon is, as data: command line, environment, configuration file, validation, help and man page are
- * all made of the same row. A table maps the property of the daemon's config to its flag.
+ * Declarative definition of daemon flags. One table row drives the command line, environment, configuration file,
+ * validation, help and man page. A table maps each config property to its flag.
  *
- * Invariants: names are Mesos' own where Mesos has the flag, in kebab case; a default is text and goes through the same
- * parser as what users write, so no default can be invalid; nothing here reads the machine.
+ * Invariants: a flag that exists in Mesos has the Mesos name, in kebab case. Defaults are text and go through the same
+ * parser as user input. Nothing here does I/O.
  */
 import type { Rejection } from '../../base/rejection.js';
 
-/** How a value is written and what is allowed. */
+/** The parser and help text for one type of flag value. */
 export interface FlagKind<T> {
-  /** Stands for the value in help: DURATION, PORT, ... */
+  /** Placeholder for the value in help, such as DURATION or PORT. */
   readonly label: string;
-  /** What is allowed, for people: "a duration from 1secs to 15mins". */
+  /** Human-readable description of valid values, such as "a duration from 1secs to 15mins". */
   readonly allowed: string;
   parse(text: string): T | Rejection;
-  /** Why a value that is legal is probably not meant; it holds, and the operator is told. */
+  /** Returns a warning if a valid value is probably a mistake. The value still takes effect. */
   doubt?(text: string): string | undefined;
-  /** on or off: `--x` and `--no-x`. */
+  /** The flag is a switch, written `--x` or `--no-x`. */
   readonly isBoolean?: boolean | undefined;
-  /** `file:///path` is the value itself (a path), not where the value is to be read. */
+  /** The value is a path, so `file:///path` is not replaced by the file's contents. */
   readonly isPath?: boolean | undefined;
-  /** A path alone means what the file says, as `file://` before it does. */
+  /** An absolute path is replaced by the file's contents, even without `file://`. */
   readonly takesPath?: boolean | undefined;
-  /** What may be shown of it, in errors and to clients; left out: all. */
+  /** Redacts secrets from the value for errors and API responses. By default, the whole value is shown. */
   show?(text: string): string;
 }
 
@@ -50,7 +50,7 @@ export interface FlagSpec<T> {
   readonly summary: string;
   readonly kind: FlagKind<T>;
   readonly group: FlagGroup;
-  /** Other spellings: old names of Mesos. */
+  /** Former Mesos names that are also accepted. */
   readonly aliases?: readonly string[] | undefined;
   /** Further environment variables, after the MESOS_ ones. */
   readonly environment?: readonly string[] | undefined;
@@ -60,13 +60,13 @@ type DefaultText = string | ((context: FlagContext) => string);
 
 export interface Flag<T> {
   readonly spec: FlagSpec<NonNullable<T>>;
-  /** undefined: the value is undefined when nobody gives one. */
+  /** The default, as text. Undefined for an optional flag. */
   readonly defaultText?: DefaultText | undefined;
-  /** Only carries the type. */
+  /** Phantom field for type inference; never set. */
   readonly valueType?: T | undefined;
 }
 
-/** Property of the daemon's config to flag. */
+/** Maps each property of a daemon's config to its flag. */
 export type FlagTable = Readonly<Record<string, Flag<unknown>>>;
 
 export type FlagValues<Table extends FlagTable> = {
@@ -83,12 +83,12 @@ export function optionalFlag<T>(spec: FlagSpec<NonNullable<T>>): Flag<T | undefi
   return { spec };
 }
 
-/** `agent-ping-timeout` as Mesos writes it: `agent_ping_timeout`. */
+/** Converts a flag name to the Mesos spelling: `agent-ping-timeout` becomes `agent_ping_timeout`. */
 export function mesosNameOf(name: string): string {
   return name.replaceAll('-', '_');
 }
 
-/** Environment variables of a flag, the first one set counts. */
+/** Returns a flag's environment variables in order of precedence. */
 export function environmentNamesOf(spec: Pick<FlagSpec<never>, 'name' | 'aliases' | 'environment'>): readonly string[] {
   const names = [spec.name, ...(spec.aliases ?? [])].map((name) => `MESOS_${mesosNameOf(name).toUpperCase()}`);
   return [...names, ...(spec.environment ?? [])];

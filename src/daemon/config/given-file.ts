@@ -1,8 +1,8 @@
-/** Text files that flags name. */
+/** Reads text files whose paths are given by flags. */
 import { MesoError, messageOf } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 
-/** Throws BAD_INPUT with the flag. */
+/** Returns the file's text. Throws BAD_INPUT, naming the flag, if it cannot be read. */
 export function readGiven(flag: string, path: string): string {
   try {
     return readTextFileSync(path);

@@ -1,4 +1,4 @@
-/** The values of flags about images. Pure. See docs/protocol.md#flags. */
+/** Parsers for image-related flag values. Pure. See docs/protocol.md#flags. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { type Place, parseWrittenPlace } from '../../net/place.js';
@@ -6,12 +6,12 @@ import { parseImageReference } from '../../runtime/provision/reference.js';
 import { parseWrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';
 
-/** When images go that nobody uses. */
+/** Garbage collection settings for unused images. */
 export interface ImageCollection {
-  /** Part of the disk that is to stay free. */
+  /** Fraction of the disk to keep free. */
   readonly headroom: number;
   readonly intervalMs: number;
-  /** They stay whatever happens. */
+  /** Images that are never collected. */
   readonly keptNames: readonly string[];
 }
 
@@ -31,7 +31,7 @@ export const registry: FlagKind<string> = {
   },
 };
 
-/** Of a Docker engine. */
+/** The Unix socket or TCP endpoint of a Docker daemon. */
 export const enginePlace: FlagKind<Place> = {
   label: 'PATH',
   allowed: 'a path of this machine, unix:///PATH or tcp://HOST:PORT',
@@ -53,7 +53,7 @@ export const mirrors: FlagKind<Readonly<Record<string, readonly string[]>>> = {
   },
 };
 
-/** A path, or the text itself: that is told to nobody. */
+/** A path or inline JSON. Inline JSON holds credentials and is redacted. */
 export const dockerConfig: FlagKind<string> = {
   label: 'FILE',
   allowed: 'a file like ~/.docker/config.json, which docker login writes',
@@ -73,7 +73,7 @@ export function isDocument(text: string): boolean {
   return text.trimStart().startsWith('{');
 }
 
-/** As Mesos has it; an interval may be written as a duration, too. */
+/** The image GC JSON of Mesos. The interval may also be a duration string. */
 export const imageCollection: FlagKind<ImageCollection> = {
   label: 'JSON',
   allowed:

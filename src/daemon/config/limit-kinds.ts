@@ -1,4 +1,4 @@
-/** The values of flags about limits that hold for every container. Pure. See docs/protocol.md#flags. */
+/** Parsers for flags that set per-container limits. Pure. See docs/protocol.md#flags. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseSize } from '../../base/text/size.js';
 import { splitList } from '../../base/text/split-list.js';
@@ -25,7 +25,7 @@ const IO_FIELDS: Readonly<Record<string, keyof IoLimits>> = {
   'write-ops': 'writeOperations',
 };
 
-/** `read=100MB,write=50MB,read-ops=1000,write-ops=500` */
+/** Per-second I/O limits such as `read=100MB,write=50MB,read-ops=1000,write-ops=500`. */
 export const ioLimits: FlagKind<IoLimits> = {
   label: 'WHAT=MOST,...',
   allowed: 'the most of a second, for example read=100MB,write=50MB,read-ops=1000,write-ops=500',
@@ -38,7 +38,7 @@ export const ioLimits: FlagKind<IoLimits> = {
       if (field === undefined) return reject('invalid', `"${what}" is none of ${Object.keys(IO_FIELDS).join(', ')}`);
       const value = what.endsWith('-ops') ? wholeNumber(most) : parseSize(most);
       if (isRejection(value)) return value;
-      // The kernel knows no limit of nothing.
+      // The kernel does not accept a limit of zero.
       if (value < 1) return reject('invalid', `${what} must be above 0`);
       if (limits[field] !== undefined) return reject('invalid', `${what} is there twice`);
       limits[field] = Math.floor(value);
@@ -47,7 +47,7 @@ export const ioLimits: FlagKind<IoLimits> = {
   },
 };
 
-/** `2MB=1GB,1GB=0` */
+/** Huge page limits by page size, such as `2MB=1GB,1GB=0`. */
 export const hugetlbLimits: FlagKind<HugetlbLimits> = {
   label: 'PAGE=MOST,...',
   allowed: 'a size for each size of pages, for example 2MB=1GB,1GB=0',
@@ -56,7 +56,7 @@ export const hugetlbLimits: FlagKind<HugetlbLimits> = {
     const pairs = pairsOf(text);
     if (isRejection(pairs)) return pairs;
     for (const [page, most] of pairs) {
-      // Some mean a number of pages.
+      // A nonzero limit needs a unit, because a bare number could be meant as a page count.
       const [pageBytes, bytes] = [parseSize(page), most === '0' ? 0 : parseSize(most)];
       if (isRejection(pageBytes)) return pageBytes;
       if (isRejection(bytes)) return bytes;
@@ -68,7 +68,7 @@ export const hugetlbLimits: FlagKind<HugetlbLimits> = {
   },
 };
 
-/** As Mesos has it. */
+/** The DeviceWhitelist JSON of Mesos. */
 export const devices: FlagKind<readonly mesos.DeviceAccess[]> = {
   label: 'JSON',
   allowed: '{"allowed_devices": [{"device": {"path": "/dev/fuse"}, "access": {"read": true, "write": true}}]}',
@@ -77,7 +77,7 @@ export const devices: FlagKind<readonly mesos.DeviceAccess[]> = {
     const list = isRejection(written) ? written : decodeJsonValue(mesos.DeviceWhitelist, written);
     if (isRejection(list)) return list;
     const { allowed_devices: allowed } = list;
-    // Unknown members are none, as everywhere in JSON: a letter too few must not pass for a choice.
+    // Unknown JSON fields are ignored, so a misspelled key would otherwise pass as an empty list.
     if (allowed === undefined) return reject('invalid', 'it has no "allowed_devices"');
     if (!allowed.every(({ device }) => device.path?.startsWith('/') === true))
       return reject('invalid', 'each device needs an absolute path');
@@ -88,7 +88,7 @@ export const devices: FlagKind<readonly mesos.DeviceAccess[]> = {
   },
 };
 
-/** `0,2` */
+/** GPU indexes such as `0,2`. */
 export const gpus: FlagKind<readonly number[]> = {
   label: 'N,...',
   allowed: 'numbers of GPUs, for example 0,2',

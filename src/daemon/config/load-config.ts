@@ -1,6 +1,6 @@
 /**
- * From what users gave to the settings of a daemon. Throws BAD_INPUT with what to do; returns
- * warnings for what is legal and probably not meant.
+ * Builds a daemon's config from flags, environment and configuration file. Throws BAD_INPUT for invalid values, and
+ * returns warnings for likely mistakes.
  */
 
 import { hostname } from 'node:os';
@@ -36,10 +36,10 @@ export interface LoadedConfig<Config> {
   readonly warnings: readonly string[];
 }
 
-/** Below this Mesos does not go: agents that are slow to come back are given up. */
+/** The minimum that Mesos enforces. With less, agents that reregister slowly are marked unreachable. */
 const COMMON_REREGISTER_TIMEOUT_MS = 600_000;
 
-/** Flags that say what an isolator does; of several any will do. */
+/** Flags that take effect only if at least one of the listed isolators is enabled. */
 const FLAGS_OF_ISOLATORS = [
   ['effectiveCapabilities', 'linux/capabilities'],
   ['boundingCapabilities', 'linux/capabilities'],
@@ -64,7 +64,7 @@ const FLAGS_OF_ISOLATORS = [
   ...isolators: IsolatorName[],
 ])[];
 
-/** From the port of the HTTP server to that of the other masters, when nobody says. */
+/** The default Raft port is the HTTP port plus this offset. */
 export const RAFT_PORT_OFFSET = 10;
 
 export function loadMasterConfig(sources: ConfigSources): LoadedConfig<MasterConfig> {
@@ -124,7 +124,7 @@ function checkCapabilities({ boundingCapabilities: most, effectiveCapabilities: 
     throw new MesoError('BAD_INPUT', `--effective-capabilities has ${excess.join()}, and --bounding-capabilities not`);
 }
 
-/** The list of those that they run on, where something holds them there; undefined: all. */
+/** Returns the CPU list that tasks are confined to, or undefined if they may use all CPUs. */
 export function cpusOfTasks({
   cpusetCpus,
   isolation,
@@ -132,7 +132,7 @@ export function cpusOfTasks({
   return isolation?.includes('cgroups/cpuset') === true ? cpusetCpus : undefined;
 }
 
-/** Whoever sets a wall up is to know that it does not stand. */
+/** Warns about isolation flags that have no effect because their isolator is not enabled. */
 function idleFlags(values: AgentValues): readonly string[] {
   const { isolation = [AUTO_ISOLATION] } = values;
   const isolators = parseIsolation(isolation);
@@ -179,7 +179,7 @@ function resolveSources<Table extends FlagTable>(
   };
 }
 
-/** `oddities`: takes what is legal and probably not meant. */
+/** Parses the configuration file and appends warnings to `oddities`. */
 function readConfigFile(path: string, oddities: string[]): Readonly<Record<string, unknown>> {
   const onTwice = (key: string, line: number) =>
     oddities.push(`${path} line ${line}: "${key}" is there twice, and the last counts`);

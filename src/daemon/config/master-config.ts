@@ -12,15 +12,15 @@ export interface MasterConfig
     AuthorizationConfig,
     ServicesConfig,
     ZooKeeperConfig {
-  /** Of this master among the masters; 1 to 63 letters, digits, dots, dashes, underscores. */
+  /** This master's Raft member name: 1 to 63 letters, digits, dots, dashes or underscores. */
   readonly name: string;
   /** The first masters of a new cluster, this one included. */
   readonly peers?: readonly NamedAddress[] | undefined;
   /** HOST:PORT of a member's Raft port. */
   readonly join?: string | undefined;
-  /** HOST:PORT of a master's API, where `token` is shown; undefined: that of `join`, by its Raft port. */
+  /** HOST:PORT of the master API to which `token` is presented. By default, derived from the Raft address in `join`. */
   readonly joinHttp?: string | undefined;
-  /** Authority of the cluster that this master founds. */
+  /** File with the CA for the cluster that this master bootstraps. */
   readonly securityFile?: string | undefined;
   readonly raftIp: string;
   /** 0: any free port. */
@@ -37,7 +37,7 @@ export interface MasterConfig
   readonly maxOfferFraction?: number | undefined;
   /** undefined: frameworks may have any number of offers outstanding. */
   readonly maxOffersPerFramework?: number | undefined;
-  /** Keys and values of all namespaces. */
+  /** Limit on the total size of keys and values in all store namespaces. */
   readonly storeLimitBytes: number;
   readonly offerConstraintsRe2MaxMem: number;
   readonly offerConstraintsRe2MaxProgramSize: number;
@@ -45,11 +45,11 @@ export interface MasterConfig
   readonly maxAgentPingTimeouts: number;
   readonly agentReregisterTimeoutMs: number;
   /**
-   * After an election an agent that is still away then is given up like one that falls silent, as long as most of them are back. undefined: somebody
-   * has set `agentReregisterTimeoutMs`, and that alone counts.
+   * Time after an election at which agents that have not reregistered are marked unreachable, provided that most agents
+   * are back. Undefined if `agentReregisterTimeoutMs` was set explicitly; then only that timeout applies.
    */
   readonly absentAgentTimeoutMs?: number | undefined;
-  /** Path of the whitelist file; undefined: every agent. Re-read every 5 s. */
+  /** Path of the whitelist file, which is reread every 5 s. If undefined, every agent is allowed. */
   readonly whitelist?: string | undefined;
   readonly requireAgentDomain: boolean;
   readonly minAllocatableResources: string;
@@ -57,11 +57,11 @@ export interface MasterConfig
   readonly frameworkSorter: 'drf' | 'random';
   readonly fairSharingExcludedResourceNames: readonly string[];
   readonly filterGpuResources: boolean;
-  /** undefined: any role. */
+  /** Role whitelist. If undefined, any role is allowed. */
   readonly roles?: readonly string[] | undefined;
   readonly weights: Readonly<Record<string, number>>;
   readonly rootSubmissions: boolean;
-  /** Agents keep their links to any master; undefined: where the cluster is secured. */
+  /** Whether standby masters relay agent connections to the leader. Defaults to true in a secured cluster. */
   readonly relayAgents?: boolean | undefined;
   readonly v0Drivers: boolean;
   /** The UPID of a driver must be at the address that its messages come from. */
@@ -71,10 +71,10 @@ export interface MasterConfig
   readonly maxUnreachableTasksPerFramework: number;
   readonly maxOperatorEventStreamSubscribers: number;
   readonly publishPerFrameworkMetrics: boolean;
-  /** Removals per second allowed by --agent-removal-rate-limit; undefined: no limit. */
+  /** At most `count` agent removals per `perMs`. Undefined means no limit. */
   readonly agentRemovalRateLimit?: { readonly count: number; readonly perMs: number } | undefined;
   readonly recoveryAgentRemovalLimitPercent: number;
-  /** 0 to 1. */
+  /** Fraction of agents (0 to 1) that must reregister after a failover before offers resume, if quotas are set. */
   readonly allocatorAgentRecoveryFactor: number;
   readonly allocatorRecoveryTimeoutMs: number;
   readonly registryGcIntervalMs: number;

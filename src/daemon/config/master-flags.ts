@@ -405,8 +405,8 @@ function checkMinimum(text: string): Rejection | undefined {
 }
 
 /**
- * The name of a member that was given none: the machine's, made of what names of members may hold. A machine may be
- * called anything: one that was never named is "(none)".
+ * Returns the default member name: the host name with invalid characters replaced. Host names can be arbitrary, such as
+ * "(none)" on an unnamed machine.
  */
 export function defaultMemberName(machine: string = hostname()): string {
   return (

@@ -1,6 +1,6 @@
 /**
- * The flags of Mesos that have no namesake here, and what mesoctl does instead. The daemons (ignored-flags.ts) and `migrate check` both
- * decide by these tables. Pure.
+ * Mesos flags that mesoctl does not have, and what it does instead. Used by the daemons (ignored-flags.ts) and by
+ * `migrate check`. Pure.
  */
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';

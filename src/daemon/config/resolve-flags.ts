@@ -1,6 +1,6 @@
 /**
- * Which value each flag of a table has: flag, else environment, else configuration file, else default. Every error names
- * the flag, where its value came from, and what is allowed. Reads files only for `file://` values, through `readText`.
+ * Resolves each flag's value. The precedence is command line, environment, configuration file, default. Every error
+ * names the flag, the value's source and the valid values. Files are read only through `readText`.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -17,7 +17,7 @@ import {
   mesosNameOf,
 } from './flag.js';
 
-/** What a command line, a file or a test gives for one flag. */
+/** The raw value of one flag. */
 export type FlagInput = string | number | boolean;
 
 export interface FlagSources {
@@ -35,9 +35,9 @@ export interface ResolvedFlags<Table extends FlagTable> {
   readonly values: FlagValues<Table>;
   /** Mesos flag name (underscores) to text, defaults included, for GET_FLAGS and /state. */
   readonly texts: Readonly<Record<string, string>>;
-  /** Keys of the table that somebody gave, and where: `--port`, `MESOS_PORT`, `port in /etc/mesoctl.json`. */
+  /** The source of each explicitly set flag, by table key, such as `--port` or `MESOS_PORT`. */
   readonly origins: ReadonlyMap<string, string>;
-  /** What is legal and probably not meant. */
+  /** Warnings about valid values that are probably mistakes. */
   readonly doubts: readonly string[];
 }
 
@@ -74,7 +74,7 @@ function findText({ spec }: Flag<unknown>, { flags, env, file }: FlagSources): F
   const given = flags[spec.name];
   if (given !== undefined) return { text: unquoted(String(given)), origin: `--${spec.name}` };
   for (const name of environmentNamesOf(spec)) {
-    // A shell that sets them from a file with CRLF keeps the carriage return.
+    // Variables sourced from a CRLF file end with a carriage return.
     const value = unquoted(env[name]?.trim() ?? '');
     if (value !== '') return { text: value, origin: name };
   }
@@ -84,13 +84,16 @@ function findText({ spec }: Flag<unknown>, { flags, env, file }: FlagSources): F
     : { text: unquoted(textOfFileValue(file?.[key])), origin: `"${key}" of the configuration file` };
 }
 
-/** Under which names the file has it; the first counts. */
+/** Returns the spellings of this flag that the configuration file uses, in order of precedence. */
 function keysOf({ name, aliases = [] }: FlagSpec<unknown>, file: Readonly<Record<string, unknown>>): readonly string[] {
   const spellings = new Set([name, ...aliases].flatMap((one) => [one, mesosNameOf(one)]));
   return [...spellings].filter((spelling) => file[spelling] !== undefined && file[spelling] !== null);
 }
 
-/** Arrays of texts are lists, other arrays and objects JSON values; integers beyond 2^53 come as bigint. */
+/**
+ * Converts a configuration file value to flag text. String arrays become lists; other arrays and objects become JSON.
+ * Integers above 2^53 arrive as bigint.
+ */
 function textOfFileValue(value: unknown): string {
   if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value.join('\n');
   const plain = (_key: string, part: unknown) => (typeof part === 'bigint' ? String(part) : part);
@@ -101,13 +104,13 @@ function shownText({ spec }: Flag<unknown>, text: string): string {
   return spec.kind.show?.(text) ?? text;
 }
 
-/** What it says, which may stand in a file. */
+/** Returns the text to parse, reading it from a file if the value refers to one. */
 function readFlag({ spec }: Flag<unknown>, found: Found, sources: FlagSources): string {
   const isFile =
     spec.kind.isPath !== true &&
     (found.text.startsWith('file://') || (spec.kind.takesPath === true && found.text.startsWith('/')));
   const text = isFile ? readValue(spec.name, found, sources) : found.text;
-  // What Node puts in place of bytes that it cannot read, on a command line or in the environment.
+  // Node substitutes U+FFFD for invalid UTF-8 in arguments and environment variables.
   if (text.includes('\uFFFD'))
     throw badFlag(
       spec.name,
@@ -115,7 +118,7 @@ function readFlag({ spec }: Flag<unknown>, found: Found, sources: FlagSources): 
       'some of its letters are not UTF-8',
       spec.kind.allowed,
     );
-  // `--hostname "$(cat FILE)"` brings the carriage return of that file. A path may end with a blank.
+  // `--hostname "$(cat FILE)"` can include a carriage return. Paths are not trimmed, since they may end with a space.
   return spec.kind.isPath === true ? text : text.trim();
 }
 
@@ -152,7 +155,7 @@ function refuseUnknownKeys(table: FlagTable, file: Readonly<Record<string, unkno
       });
 }
 
-/** Flags that are there under two names. */
+/** Warns about flags that the configuration file sets under two names. */
 function findTwins(table: FlagTable, file: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.values(table).flatMap(({ spec }) => {
     const [first, ...others] = keysOf(spec, file).map((key) => `"${key}"`);

@@ -1,10 +1,10 @@
-/** The values of flags about who may do what. Pure. See docs/security.md#rules. */
+/** Parsers for authorization flag values. Pure. See docs/security.md#rules. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { type Acls, parseAcls } from '../../security/rules/acls.js';
 import { parseWrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';
 
-/** Every request may be held against all of it. */
+/** Maximum length of the ACL document, because each request may be checked against every rule. */
 const MAX_LETTERS = 2 ** 20;
 
 export const acls: FlagKind<Acls> = {
@@ -26,7 +26,7 @@ export const acls: FlagKind<Acls> = {
   },
 };
 
-/** The one there is. Mesos loads others from modules. */
+/** Accepts only `local`. Other authorizers are Mesos modules, which are not supported. */
 export const authorizer: FlagKind<'local'> = {
   label: 'local',
   allowed: 'local: others are modules of Mesos, which cannot be loaded here',

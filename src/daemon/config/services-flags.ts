@@ -1,4 +1,4 @@
-/** Flags of masters about apps and jobs: the scheduler that comes with mesoctl, in a process of its own (src/services). */
+/** Master flags for the built-in scheduler of apps and jobs, which runs as a subprocess (src/services). */
 import { flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 
@@ -54,12 +54,12 @@ export const SERVICES_FLAGS = {
 };
 
 export interface ServicesConfig {
-  /** undefined: as master/services-choice.ts decides. */
+  /** If undefined, master/services-choice.ts decides. */
   readonly services?: boolean | undefined;
-  /** undefined: the usual one, or another. */
+  /** Defaults to 8080, falling back to any free port. */
   readonly servicesPort?: number | undefined;
   readonly servicesMemoryBytes: number;
-  /** undefined: nobody, or ourselves where we are not root. */
+  /** Defaults to the `nobody` user, or to the master's own user if that is not root. */
   readonly servicesUser?: string | undefined;
   readonly taskLaunchTimeoutMs: number;
   /** undefined: no DNS. */

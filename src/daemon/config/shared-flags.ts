@@ -11,7 +11,7 @@ import { defaultWorkDir } from './work-dir.js';
 
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
 
-/** Shown to nobody: whoever has it can join. */
+/** The token is redacted, because it is sufficient to join the cluster. */
 const joinToken: FlagKind<string> = {
   ...kinds.text,
   label: 'TOKEN',
@@ -19,7 +19,7 @@ const joinToken: FlagKind<string> = {
   show: () => 'mcj_...',
 };
 
-/** Address, files and logs; `port` differs. */
+/** Returns the network, security, storage and logging flags for one daemon. */
 export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
   return {
     ip: flag<string>(

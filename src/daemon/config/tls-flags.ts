@@ -1,6 +1,6 @@
 /**
- * Flags of both daemons about TLS with certificates of the operator's own. Mesos has them as variables of the environment only, LIBPROCESS_SSL_X;
- * each is --ssl-x here as well. Some change nothing, and are taken so that what starts Mesos starts mesoctl.
+ * Flags of both daemons for TLS with operator-provided certificates. Each LIBPROCESS_SSL_X variable of Mesos is also
+ * available as --ssl-x. Some have no effect and are accepted so that Mesos configurations still start.
  */
 import { type FlagKind, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
@@ -59,7 +59,7 @@ export const TLS_FLAGS = {
   tlsHostnameScheme: tls('hostname-validation-scheme', kinds.oneOf(['legacy', 'openssl']), NOTHING),
 };
 
-/** What of it means something. */
+/** Parsed values of the TLS flags that have an effect. */
 export interface TlsConfig {
   readonly tlsEnabled?: boolean | undefined;
   readonly tlsCertFile?: string | undefined;
@@ -79,8 +79,8 @@ export interface TlsConfig {
 }
 
 /**
- * With the older names of the variables, SSL_X, where SSL_ENABLED says that they are meant: OpenSSL has an SSL_CERT_FILE of its own, which names
- * authorities and is set on many machines.
+ * Maps the legacy SSL_X variables to LIBPROCESS_SSL_X, but only if SSL_ENABLED is set. Many machines set OpenSSL's
+ * unrelated SSL_CERT_FILE, which names a CA bundle.
  */
 export function withOlderTlsNames(env: Readonly<Record<string, string | undefined>>) {
   if (env.SSL_ENABLED === undefined) return env;

@@ -1,18 +1,18 @@
-/** Where a daemon keeps what must survive, where nobody says otherwise. */
+/** Default locations of a daemon's work directory and admin socket. */
 
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { sh } from '../../base/text/shell-word.js';
 import type { FlagContext } from './flag.js';
 
-/** /var/lib for root, the state directory of the XDG specification for everybody else. */
+/** Returns a directory under /var/lib for root, and under the XDG state directory for other users. */
 export function defaultWorkDir(daemon: string, { isRoot, env }: FlagContext): string {
   if (isRoot) return `/var/lib/mesoctl/${daemon}`;
   const state = env.XDG_STATE_HOME;
   return join(state?.startsWith('/') ? state : join(homedir(), '.local/state'), 'mesoctl', daemon);
 }
 
-/** Below a master's work directory: who may open it is an admin of the cluster. */
+/** Path relative to a master's work directory. Any user who can open the socket is a cluster admin. */
 export const ADMIN_SOCKET = 'security/admin.sock';
 
 /** The start of a command that reaches the master with this work directory through its admin socket. Commands look only in the default directory. */

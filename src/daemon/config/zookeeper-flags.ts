@@ -7,24 +7,27 @@ import * as kinds from './flag-kinds.js';
 export interface ZooKeeperUrl {
   readonly servers: readonly Address[];
   readonly path: string;
-  /** `user:password`, for the scheme digest. */
+  /** `user:password` for ZooKeeper's digest authentication. */
   readonly credentials?: string | undefined;
-  /** The URL without them. */
+  /** The URL without credentials, safe to display. */
   readonly shown: string;
 }
 
 export interface ZooKeeperConfig {
-  /** undefined: the leader is announced nowhere. */
+  /** If undefined, the leader is not announced in ZooKeeper. */
   readonly zk?: ZooKeeperUrl | undefined;
   readonly zkSessionTimeoutMs: number;
 }
 
 const DEFAULT_PORT = 2181;
 const FORM = 'zk://[USER:PASSWORD@]HOST:PORT[,HOST:PORT...]/PATH';
-/** Names that ZooKeeper takes for no node. */
+/** Matches invalid ZooKeeper node names. */
 const BAD_NAME = /^\.{0,2}$|[^ -~\u00a0-\ud7ff\uf900-\uffef]/;
 
-/** As Mesos reads it: nothing is percent-decoded. A Rejection quotes nothing, since any part of a wrong URL may be the password. */
+/**
+ * Parses a zk:// URL without percent-decoding, as Mesos does. Errors never quote the input, because any part of a
+ * malformed URL may be the password.
+ */
 function parseZooKeeperUrl(text: string): ZooKeeperUrl | Rejection {
   const [, credentials, hosts, rest] = /^zk:\/\/(?:([^/]*)@)?([^/]*)(.*)$/s.exec(text) ?? [];
   if (hosts === undefined || rest === undefined) return reject('invalid', 'must begin with zk://');

@@ -1,9 +1,9 @@
 /**
- * A master and agents in this process, in a temporary directory, for trying things out. Uses the same daemons, flags and
- * defaults as real ones, nothing of the environment.
+ * Runs a master and agents in this process, in a temporary directory, for development. It uses the production daemons,
+ * flags and defaults, and ignores the environment.
  *
- * Invariants: `stop` ends every task and removes directory and cgroups, also after a start that failed half way; no
- * container runs with less isolation than `isolation` says.
+ * Invariants: `stop` kills every task and removes the directory and cgroups, as does a failed start. No container runs
+ * with less isolation than `isolation` reports.
  */
 
 import { chmod, mkdtemp, rm, rmdir } from 'node:fs/promises';
@@ -26,18 +26,18 @@ import { shareOfMachine } from './divide-machine.js';
 
 export interface DevClusterOptions {
   readonly agents: number;
-  /** Of the master; 0: any free one. */
+  /** The master's port. 0 picks a free one. */
   readonly port: number;
   readonly logger: Logger;
-  /** Agents that are away are given up within seconds: for clusters that are to lose some. */
+  /** Marks disconnected agents unreachable within seconds, for fault injection. */
   readonly isImpatient?: boolean | undefined;
-  /** Of an engine that makes containers for those who ask for one; undefined: nobody does. */
+  /** Docker daemon socket. If undefined, the Docker containerizer is disabled. */
   readonly dockerSocket?: string | undefined;
-  /** With a scheduler of apps and jobs. undefined: as masters have it. */
+  /** Whether to run the scheduler of apps and jobs. If undefined, the master's default applies. */
   readonly services?: boolean | undefined;
-  /** undefined: they answer no DNS. */
+  /** Undefined disables the DNS server. */
   readonly dnsPort?: number | undefined;
-  /** Gives up starting. */
+  /** Aborts the startup. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -45,24 +45,27 @@ export interface DevCluster {
   readonly master: { readonly ip: string; readonly port: number };
   /** `http://ip:port` */
   readonly agentUrls: readonly string[];
-  /** Of apps and jobs, when they answer; undefined: it has none. */
+  /** Resolves with the URL of the apps and jobs API once it is serving. Undefined if services are disabled. */
   readonly servicesUrl: Promise<string> | undefined;
   readonly isolation: StrongestIsolation;
   readonly directory: string;
   readonly faults: DevFaults;
-  /** Kills what runs and removes everything. Never rejects. */
+  /** Kills all tasks and removes all state. Never rejects. */
   stop(): Promise<void>;
 }
 
-/** Whoever ends a dev cluster has given its tasks their own grace, or does not want to wait. */
+/** Short, because a user who stops a dev cluster has already stopped the tasks gracefully or does not want to wait. */
 const GRACE_AT_THE_END = '500ms';
-/** Still longer than a busy machine keeps a living one from answering. */
+/** Short ping timeouts that still tolerate a healthy agent on a busy machine. */
 const IMPATIENCE = { 'agent-ping-timeout': '1secs', 'max-agent-ping-timeouts': '5' };
 const REGISTRATION_DEADLINE_MS = 15_000;
 const UNREGISTER_DEADLINE_MS = 20_000;
 const REMOVE_DEADLINE_MS = 10_000;
 
-/** Throws ISOLATION_MISSING where no container can be tracked, TIMEOUT, and what the daemons throw. */
+/**
+ * Throws ISOLATION_MISSING if container processes cannot be tracked, TIMEOUT if an agent does not register, or a
+ * daemon's startup error.
+ */
 export async function startDevCluster(options: DevClusterOptions): Promise<DevCluster> {
   const isolation = await findStrongestIsolation();
   if (isolation.isolation.length === 0)
@@ -94,7 +97,7 @@ async function startParts(
     () => rm(directory, { recursive: true, force: true, maxRetries: 3 }),
     REMOVE_DEADLINE_MS,
   );
-  // Tasks of other users, as apps are, have to reach their sandboxes by their paths.
+  // Tasks that run as other users, such as apps, must be able to traverse to their sandboxes.
   if (process.geteuid?.() === 0) await chmod(directory, 0o711);
   const cgroupsRoot = `mesoctl-dev-${process.pid}`;
   lifecycle.defer('cgroups', () => removeCgroup(cgroupsRoot));
@@ -139,7 +142,7 @@ async function startParts(
   };
 }
 
-/** Nothing of MESOS_*: a dev cluster is the same everywhere. */
+/** Ignores MESOS_* variables, so that a dev cluster behaves the same everywhere. */
 function sourcesOf(flags: Readonly<Record<string, FlagInput | undefined>>) {
   return { flags, env: {} };
 }
@@ -164,7 +167,7 @@ async function registered(agent: AgentHandle): Promise<void> {
       `the agent at ${agent.url} ended before it was admitted: ${end.kind}${end.kind === 'failed' ? ` (${messageOf(end.error)})` : ''}`,
     );
   });
-  // After the race its rejection is the agent's ordinary end.
+  // Once the race is decided, this rejection only reflects the agent's normal shutdown.
   ended.catch(() => undefined);
   try {
     await Promise.race([agent.registered, ended, late]);
@@ -173,7 +176,7 @@ async function registered(agent: AgentHandle): Promise<void> {
   }
 }
 
-/** The agents removed their own directories below it. */
+/** Removes the cluster's root cgroup. The agents have already removed their child cgroups. */
 async function removeCgroup(name: string): Promise<void> {
   const hierarchy = await findCgroupHierarchy();
   if (hierarchy === undefined) return;

@@ -1,4 +1,4 @@
-/** A master and an agent of a dev cluster that can end and start again on what they have written down. */
+/** Wrappers that stop a dev cluster's master and agents and restart them from their persisted state. */
 import type { Logger } from '../../base/system/logger.js';
 import type { Endpoint } from '../../net/address.js';
 import { InTurn } from '../../runtime/in-turn.js';
@@ -10,7 +10,7 @@ import type { MasterConfig } from '../config/master-config.js';
 import { type MasterHandle, startMaster } from '../master/main.js';
 
 export class DevMaster {
-  /** An end that comes while a daemon starts waits for that. */
+  /** Serializes starts and stops, so that a stop waits for a start in progress. */
   readonly #turns = new InTurn();
 
   private constructor(
@@ -27,7 +27,7 @@ export class DevMaster {
     return this.handle.address;
   }
 
-  /** The next one leads at the same address. */
+  /** Restarts the master at the same address. */
   replace(): Promise<void> {
     return this.#turns.run(async () => {
       const { port } = this.address;
@@ -36,7 +36,7 @@ export class DevMaster {
     });
   }
 
-  /** Of apps and jobs. */
+  /** URL of the apps and jobs API. */
   get servicesUrl(): Promise<string> | undefined {
     return this.handle.services?.url;
   }
@@ -77,19 +77,22 @@ export class DevAgent {
     return this.#isAway;
   }
 
-  /** Its tasks run on. */
+  /** Stops the agent and leaves its tasks running. */
   leave(): Promise<void> {
     this.#isAway = true;
     return this.#turns.run(() => this.handle.stop());
   }
 
-  /** Resolves when its master has it again. */
+  /** Restarts the agent. Resolves when it has reregistered. */
   async comeBack(): Promise<void> {
     await this.#turns.run(() => this.#startAgain());
     await this.handle.registered;
   }
 
-  /** Nobody starts on its work directory again, so what it keeps outside of that goes as well. One that is away comes for its tasks. */
+  /**
+   * Shuts the agent down permanently and removes its runtime directory. A stopped agent is restarted first, so that it
+   * can kill its tasks.
+   */
   endForGood(): Promise<void> {
     return this.#turns.run(async () => {
       await this.#startAgain();

@@ -1,6 +1,6 @@
 /**
- * What can befall a dev cluster, for schedulers that want to see it: a leader that is replaced, an agent that is away for a while,
- * offers that are taken back. The daemons end and start as real ones do; offers go by calls of an operator.
+ * Fault injection for testing schedulers against a dev cluster: leader failover, agent outage and rescinded offers. It
+ * uses real daemon restarts and operator API calls.
  */
 import { MesoError } from '../../base/error.js';
 import { OperatorClient } from '../../client/operator-client.js';
@@ -14,13 +14,13 @@ export class DevFaults {
     private readonly agents: readonly DevAgent[],
   ) {}
 
-  /** Resolves with its address when the next one leads. */
+  /** Restarts the master. Resolves with its address once it is the leader again. */
   async replaceLeader(): Promise<string> {
     await this.master.replace();
     return this.#address;
   }
 
-  /** The one that has most to do; returns its name. */
+  /** Stops the agent with the most active tasks and returns its name. */
   async loseAgent(): Promise<string> {
     const there = this.agents.filter(({ isAway }) => !isAway);
     const tasks = await this.#countTasks();
@@ -35,7 +35,7 @@ export class DevFaults {
     await this.agents.find((agent) => agent.name === name)?.comeBack();
   }
 
-  /** An agent that is deactivated is offered no more; tasks do not mind. */
+  /** Rescinds all offers by deactivating and reactivating the agents. Tasks are unaffected. */
   async rescindOffers(): Promise<void> {
     await this.#ask(async (client) => {
       const ids = this.agents.filter(({ isAway }) => !isAway).map(({ id }) => ({ value: id }));

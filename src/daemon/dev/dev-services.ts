@@ -1,4 +1,4 @@
-/** The end of apps and jobs in a cluster that ends: before its agents, which would start them elsewhere. */
+/** Stops the apps and jobs of a dev cluster. This runs before the agents stop, so that tasks are not rescheduled. */
 import { OperatorClient } from '../../client/operator-client.js';
 import { hostAndPort } from '../../net/address.js';
 import type { DevMaster } from './dev-daemons.js';
@@ -10,7 +10,7 @@ export async function endServices(master: DevMaster): Promise<void> {
   const client = new OperatorClient({ masters: hostAndPort(ip, port) });
   try {
     const { frameworks = [] } = await client.getFrameworks();
-    // Agents would wait for a scheduler that is away to hear how its tasks ended.
+    // Otherwise agents would wait for a disconnected scheduler to acknowledge terminal updates.
     for (const { connected, framework_info: info } of frameworks)
       if (!connected && info.id !== undefined) await client.teardown(info.id);
   } finally {

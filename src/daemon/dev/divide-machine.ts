@@ -1,4 +1,4 @@
-/** What each agent of a cluster on one machine gets: an equal share, so that the cluster promises no more than there is. Pure. */
+/** Divides a machine's resources equally among its agents, so that a dev cluster does not overcommit. Pure. */
 import {
   type MachineCapacity,
   offeredDiskMb,
@@ -10,7 +10,10 @@ import {
 const FIRST_PORT = 31_000;
 const PORTS = 1_001;
 
-/** The value of --resources for agent `index` (from 0) of `count`; undefined: one agent finds out by itself. */
+/**
+ * Returns --resources for agent `index` (zero-based) of `count`. Returns undefined for a single agent, which detects
+ * its resources.
+ */
 export function shareOfMachine(capacity: MachineCapacity, index: number, count: number): string | undefined {
   if (count === 1) return undefined;
   const cpus = Math.floor((usableCpus(capacity) / count) * 1000) / 1000;

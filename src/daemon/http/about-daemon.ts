@@ -1,4 +1,7 @@
-/** What masters and agents say of themselves in the same way, by the v1 API and by the older endpoints. See docs/protocol.md#older-endpoints. */
+/**
+ * Health, version, flags and metrics endpoints shared by masters and agents, for the v1 and legacy APIs. See
+ * docs/protocol.md#older-endpoints.
+ */
 import { type Access, atDoor, endpoint, OPEN } from '../../http/access.js';
 import { TEXT_PLAIN } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
@@ -13,11 +16,11 @@ import { versionInfo, versionJson } from './version.js';
 
 interface DaemonSite extends ScrapedSite {
   readonly config: ScrapedSite['config'] & { readonly flags: Readonly<Record<string, string>> };
-  /** Everything of `/metrics/snapshot`. */
+  /** Returns all metrics of `/metrics/snapshot`. */
   metrics(): Iterable<Metric>;
 }
 
-/** Undefined: the call is about something else. */
+/** Handles the v1 calls that both daemons share. Returns undefined for any other call type. */
 export function describeDaemon(
   site: DaemonSite,
   type: master.Call_Type | agent.Call_Type | undefined,
@@ -39,7 +42,7 @@ export function describeDaemon(
   }
 }
 
-/** `siteFor` returns the site whose metrics a caller may see. */
+/** Registers the shared routes. `siteFor` returns a context with only the metrics that a caller may see. */
 export function addDaemonRoutes(
   router: Router,
   site: DaemonSite,
@@ -89,7 +92,7 @@ export function addDaemonRoutes(
   });
 }
 
-/** The metrics `system/...`, by the names that this document has for them. */
+/** Returns the `system/...` metrics under the names that /system/stats.json uses. */
 function describeSystem(): JsonObject {
   const metrics = new Map<string, number>();
   collectSystemMetrics(metrics);

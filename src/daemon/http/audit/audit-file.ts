@@ -1,8 +1,9 @@
 /**
- * The file of the audit log: a JSON object on each line, appended, with older files beside it. Whoever can read it learns names, so nobody else may.
+ * Appends JSON lines to the audit log file and rotates it. Only the owner may read it, because it contains user names.
  *
- * Invariants: at most `FILES` files of about `MOST_BYTES`; lines are whole and in order. If the disk does not take them, a bounded number waits, and
- * what is lost after that is counted and told, in the log and in the file.
+ * Invariants: there are at most `FILES` files of about `MOST_BYTES` each. Lines are complete and in order. If the disk
+ * is slow or fails, a limited amount is buffered; dropped lines are counted and reported in the daemon log and in the
+ * file.
  */
 import { appendFile, chmod, rename, stat } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -31,7 +32,7 @@ export class AuditFile {
     this.#options = options;
   }
 
-  /** Throws BAD_INPUT where nothing can be written. */
+  /** Throws BAD_INPUT if the file is not writable. */
   static async open(options: AuditFileOptions): Promise<AuditFile> {
     const file = new AuditFile(options);
     try {
@@ -44,7 +45,7 @@ export class AuditFile {
     return file;
   }
 
-  /** Without a line end. */
+  /** Queues a line, which must not include the newline. */
   add(line: string): void {
     if (this.#waitingChars > MOST_WAITING_CHARS) {
       this.#lost++;
@@ -55,13 +56,13 @@ export class AuditFile {
     this.#writing ??= this.#writeAll();
   }
 
-  /** Resolves when all is written, or cannot be. */
+  /** Resolves when all queued lines have been written or dropped. */
   async close(): Promise<void> {
     while (this.#writing !== undefined) await this.#writing;
   }
 
   async #writeAll(): Promise<void> {
-    // With the rest of this turn.
+    // Batch the lines that are added in the current tick.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const lines = this.#waiting;
@@ -90,7 +91,7 @@ export class AuditFile {
     }
   }
 
-  /** `audit.log.1` is the newest of the old ones. */
+  /** Rotates the files. `audit.log.1` is the newest rotated file. */
   async #rotate(): Promise<void> {
     const { path } = this.#options;
     for (let number = FILES - 1; number > 0; number--) {

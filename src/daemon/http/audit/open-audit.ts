@@ -1,4 +1,4 @@
-/** The audit log of a daemon, as its flags say. */
+/** Opens a daemon's audit log according to its flags. */
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -11,7 +11,7 @@ export interface OpenAudit {
   close(): Promise<void>;
 }
 
-/** undefined: there is none. Rejects with BAD_INPUT where it cannot be written. */
+/** Resolves to undefined if audit logging is disabled. Rejects with BAD_INPUT if the file is not writable. */
 export async function openAudit({
   config: { auditLog, workDir },
   isSecured,
@@ -30,7 +30,7 @@ export async function openAudit({
   return { auditor, close: () => file.close() };
 }
 
-/** Of a secured daemon without --audit-log. */
+/** Returns the audit log path of a secured daemon without --audit-log. */
 export function usualAuditLog(workDir: string): string {
   return join(workDir, 'audit.log');
 }

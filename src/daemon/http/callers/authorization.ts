@@ -1,13 +1,16 @@
-/** What an `Authorization` header shows (RFC 7617, RFC 6750). Pure. */
+/** Parses the `Authorization` header (RFC 7617, RFC 6750). Pure. */
 
-/** Longer ones are not looked at. */
+/** Longer headers are rejected without parsing. */
 export const MAX_AUTHORIZATION_CHARS = 8 * 1024;
 
 export type Shown =
   | { readonly scheme: 'basic'; readonly principal: string; readonly secret: string }
   | { readonly scheme: 'bearer'; readonly token: string };
 
-/** undefined: nothing that could be known. Mesos takes only the spelling `Basic` and no colon in secrets; neither is needed to be safe. */
+/**
+ * Returns undefined for a malformed header or unknown scheme. Unlike Mesos, it accepts schemes in any case and secrets
+ * with colons.
+ */
 export function parseAuthorization(header: string): Shown | undefined {
   if (header.length > MAX_AUTHORIZATION_CHARS) return undefined;
   const [, scheme = '', rest = ''] = /^([A-Za-z]+)[ =] *(\S+)\s*$/.exec(header) ?? [];
@@ -15,7 +18,7 @@ export function parseAuthorization(header: string): Shown | undefined {
     case 'basic':
       return parseBasic(rest);
     case 'bearer':
-    // Tools of DC/OS write `token=TOKEN`.
+    // DC/OS tools send `token=TOKEN`.
     case 'token':
       return { scheme: 'bearer', token: rest };
     default:

@@ -1,8 +1,8 @@
 /**
- * Principals and their secrets from a file of --credentials. Two forms are about: JSON, and the older one of a line for each, which Mesos dropped
- * and many images still write.
+ * Loads principals and secrets from a --credentials file. It accepts JSON and the older line format, which Mesos
+ * dropped but many images still write.
  *
- * Invariants: no message has a secret in it; a name that nobody has costs as much time as one that somebody has.
+ * Invariants: no message contains a secret. Checking an unknown principal takes as long as checking a known one.
  */
 import { statSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
@@ -25,7 +25,7 @@ export class Credentials {
   readonly #digests = new Map<string, Uint8Array>();
   readonly #cramKeys = new Map<string, readonly Uint8Array[]>();
 
-  /** Of equal principals the last counts. */
+  /** If a principal appears twice, the last entry wins. */
   constructor(credentials: readonly Credential[]) {
     for (const { principal, secret } of credentials) {
       this.#digests.set(principal, digestOf(secret));
@@ -49,11 +49,11 @@ export class Credentials {
 
 export interface ReadCredentials {
   readonly credentials: Credentials;
-  /** What is legal and dangerous. */
+  /** A warning if other users can access the file. */
   readonly doubt: string | undefined;
 }
 
-/** `flag`: who names the file, for errors. Throws BAD_INPUT. */
+/** Reads a credentials file. Throws BAD_INPUT, naming `flag`, if it is unreadable or invalid. */
 export function readCredentials(path: string, flag: string): ReadCredentials {
   const found = parseCredentials(readGiven(flag, path));
   if (isRejection(found)) throw new MesoError('BAD_INPUT', `${flag} ${path}: ${found.message}`, { details: { path } });
@@ -64,7 +64,7 @@ export function readCredentials(path: string, flag: string): ReadCredentials {
   };
 }
 
-/** At least one. */
+/** Parses either file format. Rejects a file without credentials. */
 export function parseCredentials(text: string): readonly Credential[] | Rejection {
   const content = withoutFileComments(text);
   const found = /^\s*[{[]/.test(content) ? parseJson(content) : parseLines(content);
@@ -76,14 +76,14 @@ export function parseCredentials(text: string): readonly Credential[] | Rejectio
 
 function parseJson(text: string): readonly Credential[] | Rejection {
   const value = parseWrittenJsonText(text);
-  // Errors of the parser quote the place, and the place may be a secret.
+  // The parser's error quotes the input, which may contain a secret.
   if (isRejection(value)) return reject('malformed', 'it is not valid JSON');
   const message = decodeJsonValue(mesos.Credentials, value);
   if (isRejection(message))
     return reject('malformed', 'it is not as expected: {"credentials": [{"principal": "...", "secret": "..."}]}');
   const found: Credential[] = [];
   for (const { principal, secret } of message.credentials ?? []) {
-    // Mesos takes it for an empty one, which everybody knows.
+    // Mesos treats a missing secret as empty, which any client could guess.
     if (secret === undefined || secret === '') return reject('invalid', `"${principal}" has no secret`);
     found.push({ principal, secret });
   }

@@ -1,12 +1,12 @@
 /**
- * Sessions of browsers that this daemon alone knows, in memory: for those who have no account in the registry, such as principals of --credentials
- * and root of this machine. They end with the process.
+ * In-memory browser sessions for callers without a registry account, such as --credentials principals and local root.
+ * They are valid only at this daemon and are lost when it exits.
  */
 import type { Caller } from '../../../security/caller.js';
 import { createSecret, digestKeyOf, isSecretOf } from '../../../security/tokens/tokens.js';
 
 const LIFE_MS = 12 * 3_600_000;
-/** The oldest goes. */
+/** Above this number of sessions, the oldest is evicted. */
 const MOST = 1_000;
 
 interface Kept {
@@ -16,7 +16,7 @@ interface Kept {
 }
 
 export class LocalSessions {
-  /** By the digest of their secrets, oldest first. */
+  /** Sessions keyed by the digest of their secret, oldest first. */
   readonly #kept = new Map<string, Kept>();
 
   open(caller: Caller, nowMs: number): { readonly secret: string; readonly key: string; readonly expiresAtMs: number } {

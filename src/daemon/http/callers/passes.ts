@@ -1,11 +1,12 @@
 /**
- * Passes: for what a page cannot send headers with (a download, a WebSocket), and for signing in from a command. Each is random, for one use,
- * soon, at the daemon that gave it out, and stands in for whoever asked for it.
+ * One-time tokens, for browser requests that cannot carry headers (downloads, WebSockets) and for signing in from the
+ * CLI. A token is random, short-lived, valid only at the issuing daemon, and authenticates as the caller who requested
+ * it.
  */
 import type { Caller } from '../../../security/caller.js';
 import { createSecret, digestKeyOf } from '../../../security/tokens/tokens.js';
 
-/** More are not asked for by people; the oldest goes. */
+/** More than human users need. Above this limit, the oldest token is evicted. */
 const MOST_PASSES = 10_000;
 
 interface Pass {
@@ -15,7 +16,7 @@ interface Pass {
 
 export class Passes {
   readonly #lifeMs: number;
-  /** By digest, oldest first. */
+  /** Tokens keyed by digest, oldest first. */
   readonly #passes = new Map<string, Pass>();
 
   constructor(lifeMs: number) {
@@ -33,7 +34,7 @@ export class Passes {
     return { text, expiresAtMs };
   }
 
-  /** Whom it stands in for; undefined: it was used, is too old, or never was. */
+  /** Redeems a token and returns its caller. Returns undefined if it is unknown, expired or already used. */
   take(text: string, nowMs: number): Caller | undefined {
     const digest = digestKeyOf(text);
     const pass = this.#passes.get(digest);
