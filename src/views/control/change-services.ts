@@ -1,10 +1,10 @@
-/** Changes of apps and jobs that a view asks for. What services have against them is told as they say it. */
+/** Sends a view's app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { nameLocked } from '../../services/client/services-error.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
 
-/** Resolves when it is accepted. */
+/** Applies `change` to an app. Resolves once the scheduler has accepted it. */
 export async function changeApp(
   reached: ServicesClient | undefined,
   { app, change }: { readonly app: string; readonly change: AppChange },
@@ -36,7 +36,9 @@ export async function changeApp(
   }
 }
 
-/** What a command line would say to try is part of the question here. */
+/**
+ * Strips the command-line hint from a REFUSED error, because the view offers that option in its confirmation prompt.
+ */
 function withoutFlags(error: unknown, app: string): unknown {
   if (!(error instanceof MesoError) || error.code !== 'REFUSED') return error;
   const { cause, details, message } = nameLocked(error, app);

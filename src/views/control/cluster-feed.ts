@@ -1,8 +1,10 @@
 /**
- * Keeps a model fed: subscribes, applies events, and after a loss waits and subscribes again, for ever. A loss is news for
- * the model, never an end: the picture stays and says how old it is. A refusal is an end: asking again would not help.
+ * Feeds the master's event stream into a cluster model and resubscribes indefinitely after a lost connection. The model
+ * records the disconnection and keeps its data, so views can show how stale it is. Authentication, authorization and
+ * TLS errors stop the feed, because a retry would not help.
  *
- * Invariants: one subscription at a time; waits grow from 2 to 30 s and are jittered; `retryNow` ends a wait at once.
+ * Invariants: there is one subscription at a time; the backoff grows from 2 s to 30 s, with jitter; `retryNow` skips
+ * the current backoff.
  */
 
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
@@ -14,14 +16,14 @@ import type { ClusterModel } from '../model/cluster-model.js';
 import type { ViewClock } from './wish.js';
 
 export interface ClusterFeedOptions {
-  /** One subscription; ends, throws or says DISCONNECTED when it is lost. */
+  /** Opens one subscription. When the connection is lost, the generator returns, throws or yields DISCONNECTED. */
   readonly watch: (signal: AbortSignal) => AsyncGenerator<readonly (api.Event | Disconnected)[], void>;
   readonly model: ClusterModel;
   readonly clock: ViewClock;
   readonly random: Random;
-  /** After some events, and after each loss. */
+  /** Called after each batch of events, with the batch size, and after each disconnection. */
   readonly onChange: (changes: number) => void;
-  /** Default true: `run` throws what whoever asks is refused with. False: it asks again as after a loss. */
+  /** If true (the default), `run` throws authentication, authorization and TLS errors. If false, it retries them. */
   readonly endsWhenRefused?: boolean | undefined;
 }
 
@@ -43,7 +45,7 @@ export class ClusterFeed {
     this.#options = options;
   }
 
-  /** Runs until the signal aborts. Throws only what is no fault of the network: refusals, and faults of ours. */
+  /** Runs until `signal` aborts. Retries network errors; throws only access errors and internal errors. */
   async run(signal: AbortSignal): Promise<void> {
     const { model, clock, random, onChange } = this.#options;
     const backOff = new BackOff(BACK_OFF, random);
@@ -59,12 +61,12 @@ export class ClusterFeed {
     }
   }
 
-  /** Subscribes at once if this waits to. */
+  /** Skips the current backoff, if any, and resubscribes immediately. */
   retryNow(): void {
     this.#wake?.abort();
   }
 
-  /** Resolves with why it ended. */
+  /** Applies the events of one subscription to the model. Resolves to the error that closed the stream. */
   async #follow(signal: AbortSignal, backOff: BackOff): Promise<MesoError> {
     const { watch, model, clock, endsWhenRefused = true, onChange } = this.#options;
     try {
@@ -90,7 +92,7 @@ function asMesoError(error: unknown): MesoError {
   return error instanceof MesoError ? error : new MesoError('CONNECTION_LOST', 'stopped', { cause: error });
 }
 
-/** In a few words, for the first line: `m1:5050 refused`. */
+/** Summarizes a connection error for the header line, for example `m1:5050 refused`. */
 export function reasonOf(error: MesoError): string {
   const tried = error.details.tried;
   if (error.code === 'NO_LEADER') return 'no leader';

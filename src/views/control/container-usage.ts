@@ -1,11 +1,11 @@
-/** Measured use of a task's container from what its agent reports. Pure. */
+/** Computes a container's resource usage from the statistics that its agent reports. Pure. */
 
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerUsage } from './wish.js';
 
 const MB = 1024 * 1024;
 
-/** Cores come from the difference of two samples; `earlier` may be undefined. */
+/** Converts a statistics sample to usage. CPU usage needs two samples, so it is undefined without `earlier`. */
 export function usageOf(
   sample: mesos.ResourceStatistics,
   earlier: mesos.ResourceStatistics | undefined,

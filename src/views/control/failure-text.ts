@@ -1,10 +1,10 @@
-/** What a view says of something that failed. Who may not do a thing is told just that, not by which call and where. Pure. */
+/** Formats errors for display in a view. Permission errors omit the failed call and the address. Pure. */
 import { MesoError, messageOf } from '../../base/error.js';
 
-/** What Mesos says with every 403. */
+/** The generic text that Mesos returns with every 403 response. */
 const SAYS_NOTHING = '403 Forbidden.';
 
-/** By a master or an agent, for good: who asks may not do it. */
+/** Whether a master or agent denied the caller permission (HTTP 403). A retry would not help. */
 export function isForbidden(error: unknown): error is MesoError {
   return error instanceof MesoError && error.code === 'NOT_ALLOWED' && error.details.status === 403;
 }

@@ -1,4 +1,4 @@
-/** Everything that the master knows of one thing. */
+/** Fetches the details of one agent, framework, task, offer or role with the master's FIND call. */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -12,7 +12,7 @@ const KIND_OF_TABLE: Readonly<Record<TableName, api.Kind>> = {
   roles: 'ROLES',
 };
 
-/** `key`: of its row. Throws NOT_FOUND, or as the client does. */
+/** Looks up an entity by its table and row key. Throws NOT_FOUND if there is no match, and propagates client errors. */
 export async function findThing(
   client: Pick<OperatorClient, 'find'>,
   { table, key }: { readonly table: TableName; readonly key: string },

@@ -1,7 +1,7 @@
 /**
- * The newest lines of a log that grows: bytes in, clean lines out, bounded in number and size. Pure.
+ * Ring buffer that turns the bytes of a growing log into its most recent sanitized lines. Pure.
  *
- * Invariants: at most 5,000 lines and 4 MB; no line longer than 4 KB; nothing in a line that could move a cursor.
+ * Invariants: it holds at most 5,000 lines and 4 MB; no line exceeds 4 KB; lines contain no terminal control sequences.
  */
 import { sanitize } from '../text/width.js';
 
@@ -9,39 +9,39 @@ export const MAX_LINES = 5_000;
 const MAX_CHARS = 4 * 1024 * 1024;
 const MAX_LINE_CHARS = 4 * 1024;
 const CUT_MARK = ' … (cut)';
-/** Lines above the bound that may pile up before they are dropped together. */
+/** Number of lines by which the buffer may exceed `MAX_LINES`, so that old lines are dropped in batches. */
 const SLACK_LINES = 1_000;
-/** Of one batch no more than this is looked at; older lines of it are counted only. */
+/** Maximum number of bytes decoded from one batch. Earlier lines of the batch are only counted as skipped. */
 const MAX_BATCH_BYTES = 512 * 1024;
 const NEWLINE = 10;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours of programs, which are not ours to show
 const TERMINAL_SEQUENCES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|[@-Z\\-_])/g;
 
 export interface LogLines {
-  /** The last may be one that has no end yet. */
+  /** The buffered lines, oldest first. The last line may be incomplete. */
   readonly lines: readonly string[];
-  /** Number of the first of them among those that were not passed over, from 1. */
+  /** 1-based line number of `lines[0]`, not counting skipped lines. */
   readonly firstLine: number;
-  /** Lines that were passed over. */
+  /** Number of skipped lines. */
   readonly skipped: number;
 }
 
 export class LogRing {
   #lines: string[] = [];
   #chars = 0;
-  /** Lines that left the ring or never came in. */
+  /** Number of lines that were evicted from the buffer. */
   #before = 0;
   #skipped = 0;
   #partial: Uint8Array = new Uint8Array();
-  /** The beginning of the next line is missing: it is not shown. */
+  /** Whether to discard the next line because its beginning is missing. */
   #dropsFirst = false;
 
-  /** The bytes that come next begin inside a line. */
+  /** Discards the next line. Call this when the next bytes start in the middle of a line. */
   dropFirstLine(): void {
     this.#dropsFirst = true;
   }
 
-  /** Takes in bytes in order. Cost: by what is kept, not by what is passed over (that is only counted). */
+  /** Appends chunks in file order. Only retained lines are decoded; skipped lines are just counted. */
   push(parts: readonly Uint8Array[]): void {
     let bytes: Uint8Array = Buffer.concat([this.#partial, ...parts]);
     if (bytes.length > MAX_BATCH_BYTES) bytes = this.#passOver(bytes);
@@ -55,7 +55,7 @@ export class LogRing {
     this.#partial = bytes.slice(from, from + MAX_LINE_CHARS * 4);
   }
 
-  /** Some of the log was not read: `lines` of it, about. What follows may begin inside a line. */
+  /** Records a gap of approximately `lines` unread lines. Discards the next line, which may be partial. */
   skip(lines: number): void {
     this.#flushPartial();
     this.#skipped += lines;
@@ -63,7 +63,7 @@ export class LogRing {
     this.#dropsFirst = true;
   }
 
-  /** Size of a line on average, its end included; undefined: there is none yet. */
+  /** Average line length, including the newline. Undefined while the buffer is empty. */
   get meanLineBytes(): number | undefined {
     return this.#lines.length === 0 ? undefined : this.#chars / this.#lines.length + 1;
   }

@@ -1,6 +1,7 @@
 /**
- * Follows one file of a task's sandbox for the screen: from its last 64 KB on, through rotations and restarts of the agent,
- * to the end of the task. What comes faster than it can be read is passed over and counted: never behind.
+ * Tails one file of a task's sandbox for display. Starts at the last 64 KB and continues across log rotations and agent
+ * restarts until the task terminates. Output that arrives faster than it can be read is skipped and counted, so the
+ * view never falls behind.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -13,9 +14,9 @@ export interface LogTailOptions {
   readonly taskKey: string;
   readonly file: LogState['file'];
   readonly source: FileSource;
-  /** `node-09 (10.0.0.9:5051)`, for messages. */
+  /** The agent's name and address for error messages, such as `node-09 (10.0.0.9:5051)`. */
   readonly agent: string;
-  /** Whether nobody writes to it any more. */
+  /** Returns true once the file will no longer be written to. */
   readonly hasEnded: () => boolean;
   readonly clock: ViewClock;
   readonly onState: (state: LogState) => void;
@@ -24,9 +25,9 @@ export interface LogTailOptions {
 const START_BYTES = 64 * 1024;
 const POLL_MS = 250;
 const RETRY_MS = 2_000;
-/** Steps in a row that did not reach the end: then the file is faster than we are. A step is at most 1 MB. */
+/** Number of consecutive reads (at most 1 MB each) that may fall short of the end of the file before skipping ahead. */
 const MAX_STEPS_BEHIND = 4;
-/** What a line is taken to be long until one has been seen. */
+/** Assumed line length for estimating skipped lines before any line has been read. */
 const TYPICAL_LINE_BYTES = 100;
 
 export class LogTail {
@@ -44,12 +45,12 @@ export class LogTail {
     this.#follower = new LogFollower(options.source, options.file, { lastBytes: START_BYTES });
   }
 
-  /** Runs until the signal aborts or the task has ended and all of the file is read. */
+  /** Runs until `signal` aborts, or until the task has terminated and the whole file has been read. */
   async run(signal: AbortSignal): Promise<void> {
     this.#publish();
     while (!signal.aborted) {
       try {
-        // Asked before reading: what is read after the end is all there is.
+        // Check before reading: only a read that starts after the task terminated is sure to include all output.
         const isFinal = this.#options.hasEnded();
         const isAtEnd = await this.#catchUp(signal, isFinal);
         this.#set(isFinal && isAtEnd ? 'ended' : 'following', isFinal && isAtEnd ? 'task ended' : '');
@@ -63,7 +64,7 @@ export class LogTail {
     }
   }
 
-  /** Reads to the end of the file, or to where it may as well begin anew. Returns whether it is at the end. */
+  /** Reads to the end of the file, skipping ahead if the file grows too fast. Returns whether it reached the end. */
   async #catchUp(signal: AbortSignal, isFinal: boolean): Promise<boolean> {
     for (let steps = 0; !signal.aborted; steps++) {
       if (steps >= MAX_STEPS_BEHIND) await this.#passOver();
@@ -85,7 +86,7 @@ export class LogTail {
     this.#ring.skip(Math.round(bytes / (this.#ring.meanLineBytes ?? TYPICAL_LINE_BYTES)));
   }
 
-  /** Whether it is of no use to try again. */
+  /** Publishes a read error as the log's status. Returns true if the error is permanent. */
   #onFailure(error: unknown): boolean {
     if (!(error instanceof MesoError)) throw error;
     const isMissing = error.code === 'NOT_FOUND';

@@ -1,4 +1,4 @@
-/** The answer to `w`: why a thing is as it is, as lines. What only the master knows it is asked. */
+/** Explains the state of an entity for the `w` key. Frameworks and roles require a WHY call to the master. */
 
 import { formatAgeOf, shortId } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -11,10 +11,12 @@ export interface Asker {
   why(request: api.Call_Why): Promise<api.Response_Why>;
 }
 
-/** Reasons besides the first. */
+/** Maximum number of reasons listed in addition to the main one. */
 const MAX_OTHERS = 5;
 
-/** Never throws: what could not be asked is a line as well. `now`: the master's clock. */
+/**
+ * Returns lines that explain an entity's state. Never throws: a failed request becomes a line. `now` is master time.
+ */
 export async function explain(
   model: ClusterModel,
   subject: { readonly table: TableName; readonly key: string; readonly now: number },
@@ -37,7 +39,7 @@ function explainRole({ role }: RoleRow, asker: Asker): Promise<readonly string[]
   return askAbout({ role: role.name }, asker);
 }
 
-/** The summary has the first reason in it. */
+/** Sends a WHY call and formats the response. Skips the first reason, which the summary already includes. */
 async function askAbout(question: api.Call_Why, asker: Asker): Promise<readonly string[]> {
   try {
     const { summary, reasons = [], first_step } = await asker.why({ ...question, max_findings: 0 });

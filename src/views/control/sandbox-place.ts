@@ -1,4 +1,4 @@
-/** From a task of the model to the agent that runs it and the place of its sandbox there. */
+/** Resolves a task in the model to its agent's address and its sandbox path. */
 import { MesoError } from '../../base/error.js';
 import { shortId } from '../../base/text/format.js';
 import type { AgentPlace } from '../../client/agent-place.js';
@@ -11,18 +11,18 @@ export interface SandboxPlace {
   readonly agent: AgentPlace;
   readonly path: string;
   readonly executorId: string;
-  /** `node-09 (10.0.0.9:5051)` */
+  /** The agent's name and address for messages, such as `node-09 (10.0.0.9:5051)`. */
   readonly agentText: string;
 }
 
-/** Where the agent is now, as far as the master told. */
+/** Returns the agent's address as last reported by the master, or undefined if it is unknown. */
 export function addressOfAgent(model: ClusterModel, agentId: string): AgentPlace | undefined {
   const agent = model.tables.agents.get(agentId)?.agent;
   const host = agent?.ip ?? agent?.hostname;
   return host === undefined || agent?.port === undefined ? undefined : { agentId, host, port: agent.port };
 }
 
-/** Throws NOT_FOUND with what is missing. */
+/** Locates a task's sandbox. Throws NOT_FOUND if the task never had an agent or the agent's address is unknown. */
 export function findSandbox(model: ClusterModel, row: TaskRow): SandboxPlace {
   const { agent_id, task_id, executor_id } = row.task;
   const path = sandboxOf(row);

@@ -1,9 +1,10 @@
 /**
- * Keeps one screen of apps or jobs current. Events of services say of what something has changed, and only that is asked for again. All of it
- * is asked for now and then, because not everything makes an event (what offers lack, a new job), and more often where there is no stream:
- * accounts that are bound to roles get none.
+ * Keeps one screen of apps or jobs up to date. The scheduler's events name the changed apps and jobs, and only those
+ * are refetched. A periodic full refresh covers changes that produce no event (offer rejection reasons, a new job). It
+ * runs more often without an event stream, which role-scoped accounts cannot open.
  *
- * Invariants: one request at a time; what takes long is asked less often; the stream is open before all is asked for, so nothing is missed.
+ * Invariants: one request is in flight at a time; slow requests are repeated less often; the stream is opened before
+ * the full refresh, so no change is missed.
  */
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { failureText, isForbidden } from './failure-text.js';
@@ -22,29 +23,32 @@ type Services = Pick<ServicesClient, 'app' | 'apps' | 'events' | 'frameworkId' |
 
 export interface ServicesFeedOptions {
   readonly topic: ServicesTopic;
-  /** undefined: nothing runs apps in this cluster. */
+  /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
   readonly reach: (signal: AbortSignal) => Promise<Services | undefined>;
   readonly clock: ViewClock;
   readonly onNews: (news: ServicesNews) => void;
   readonly signal: AbortSignal;
 }
 
-/** After a request: so many times as long as it took, within bounds. */
+/** The delay after a request: its duration multiplied by `times`, clamped to between `leastMs` and `mostMs`. */
 interface Rest {
   readonly times: number;
   readonly leastMs: number;
   readonly mostMs: number;
 }
 
-/** Until what has changed is asked for. */
+/** Delay before a refresh that an event triggered. */
 const PROMPTED: Rest = { times: 10, leastMs: 250, mostMs: 15_000 };
-/** Until all is asked for without a stream. */
+/** Delay between full refreshes without an event stream. */
 const POLLED: Rest = { times: 10, leastMs: 2_000, mostMs: 30_000 };
-/** Until all is asked for although no event has told of anything. */
+/** Delay between full refreshes while the event stream is open. */
 const UNPROMPTED: Rest = { times: 100, leastMs: 5_000, mostMs: 60_000 };
-/** Beyond twice what it took last time. */
+/** A request is reported as slow after this many ms plus twice the duration of the last full refresh. */
 const SLOW_MS = 2_000;
-/** Where more have changed, and more than one in `LIST_COSTS`, the whole list costs less than a request for each. */
+/**
+ * Threshold for refetching items individually. If more than this many items changed, and more than one in every
+ * `LIST_COSTS`, fetching the whole list is cheaper.
+ */
 const ONE_BY_ONE = 20;
 const LIST_COSTS = 50;
 
@@ -57,7 +61,7 @@ const NEVER: Asked = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
 
 interface Link {
   readonly services: Services;
-  /** Undefined until they have subscribed. */
+  /** The scheduler's framework ID. Undefined until the scheduler has subscribed to the master. */
   frameworkId: string | undefined;
   isListening: boolean;
   readonly over: AbortController;
@@ -72,14 +76,14 @@ export class ServicesFeed {
   #rowCount = 0;
   #lastOfAll = NEVER;
   #lastOfChanged = NEVER;
-  /** Until all is asked for again. */
+  /** The delay policy for the next full refresh. */
   #rest = POLLED;
 
   constructor(options: ServicesFeedOptions) {
     this.#options = options;
   }
 
-  /** Until the signal; never rejects. */
+  /** Runs the refresh loop until the signal aborts. Never rejects. */
   async run(): Promise<void> {
     const { clock, signal } = this.#options;
     signal.addEventListener('abort', () => this.#wake.abort(), { once: true });
@@ -97,7 +101,7 @@ export class ServicesFeed {
     this.#unlink();
   }
 
-  /** Something has happened to this app or job. */
+  /** Schedules a refresh of a changed app or job, if the screen shows it. */
   notice(kind: OneService['kind'], id: string): void {
     const { topic } = this.#options;
     const isOne = 'id' in topic;
@@ -122,7 +126,7 @@ export class ServicesFeed {
     if (!signal.aborted) onNews(news);
   }
 
-  /** Whoever schedules by now is looked for in a while. */
+  /** Drops the connection and schedules a new lookup of the active scheduler. Returns its argument. */
   #lose(news: ServicesNews): ServicesNews {
     this.#unlink();
     this.#changed.clear();
@@ -160,7 +164,7 @@ export class ServicesFeed {
     return news;
   }
 
-  /** Resolves when the stream is open, or cannot be. */
+  /** Reconnects to the scheduler. Resolves once the event stream has opened or failed to open. */
   async #relink(): Promise<Link | undefined> {
     const { reach, signal } = this.#options;
     const frameworkId = this.#link?.frameworkId;
@@ -190,7 +194,7 @@ export class ServicesFeed {
         if (typeof body.jobId === 'string') this.notice('job', body.jobId);
       }
     } catch (error) {
-      // Whatever else it is, the next request meets it too, and tells.
+      // Other errors can be ignored here, because the next request will hit and report them.
       if (isForbidden(error)) this.#mayListen = false;
     }
     link.isListening = false;
@@ -199,7 +203,7 @@ export class ServicesFeed {
   }
 }
 
-/** A clock that was set back makes no rest longer. */
+/** Returns the remaining delay in ms. Setting the clock back does not lengthen the delay. */
 function leftOf({ leastMs, mostMs, times }: Rest, { endMs, tookMs }: Asked, nowMs: number): number {
   return Math.min(mostMs, Math.max(leastMs, times * tookMs)) - Math.abs(nowMs - endMs);
 }
@@ -235,7 +239,7 @@ async function oneByOne<Report>(
   return [found, gone];
 }
 
-/** Where Marathon's events name apps. */
+/** The fields of Marathon events that contain app IDs. */
 interface AppEvent {
   readonly appId?: string;
   readonly runSpecId?: string;

@@ -1,4 +1,4 @@
-/** What a screen wants to know of apps and jobs, and what it is told of them. */
+/** The app and job topics that a screen can subscribe to, and the updates that it receives. */
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { appDetail, jobDetail } from '../facts/app-rows.js';
 import { type ListedApp, type ListedJob, listedApp, listedJob } from '../facts/service-fields.js';
@@ -11,7 +11,7 @@ export interface OneService {
 
 export type ServicesTopic = { readonly kind: 'apps' | 'jobs' } | OneService;
 
-/** Keys of those that are no more; `others`: all that are not among those that are told of. */
+/** Keys of removed rows. `others` means every row that is absent from this update. */
 type Gone = readonly string[] | 'others';
 
 export interface RowNews<R> {
@@ -20,14 +20,14 @@ export interface RowNews<R> {
 }
 
 export type ServicesNews =
-  /** Nothing runs apps in this cluster. */
+  /** The cluster has no services scheduler. */
   | { readonly kind: 'none' }
-  /** They were asked a while ago, and have not answered yet. */
+  /** A request to the scheduler is still pending and is taking longer than expected. */
   | { readonly kind: 'slow' }
   | { readonly kind: 'failed'; readonly reason: string }
   | ({ readonly kind: 'apps' } & RowNews<ListedApp>)
   | ({ readonly kind: 'jobs' } & RowNews<ListedJob>)
-  /** `found` undefined: there is none. */
+  /** The details of one app. `found` is undefined if the app does not exist. */
   | { readonly kind: 'app'; readonly found: AppDetail<ListedApp> | undefined }
   | { readonly kind: 'job'; readonly found: JobDetail<ListedJob> | undefined };
 

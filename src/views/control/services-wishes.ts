@@ -1,4 +1,6 @@
-/** Carries out what the screens of `top` wish of services. At most one topic is followed, and none while no screen shows apps or jobs. */
+/**
+ * Executes the app and job commands of `top`. Follows at most one topic, and none unless a screen shows apps or jobs.
+ */
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { appChangeOutcome, jobChangeWords } from '../facts/change-words.js';
 import { changeApp, changeJob } from './change-services.js';
@@ -7,7 +9,7 @@ import type { ServicesNews, ServicesTopic } from './services-news.js';
 import type { ServicesChange, ViewClock } from './wish.js';
 
 export interface ServicesWishesOptions {
-  /** undefined: nothing runs apps in this cluster. */
+  /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
   readonly reach: (signal: AbortSignal) => Promise<ServicesClient | undefined>;
   readonly clock: ViewClock;
   readonly onNews: (news: ServicesNews) => void;
@@ -39,13 +41,13 @@ export class ServicesWishes {
     this.#followed = undefined;
   }
 
-  /** Resolves with what to say of it when it is accepted. */
+  /** Sends a change to the scheduler. Resolves to a status message once the change is accepted. */
   async change(wish: ServicesChange): Promise<string> {
     const { reach, signal } = this.#options;
     const services = await reach(signal);
     const isApp = wish.kind === 'change-app';
     await (isApp ? changeApp(services, wish, signal) : changeJob(services, wish, signal));
-    // Not every change makes an event.
+    // Refresh explicitly, because some changes produce no event.
     this.#followed?.feed.notice(isApp ? 'app' : 'job', isApp ? wish.app : wish.job);
     return isApp ? appChangeOutcome(wish.app, wish.change) : jobChangeWords(wish.job, wish.change).outcome;
   }

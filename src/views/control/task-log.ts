@@ -1,4 +1,4 @@
-/** Follows a file of a task's sandbox, wherever its agent goes. */
+/** Tails a file in a task's sandbox, even if the agent's address changes. */
 
 import { MesoError } from '../../base/error.js';
 import { RoamingAgent } from '../../client/roaming-agent.js';
@@ -15,7 +15,10 @@ export interface LogSubject {
   readonly file: 'stdout' | 'stderr';
 }
 
-/** Resolves when the task has ended and all is read, or when `signal` aborts. Never throws: failures are states. */
+/**
+ * Tails a task's log until the task has terminated and the file is fully read, or until `signal` aborts. Never throws:
+ * errors are reported through `onState`.
+ */
 export async function followTaskLog(
   { model, connect, clock }: AgentWorld,
   { taskKey, file }: LogSubject,
@@ -57,7 +60,7 @@ export async function followTaskLog(
   }
 }
 
-/** While the connection is lost we do not know, and go on. */
+/** Whether the task has terminated. Returns false while disconnected from the master, so that tailing continues. */
 function hasEnded(model: ClusterModel, taskKey: string): boolean {
   if (model.connection.kind !== 'live') return false;
   const row = model.tables.tasks.get(taskKey);

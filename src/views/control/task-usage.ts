@@ -1,4 +1,4 @@
-/** Measured use of a task's container, asked of its agent again and again. */
+/** Polls an agent for the resource usage of a task's container. */
 import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentPlace } from '../../client/agent-place.js';
 import type { UsagePoint } from '../../wire/gen/mesoctl-agent.js';
@@ -11,7 +11,7 @@ import { usageOf } from './container-usage.js';
 import { findSandbox } from './sandbox-place.js';
 import type { ContainerUsage, ViewClock } from './wish.js';
 
-/** Where to ask, and when. */
+/** The dependencies needed to locate and poll a task's agent. */
 export interface AgentWorld {
   readonly model: ClusterModel;
   readonly connect: (agent: AgentPlace) => AgentClient;
@@ -20,11 +20,14 @@ export interface AgentWorld {
 
 export interface SamplingPace {
   readonly everyMs: number;
-  /** At most. */
+  /** Maximum number of samples to take. */
   readonly samples: number;
 }
 
-/** Ends with the samples, when the container is gone, or when `signal` aborts. Throws as the client does. Cores come with the second sample. */
+/**
+ * Polls a container's usage until all samples are taken, the container is gone, or `signal` aborts. CPU usage is
+ * available from the second sample. Propagates client errors.
+ */
 export async function followUsage(
   { model, connect, clock }: AgentWorld,
   { key, match }: { readonly key: string; readonly match: api.Response_Match },
@@ -51,7 +54,10 @@ export async function followUsage(
   }
 }
 
-/** Over its life, oldest first; also of one that has ended lately. Throws as the client does: REFUSED where the agent is older than that. */
+/**
+ * Fetches a container's usage history, oldest first. Also works for a recently terminated task. Propagates client
+ * errors, including REFUSED from an agent too old to support the call.
+ */
 export async function askUsage(
   { model, connect }: AgentWorld,
   { key, match }: { readonly key: string; readonly match: api.Response_Match },
@@ -78,7 +84,7 @@ interface Subject {
   readonly containerId: mesos.ContainerID | undefined;
 }
 
-/** Of the container of the executor; a task in a group has its own. */
+/** Fetches the statistics of the executor's container, or of the task's nested container if it is in a task group. */
 async function sample(
   client: AgentClient,
   { containerId, executorId, task }: Subject,

@@ -1,93 +1,93 @@
-/** What a view wishes of the cluster, and what it is told of it: the words between screens and what carries wishes out. */
+/** The commands that screens send to the command dispatcher, and the results that they receive. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../facts/rows.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
 import type { ServicesNews, ServicesTopic } from './services-news.js';
 
-/** Time as a view knows it. */
+/** The clock that is injected into views. */
 export interface ViewClock {
   unixMs(): number;
-  /** Ends early, without an error, when `signal` aborts. */
+  /** Sleeps for `ms`. Resolves early, without an error, when `signal` aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
 }
 
-/** Into a running task; the terminal is the shell's until that ends. Answered by `onActionDone`. */
+/** Opens a shell in a running task. The shell owns the terminal until it exits. The result goes to `onActionDone`. */
 export interface ShellWish {
   readonly kind: 'open-shell';
   readonly frameworkId: string;
   readonly taskId: string;
 }
 
-/** Confirmed by the user. Answered by `onActionDone`. */
+/** An app or job change that the user has confirmed. The result goes to `onActionDone`. */
 export type ServicesChange =
   | { readonly kind: 'change-app'; readonly app: string; readonly change: AppChange }
   | { readonly kind: 'change-job'; readonly job: string; readonly change: JobChange };
 
-/** What the user wants of the world outside; `WishAnswers` hears what came of it. */
+/** A UI command that requires I/O. Its result is delivered through `WishAnswers`. */
 export type OutsideWish =
-  /** Subscribe again now. */
+  /** Resubscribes to the master's event stream immediately. */
   | { readonly kind: 'reconnect' }
-  /** Confirmed by the user. Answered by `onActionDone`. */
+  /** Kills a task, after the user has confirmed. The result goes to `onActionDone`. */
   | { readonly kind: 'kill-task'; readonly frameworkId: string; readonly taskId: string }
   | { readonly kind: 'teardown-framework'; readonly frameworkId: string }
   | ShellWish
   | ServicesChange
-  /** Ends what was followed before. Answered by `onServices`, again and again. */
+  /** Subscribes to an app or job topic, replacing the previous subscription. Updates go to `onServices`. */
   | { readonly kind: 'follow-services'; readonly topic: ServicesTopic }
   | { readonly kind: 'stop-services' }
-  /** Everything about one thing; answered by `onDetail`. */
+  /** Fetches the details of one entity. The result goes to `onDetail`. */
   | { readonly kind: 'fetch-detail'; readonly table: TableName; readonly key: string }
-  /** Answered by `onWhy`. */
+  /** Fetches an explanation of an entity's state. The result goes to `onWhy`. */
   | { readonly kind: 'fetch-why'; readonly table: TableName; readonly key: string }
-  /** Follow a file of a task's sandbox from its last 64 KB on; ends what was followed before. Answered by `onLog`. */
+  /** Tails a sandbox file from its last 64 KB, replacing the previous tail. Updates go to `onLog`. */
   | { readonly kind: 'follow-log'; readonly taskKey: string; readonly file: 'stdout' | 'stderr' }
   | { readonly kind: 'stop-log' }
-  /** Answered by `onActionDone` with the file's name. */
+  /** Saves log lines to a local file. `onActionDone` receives the file name. */
   | { readonly kind: 'save-log'; readonly taskKey: string; readonly lines: readonly string[] };
 
 export interface WishAnswers {
   onLog(state: LogState): void;
   onServices(news: ServicesNews): void;
-  /** One line, for the status. */
+  /** Receives the result of an action, as one line for the status bar. */
   onActionDone(outcome: { readonly ok: boolean; readonly text: string }): void;
   onDetail(table: TableName, key: string, detail: DetailState): void;
   onWhy(table: TableName, key: string, lines: readonly string[]): void;
 }
 
 export interface LogState {
-  /** '' for a log of no task. */
+  /** Row key of the task. Empty if the log does not belong to a task. */
   readonly taskKey: string;
   readonly file: 'stdout' | 'stderr' | 'log';
-  /** Sanitized, newest last; a ring of at most 5,000 lines and 4 MB. */
+  /** The most recent sanitized lines, newest last. At most 5,000 lines and 4 MB. */
   readonly lines: readonly string[];
-  /** Number of the first of `lines` in the file as far as it is known, from 1. */
+  /** 1-based line number of `lines[0]` within the part of the file that was read. */
   readonly firstLine: number;
-  /** Lines that were passed over because they came faster than they could be shown. */
+  /** Number of lines skipped because they arrived faster than they could be displayed. */
   readonly skipped: number;
   readonly totalBytes: number;
   readonly status: 'opening' | 'following' | 'ended' | 'failed';
-  /** Why it failed, or when the sandbox goes; '' if there is nothing to say. */
+  /** Explanation of `status`, such as the cause of a failure. Empty if there is none. */
   readonly note: string;
-  /** Grows with every change. */
+  /** Incremented on every change. */
   readonly version: number;
 }
 
-/** What FIND and the task's agent say about one opened thing. */
+/** The details of the opened entity, from the master's FIND call and, for a task, from its agent. */
 export type DetailState =
   | { readonly kind: 'failed'; readonly reason: string }
   | {
       readonly kind: 'found';
       readonly match: Response_Match;
-      /** Measured use of a task's container, as its agent reports it; undefined: not known. */
+      /** Measured usage of the task's container, as reported by its agent. Undefined if unknown. */
       readonly usage?: ContainerUsage | undefined;
     };
 
 export interface ContainerUsage {
-  /** Cores in use over the time between the last two samples; undefined with one sample. */
+  /** Average cores used between the last two samples. Undefined until there are two samples. */
   readonly cpus: number | undefined;
   readonly memMb: number | undefined;
   readonly memLimitMb: number | undefined;
   readonly cpusLimit: number | undefined;
-  /** Of its sandbox, where its agent has disk/du. */
+  /** Disk space used by the sandbox. Undefined unless the agent runs the `disk/du` isolator. */
   readonly diskMb: number | undefined;
 }

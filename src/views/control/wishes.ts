@@ -1,6 +1,6 @@
 /**
- * Carries out what the screens wish of the world outside, and tells them what came of it. At most one log is followed and
- * one detail sampled at a time; a new one ends the old. Nothing here throws: failures are answers.
+ * Executes UI commands that require I/O and delivers the results to the screens. At most one log tail and one detail
+ * request are active; a new one cancels the previous one. Errors are delivered as results and never thrown.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -26,12 +26,12 @@ export interface WishesOptions {
   readonly reachServices: ServicesWishesOptions['reach'];
   readonly ui: WishAnswers;
   readonly clock: ViewClock;
-  /** The screens heard something: show it. */
+  /** Called after a result was delivered to the screens, to trigger a redraw. */
   readonly onAnswer: () => void;
   readonly reconnect: () => void;
-  /** Never over a file that is there: what somebody saved before is theirs. */
+  /** Writes `text` to a new file. Must never overwrite an existing file. */
   readonly save: (name: string, text: string) => Promise<void>;
-  /** Resolves with what to say of it when the shell has ended. */
+  /** Runs an interactive shell in a task. Resolves to a status message when the shell exits. */
   readonly openShell: (wish: ShellWish) => Promise<string>;
   readonly signal: AbortSignal;
 }
@@ -172,7 +172,7 @@ export class Wishes {
     }
   }
 
-  /** Two samples tell the cores in use. An agent that does not answer costs only these figures. */
+  /** Takes the two samples needed to compute CPU usage. If the agent does not respond, usage is simply omitted. */
   async #sampleUsage(
     subject: { readonly key: string; readonly match: api.Response_Match },
     signal: AbortSignal,

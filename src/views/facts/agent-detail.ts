@@ -1,4 +1,4 @@
-/** One agent with all that is known of it, as FIND tells it. Pure. */
+/** Detail fields of one agent, derived from the master's FIND response. Pure. */
 import { thousandths } from '../../base/text/format.js';
 import type { Network } from '../../wire/gen/mesoctl-agent.js';
 import type { Agent, Amounts, Response_Match } from '../../wire/gen/mesoctl-api.js';
@@ -11,19 +11,19 @@ import type { AgentRow } from './rows.js';
 export type AgentMatch = Response_Match & {
   readonly agent: Agent;
   readonly containers?: readonly StandaloneContainer[] | undefined;
-  /** That tasks can have there. */
+  /** The networks that tasks on this agent can join. */
   readonly networks?: readonly Network[] | undefined;
 };
 
-/** One that a client has launched on it by itself. */
+/** A container that a client launched directly on the agent, without a framework. */
 export interface StandaloneContainer {
   readonly id: string;
   readonly pid: number | undefined;
-  /** That it uses. */
+  /** Memory in use, in MB. */
   readonly memMb: number | undefined;
 }
 
-/** What one role has of an agent. */
+/** One role's reserved, allocated and offered resources on an agent. */
 export interface AgentRole {
   readonly role: string;
   readonly reserved: Amounts;
@@ -55,7 +55,7 @@ const NETWORK_JSON: readonly JsonField<Network>[] = [
   json('problem', 'text?', ({ problem }) => problem, 'Why no task can have it.'),
 ];
 
-/** Besides `AGENT_JSON`. */
+/** The JSON fields that an agent's detail output has in addition to `AGENT_JSON`. */
 export const AGENT_DETAIL_JSON: readonly JsonField<AgentMatch>[] = [
   json('capabilities', 'texts', ({ agent_detail }) => capabilityNames(agent_detail?.capabilities)),
   jsonList('roles', ROLE_JSON, agentRoles, 'What each role has of it, by name.'),
@@ -81,7 +81,7 @@ export function capabilityNames(capabilities: readonly { readonly type?: string 
   return capabilities.flatMap(({ type }) => type ?? []);
 }
 
-/** By name. */
+/** Returns an agent's resources per role, sorted by role name. */
 export function agentRoles({ agent_detail }: Response_Match): readonly AgentRole[] {
   const reserved = amountsByRole(agent_detail?.total_resources ?? [], reservedTo);
   const allocated = amountsByRole(agent_detail?.allocated_resources ?? [], allocatedTo);
@@ -95,7 +95,7 @@ export function agentRoles({ agent_detail }: Response_Match): readonly AgentRole
   }));
 }
 
-/** Reservations refine each other; the last is the one that counts. */
+/** Returns the role of the last (most refined) reservation, or undefined if the resource is unreserved. */
 function reservedTo({ reservations, role }: mesos.Resource): string | undefined {
   const name = reservations?.at(-1)?.role ?? role;
   return name === undefined || name === '*' ? undefined : name;

@@ -1,4 +1,7 @@
-/** Agents. CPU, MEM, GPU: allocated of total; DISK: allocated part. No measured use. */
+/**
+ * Table and JSON fields of agents. CPU, MEM and GPU show allocated/total, and DISK shows the allocated percentage. None
+ * of them is measured usage.
+ */
 import { formatPercent, formatScalar, formatSize, formatSizeOf } from '../../base/text/format.js';
 import { DEFAULT_AGENT_PORT, hostAndPort } from '../../net/address.js';
 import { formatAttributeValue } from '../../offers/resources/attributes.js';
@@ -141,8 +144,7 @@ export const AGENT_JSON: readonly JsonField<AgentRow>[] = [
   ...JUDGEMENT_JSON,
 ];
 
-/** `rack=b2,zone=eu1` */
-/** `10.0.0.7:5051`, `[fd00::7]:5051`: where its API is. */
+/** Returns the address of the agent's API, such as `10.0.0.7:5051` or `[fd00::7]:5051`. */
 export function agentAddress({ ip, port = DEFAULT_AGENT_PORT }: api.Agent): string | undefined {
   return ip === undefined ? undefined : hostAndPort(ip, port);
 }
@@ -162,7 +164,7 @@ function attributesRecord(attributes: readonly mesos.Attribute[] = []): Record<s
   return Object.fromEntries(values);
 }
 
-/** `2/8G`: cpus and memory; `-` if there is nothing. */
+/** Formats CPUs and memory as `2/8G`, or `-` if both are zero. */
 function cpusAndMem({ cpus = 0, mem_mb = 0 }: api.Amounts = {}): string {
   return cpus <= 0 && mem_mb <= 0 ? '-' : `${formatScalar(cpus)}/${formatSize(mem_mb)}`;
 }

@@ -1,4 +1,6 @@
-/** The four resources that every view shows, in their order, and how amounts of them are written. Named amounts, never one sum. Pure. */
+/**
+ * The four resource kinds that all views show, with their display order and formatting. Kinds are never summed. Pure.
+ */
 import { formatScalar, formatSize } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
@@ -12,7 +14,7 @@ export interface Amounts {
 export interface ResourceKind {
   readonly name: keyof Amounts;
   readonly heading: string;
-  /** In sentences. */
+  /** The resource's name for use in sentences. */
   readonly word: string;
   readonly format: (value: number) => string;
 }
@@ -24,7 +26,7 @@ export const RESOURCE_KINDS: readonly ResourceKind[] = [
   { name: 'gpus', heading: 'GPU', word: 'gpus', format: formatScalar },
 ];
 
-/** What is left of `total`; never below 0. */
+/** Subtracts all `taken` amounts from `total`, clamping each resource at 0. */
 export function freeOf(total: api.Amounts, ...taken: readonly (api.Amounts | undefined)[]): Amounts {
   const left = (name: keyof Amounts) =>
     Math.max(
@@ -38,7 +40,7 @@ export function hasSome(amounts: api.Amounts): boolean {
   return RESOURCE_KINDS.some(({ name }) => (amounts[name] ?? 0) > 0);
 }
 
-/** `4 cpu 8G mem`: what there is of each; `-` if there is nothing. */
+/** Formats the non-zero amounts as `4 cpu 8G mem`, or `-` if all are zero. */
 export function amountsInWords(amounts: api.Amounts = {}): string {
   const words = RESOURCE_KINDS.flatMap(({ name, heading, format }) =>
     (amounts[name] ?? 0) > 0 ? [`${format(amounts[name] ?? 0)} ${heading.toLowerCase()}`] : [],
@@ -46,7 +48,7 @@ export function amountsInWords(amounts: api.Amounts = {}): string {
   return words.join(' ') || '-';
 }
 
-/** `8G`; `-` of nothing. */
+/** Formats a size as `8G`, or `-` if it is zero. */
 export function sizeOrNone(mb = 0): string {
   return mb <= 0 ? '-' : formatSize(mb);
 }

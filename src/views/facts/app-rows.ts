@@ -1,4 +1,4 @@
-/** Apps, jobs and what runs of them as the web UI and `top` show them. Pure. */
+/** Converts scheduler reports to the app, instance, job and run rows that the web UI and `top` display. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
 import { hostAndPort } from '../../net/address.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
@@ -41,7 +41,7 @@ export function appRow(report: AppReport): AppRow {
   };
 }
 
-/** `frameworkId` undefined: no task can be named. */
+/** Builds the detail view of an app. Without `frameworkId`, the instance rows have no task keys. */
 export function appDetail(report: AppReport, frameworkId: string | undefined): AppDetail {
   return {
     row: appRow(report),
@@ -83,7 +83,7 @@ function appVersions({ versions }: AppReport): readonly AppVersion[] {
   }));
 }
 
-/** What a thing runs, as a line for a shell; of an image alone its name. */
+/** Returns what an app or job runs: its shell command, or otherwise its image name and arguments. */
 export function programOf({ args, cmd, container }: Pick<AppReport['spec'], 'args' | 'cmd' | 'container'>): string {
   if (cmd !== undefined) return cmd;
   const image = container?.docker?.image;
@@ -92,7 +92,7 @@ export function programOf({ args, cmd, container }: Pick<AppReport['spec'], 'arg
 
 /* ---------------------------------------------------------------- instances */
 
-/** Problems first, then the newest. `frameworkId` undefined: no page of a task can be named. */
+/** Returns an app's instance rows, problems first, then newest. Without `frameworkId`, they have no task keys. */
 export function instanceRows({ instances = [], rollout }: AppReport, frameworkId: string | undefined): InstanceRow[] {
   const rows = instances.map((instance): InstanceRow => {
     const { address, id, phaseSince, place, taskId, version } = instance;

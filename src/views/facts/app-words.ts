@@ -1,4 +1,4 @@
-/** What the web UI and `top` say of apps and jobs, first of all. Pure. */
+/** Headlines and summary texts for apps and jobs, shared by the web UI and `top`. Pure. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { Severity } from './rows.js';
 import type { AppRow, JobRow } from './service-rows.js';
@@ -10,7 +10,7 @@ export const FIRST_JOB = 'mesoctl job run once -- echo done';
 
 interface AppCounts {
   readonly total: number;
-  /** That have as many instances ready as are wanted. */
+  /** Number of apps whose desired instances are all ready. */
   readonly complete: number;
 }
 
@@ -20,7 +20,7 @@ interface Head {
   readonly lead?: string;
 }
 
-/** After the name of an app. */
+/** The phrase that follows an app's name in a headline, by app state. */
 const STANDINGS: Readonly<Record<string, string>> = {
   failing: 'keeps failing',
   degraded: 'lacks instances',
@@ -32,7 +32,7 @@ const STANDINGS: Readonly<Record<string, string>> = {
 };
 const MOST_NAMED = 2;
 
-/** `/shop/search waits for room, /shop/web is being changed` */
+/** Builds the headline of the app list, which names the first few apps with problems. */
 export function headOfApps({ complete, rows, total }: AppCounts & { readonly rows: readonly AppRow[] }): Head {
   if (total === 0) return { title: 'Apps' };
   const lead = completeText({ complete, total });
@@ -62,7 +62,7 @@ export function readyText({ ready, wanted }: AppRow): string {
   return `${formatCount(ready)} of ${formatCounted(wanted, 'instance')} ready`;
 }
 
-/** `shop_web.instance-7f3a...` as `7f3a2c91`. */
+/** Shortens an instance ID such as `shop_web.instance-7f3a...` to `7f3a2c91`. */
 export function shortInstance(key: string): string {
   return key
     .slice(key.lastIndexOf('.') + 1)
@@ -74,7 +74,7 @@ export function titleOfJob({ key, last }: JobRow): string {
   return last === null ? `${key} has not run yet` : `${key}: last run ${last.state}`;
 }
 
-/** Of a job that has no next time. */
+/** Describes a job that has no scheduled next run and only runs on demand. */
 export function whenAskedText({ isSuspended }: JobRow): string {
   return isSuspended
     ? 'It is suspended: it runs only when somebody asks for it.'

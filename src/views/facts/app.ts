@@ -1,4 +1,4 @@
-/** How apps stand and why, in lists and pages alike. Pure. */
+/** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
 import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -33,7 +33,9 @@ const REJECTS: Readonly<Record<string, string>> = {
   DeclinedScarceResources: 'are kept for apps that need GPUs',
 };
 
-/** `Of 3 offers 2 do not meet its constraints, 1 lacks...`; undefined: none was looked at. */
+/**
+ * Summarizes why the offers for a waiting app were declined, with a count per reason. Undefined if none was declined.
+ */
 export function rejectText(wait: AppReport['wait']): string | undefined {
   const rejects = (wait?.offers.rejects ?? []).filter(({ declined }) => declined > 0);
   const [first] = rejects;
@@ -54,21 +56,21 @@ const ROLLOUTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], stri
   cancelled: 'The last change was given up',
 };
 
-/** Of an app that is new: there is no version before. */
+/** Rollout texts for an app's first deployment, which has no previous version. */
 const FIRST_ROLLOUTS: Partial<typeof ROLLOUTS> = {
   blocked: 'It waits for other apps',
   rolling: 'It starts for the first time',
   done: 'It has started',
 };
 
-/** Where the version stays. */
+/** Rollout texts for a deployment that only changes the instance count. */
 const SCALINGS: Partial<typeof ROLLOUTS> = {
   blocked: 'It waits for other apps',
   rolling: 'The number of its instances changes',
   done: 'The number of its instances has changed',
 };
 
-/** What becomes of its change, with the reason. */
+/** Describes the state of an app's rollout, followed by the reason if there is one. */
 export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['rollout']>): string {
   const own = from === undefined ? FIRST_ROLLOUTS : from === to ? SCALINGS : undefined;
   const text = own?.[state] ?? ROLLOUTS[state];
@@ -88,7 +90,7 @@ export function outdatedText(report: AppReport): string | undefined {
   return `${formatCounted(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
 }
 
-/** What is under way with it, why it waits, or what else is wrong; '' if there is nothing to say. */
+/** Describes an app's rollout, why it is waiting, and any other problem. Empty if there is nothing to report. */
 export function noteOfApp(report: AppReport): string {
   const { id, rollout } = report;
   const finish = nextCommandOf({ kind: 'app', id, code: 'outdated' });

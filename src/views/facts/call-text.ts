@@ -1,9 +1,9 @@
-/** What a scheduler called and why it was not done, in words for people. Pure. */
+/** Formats scheduler calls and their rejection reasons for display. Pure. */
 import { formatCount, formatCounted, formatScalar } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { sanitize } from '../text/width.js';
 
-/** `2 tasks web.1 web.2, offer O12, refuse 5s`; ids as `writeId` has them. */
+/** Formats a call's arguments, such as `2 tasks web.1 web.2, offer O12, refuse 5s`. `writeId` formats the IDs. */
 export function callSubjectText(call: api.Response_SchedulerCall, writeId: (id: string) => string): string {
   const parts = (call.named ?? []).map((named) => namedText(named, writeId));
   if (call.refuse_seconds !== undefined) parts.push(`refuse ${formatScalar(call.refuse_seconds)}s`);
@@ -17,7 +17,7 @@ function namedText({ kind, total, first = [] }: api.Response_Named, writeId: (id
   return [formatCounted(total, noun), ...names, ...(total > names.length ? ['...'] : [])].join(' ');
 }
 
-/** Why it was not carried out, or not wholly: one text for each reason, with what it is about where only parts were refused. */
+/** Returns one text for each reason why a call was rejected. For a partial rejection, each names the affected items. */
 export function callReasons(call: api.Response_SchedulerCall): readonly string[] {
   const { reason, http_status, refused = [], refused_total = 0 } = call;
   if (refused.length === 0) {

@@ -1,16 +1,16 @@
-/** What is asked before an app or a job is changed, and said when that is accepted: the same in the web UI and in `top`. Pure. */
+/** Confirmation prompts and success messages for app and job changes, shared by the web UI and `top`. Pure. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { AppChange, AppRow, JobChange, RolloutStep } from './service-rows.js';
 
-/** Of an app. */
+/** Maximum instance count that a user can enter when scaling an app. */
 export const MOST_INSTANCES = 100_000;
 
 export interface ChangeWords {
-  /** Of a button, or in a menu. */
+  /** Label of the button or menu item. */
   readonly name: string;
-  /** The question, but for the cluster: `Restart /shop/web`. */
+  /** Title of the confirmation prompt, without the cluster name: `Restart /shop/web`. */
   readonly what: string;
-  /** What will happen, in a sentence or two. */
+  /** The effect of the change, in one or two sentences. */
   readonly about: string;
 }
 

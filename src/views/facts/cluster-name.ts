@@ -1,6 +1,6 @@
-/** What a cluster is called: by the name that the user knows it by, and by its own where that is another. Pure. */
+/** Builds a cluster's display name from the user's local name for it and the name that the cluster reports. Pure. */
 
-/** `prod`, or `prod (cluster lab-eu)`: a name on a laptop may lead to another cluster than somebody thinks. */
+/** Returns `prod`, or `prod (cluster lab-eu)` if the names differ: a local name may point to an unexpected cluster. */
 export function clusterNameFor(knownAs: string | undefined, own: string): string {
   if (knownAs === undefined) return own;
   return own === '' || own === knownAs ? knownAs : `${knownAs} (cluster ${own})`;

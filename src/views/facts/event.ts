@@ -1,4 +1,4 @@
-/** The log of events, newest first. */
+/** Columns of the event log, which lists the newest event first. */
 
 import { formatClock } from '../../base/text/format.js';
 import { sanitize } from '../text/width.js';

@@ -1,76 +1,81 @@
 /**
- * What is known of the things of a cluster, one definition for lists (`task list`), `top`, filters and help: a fact has one name, one
- * spelling and one place everywhere. One file for each table has its fields in the order of printing; those with a place in the table are
- * its columns. `json.ts` says the same to programs.
+ * Field definitions shared by list commands (`task list`), `top`, filters and help, so that a field has the same name,
+ * format and position everywhere. Each table has one file that lists its fields in display order. The displayed fields
+ * are its columns. `json.ts` defines the machine-readable equivalent.
  *
- * To print a table: `text(row, context)` of each row for the columns wanted, then `fitColumns` (fit.ts) with the widths found
- * says which columns stay at a given width and how wide each is. Texts are sanitized and never cut here; '' is an empty cell
- * (plain tables print `-` for it).
+ * To print a table, call `text(row, context)` for each row and column, then pass the measured widths to `fitColumns`,
+ * which selects the columns that fit and sizes them. Cell texts are sanitized but never truncated here. An empty string
+ * is an empty cell, which plain tables print as `-`.
  */
 import { formatAge, formatAgeOf, formatScalar, formatShare, formatSize, shortId } from '../../base/text/format.js';
 import { sanitize } from '../text/width.js';
 import { rankOf } from './health.js';
 import type { Severity } from './rows.js';
 
-/** What a cell's text depends on besides its row. */
+/** The inputs, other than the row, that are needed to format a cell. */
 export interface RowContext {
-  /** The master's clock, Unix seconds: what ages are measured against. */
+  /** Current master time in Unix seconds, used to compute ages. */
   readonly now: number;
-  /** `shortId`, or what `shortIdWriter` made for ids of several masters. */
+  /** Abbreviates an ID. Either `shortId`, or the result of `shortIdWriter` if the IDs come from several masters. */
   readonly shortId: (id: string) => string;
-  /** A role's name as a leaf below its parent, indented; else whole. Only where rows stand in the order of the tree. */
+  /** Whether to show roles as indented leaf names instead of full paths. Valid only if the rows are in tree order. */
   readonly asTree: boolean;
-  /** UTF-8 bars. */
+  /** Whether bars may use Unicode characters. */
   readonly unicode: boolean;
 }
 
 export interface Column<R> {
-  /** Its name in `--columns`, `--sort` and `--filter`. */
+  /** The column's name in `--columns`, `--sort` and `--filter`. */
   readonly key: string;
   readonly heading: string;
   readonly align: 'left' | 'right';
-  /** Where space is short the largest goes first; 1 stays always. */
+  /** When the table is too wide, the column with the highest number is dropped first. Priority 1 is never dropped. */
   readonly priority: number;
-  /** Only from 100 cells on, and with `-o wide`. */
+  /** The column is shown only on terminals at least 100 cells wide, or with `-o wide`. */
   readonly isWide?: true;
-  /** The one column of its table that takes what is left and is cut in the middle. */
+  /** The column takes the remaining width and is truncated in the middle. Each table has one such column. */
   readonly isFlexible?: true;
   /** Shown in the colour of the row's severity. */
   readonly isState?: true;
-  /** Prose: cut from the end, not from the middle. */
+  /** The column holds prose, so it is truncated at the end instead of in the middle. */
   readonly isProse?: true;
-  /** Its text changes with time alone. */
+  /** The cell text changes as time passes, even if the row does not. */
   readonly isTimed?: true;
-  /** Cells at least, that columns stay where they are while rows change. */
+  /** Minimum width in terminal cells. Keeps columns from shifting as rows change. */
   readonly width: number;
-  /** Foreign names can be any length: cut beyond this on a terminal. Unset: never cut. */
+  /** Maximum width on a terminal, for user-supplied names of arbitrary length. Undefined means no limit. */
   readonly maxWidth?: number;
   text(row: R, context: RowContext): string;
 }
 
 /**
- * What `value` is and how a filter's value is read: text; a plain number; MB (`512M`, `2G`); a part of 1 (`12%`); `age`: the Unix time at
- * which something began, compared by how long ago (`5m`); `left`: the Unix time at which it ends, by how long until then; `problem`:
- * the order "problems first, then newest".
+ * The type of a field's value, which also determines how filter operands are parsed.
+ *
+ * - `text`, `number`: a string or a plain number.
+ * - `size`: megabytes (`512M`, `2G`).
+ * - `share`: a fraction of 1 (`12%`).
+ * - `age`: a Unix start time, compared by elapsed time (`5m`).
+ * - `left`: a Unix end time, compared by remaining time.
+ * - `problem`: the sort order "problems first, then newest".
  */
 export type FieldKind = 'text' | 'number' | 'size' | 'share' | 'age' | 'left' | 'problem';
 
 type Value = string | number | undefined;
 
-/** What a view may sort by and a filter may ask for, shown or not. */
+/** A row attribute that can be used for sorting and filtering, whether or not it is displayed. */
 export interface Field<R> {
   readonly key: string;
   readonly heading: string;
   readonly kind: FieldKind;
   /** Other names that a filter may use. */
   readonly aliases: readonly string[];
-  /** undefined: nothing to compare; it stands last in either direction. */
+  /** Returns the field's value. Rows with an undefined value sort last in both directions. */
   readonly value: (row: R) => Value;
-  /** For filters that programs write (`agent_id==...`): no word is looked for in it, no menu names it. */
+  /** The field is meant for generated filters (`agent_id==...`). It is excluded from text search and from menus. */
   readonly isHidden?: true;
-  /** All texts that there can be: a filter for another is wrong, and may name several. */
+  /** All possible values of an enum field. A filter may list several of them; any other value is an error. */
   readonly words?: readonly string[];
-  /** What is sorted by, where that is not `value`. */
+  /** Returns the sort key, if it differs from `value`. */
   readonly sortValue?: (row: R) => string;
 }
 
@@ -85,7 +90,7 @@ export function field<R>(
   return { key, kind, value, heading: key.toUpperCase(), aliases: [], ...options };
 }
 
-/** A field with a place in the table; without `text` it is written as its kind is. */
+/** Defines a field that is displayed as a column. Without `text`, the value is formatted according to `kind`. */
 export function column<R>(
   key: string,
   kind: FieldKind,
@@ -105,7 +110,7 @@ export function isColumn<R>(field: Field<R>): field is Field<R> & Column<R> {
   return 'priority' in field;
 }
 
-/** As the table prints it; a field without a place there is written as its kind is. */
+/** Formats a field of a row. Uses the column's formatter if there is one, otherwise the default for its kind. */
 export function cellText<R>(field: Field<R>, row: R, context: RowContext): string {
   return isColumn(field) ? field.text(row, context) : textOf(field.kind, field.value(row), context.now);
 }
@@ -118,7 +123,7 @@ function textOf(kind: FieldKind, value: Value, now: number): string {
   return kind === 'left' ? `${formatAge(value - now)} left` : formatScalar(value);
 }
 
-/** One number for two keys: a rank is worth more than all of time. */
+/** Multiplier that combines severity rank and timestamp into one sort key. It exceeds any Unix time in seconds. */
 const MOST_SECONDS = 1e11;
 
 interface Judged {
@@ -138,33 +143,33 @@ export function hiddenField<R>(key: string, value: (row: R) => string | undefine
   return field(key, 'text', value, { isHidden: true });
 }
 
-/** The field that `name`, its key or an alias, stands for. */
+/** Finds a field by its key or an alias, ignoring case. */
 export function findField<R>(fields: readonly Field<R>[], name: string): Field<R> | undefined {
   const wanted = name.toLowerCase();
   return fields.find(({ key, aliases }) => key === wanted || aliases.includes(wanted));
 }
 
-/** What all ids of one master share. */
+/** Length of the UUID prefix that all IDs generated by one master share. */
 const GENERATED_PREFIX = 36;
 
-/** All that a word of a filter is looked for in, in lower case. */
+/** Returns the lowercase text of a row in which a filter's free-text terms are searched. */
 export function searchTextOf<R>(fields: readonly Field<R>[], row: R): string {
   const parts: string[] = [];
   for (const { kind, key, value, isHidden } of fields) {
     if (kind !== 'text' || key === 'severity' || isHidden === true) continue;
     const text = value(row);
-    // Of ids only what tells them apart: the digits that all share would fit any number.
+    // Drop the shared ID prefix, because its digits would match almost any number.
     if (typeof text === 'string') parts.push(text.length > GENERATED_PREFIX ? shortId(text) : text);
   }
   return parts.join('\n').toLowerCase();
 }
 
-/** Of plain lists: whole role names, short ids. */
+/** Returns the formatting context for plain lists: full role names and short IDs. */
 export function plainContext(now: number, writeId: (id: string) => string = shortId): RowContext {
   return { now, shortId: writeId, asTree: false, unicode: false };
 }
 
-/** Foreign text as a cell; `-` if there is none. */
+/** Sanitizes untrusted text for a table cell. Returns `-` for missing or empty text. */
 export function foreign(text: string | undefined): string {
   return text === undefined || text === '' ? '-' : sanitize(text);
 }

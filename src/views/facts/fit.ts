@@ -1,11 +1,11 @@
 /**
- * Which columns of a table stay at a width, and how wide each is: the least important goes first, then foreign names are
- * cut, the one flexible column last of all; gaps are never stretched. Pure.
+ * Chooses the columns that fit a given width and sizes them. The least important columns are dropped first, then
+ * user-supplied names are truncated, and the flexible column is truncated last. Gaps are never stretched. Pure.
  */
 import type { Column } from './field.js';
 
 export const COLUMN_GAP = 2;
-/** What the flexible column gets before columns that are only nice to have. */
+/** Width reserved for the flexible column before any optional (`isWide`) column is shown. */
 const COMFORTABLE = 28;
 
 export interface FittedColumn<R> {
@@ -14,15 +14,15 @@ export interface FittedColumn<R> {
 }
 
 export interface FitOptions {
-  /** Widest text of each column, by key; headings need not be counted in. */
+  /** Width of the widest cell in each column, by column key. It need not include the heading. */
   readonly natural: ReadonlyMap<string, number>;
-  /** Cells for the whole line; Infinity: nothing is cut (a pipe). */
+  /** Line width in terminal cells. Infinity disables truncation, for output to a pipe. */
   readonly available: number;
-  /** With the columns that are `isWide`. */
+  /** Whether to include the columns marked `isWide`. */
   readonly withWide: boolean;
 }
 
-/** In the order of printing; never empty for a table that has columns. */
+/** Returns the columns that fit, with their widths, in display order. Keeps at least one column. */
 export function fitColumns<R>(columns: readonly Column<R>[], options: FitOptions): readonly FittedColumn<R>[] {
   const natural = (column: Column<R>): number => naturalWidth(column, options);
   const least = (column: Column<R>): number =>
@@ -38,7 +38,7 @@ export function fitColumns<R>(columns: readonly Column<R>[], options: FitOptions
   return grow(kept, { from: least, to: natural, available: options.available });
 }
 
-/** Every column at least `from`; what is left goes to the flexible one up to `to`, then to the others, most important first. */
+/** Gives each column its `from` width, then grows columns up to `to`: the flexible one first, the rest by priority. */
 function grow<R>(
   columns: readonly Column<R>[],
   options: {
@@ -65,7 +65,7 @@ function rankOf<R>(column: Column<R>): number {
   return column.isFlexible === true ? 0 : column.priority;
 }
 
-/** Foreign names may be cut to make room for what is more important; what a row is called, states and numbers may not. */
+/** Whether a column may shrink to fit others. User-supplied names may; row identifiers, states and numbers may not. */
 function isElastic<R>(column: Column<R>): boolean {
   return column.isFlexible === true || (column.maxWidth !== undefined && column.priority > 1);
 }

@@ -1,4 +1,4 @@
-/** What a framework's scheduler called lately and what became of it, as programs get it. Pure. */
+/** JSON output for a framework's recent scheduler calls and their outcomes. Pure. */
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { type JsonField, json, jsonList, jsonWord } from './json.js';
 

@@ -1,4 +1,4 @@
-/** One framework with all that is known of it, as FIND tells it. Pure. */
+/** Detail fields of one framework, derived from the master's FIND response. Pure. */
 import type { Framework, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { capabilityNames } from './agent-detail.js';
@@ -19,7 +19,7 @@ export const LABEL_JSON: readonly JsonField<mesos.Label>[] = [
   json('value', 'text?', ({ value }) => value),
 ];
 
-/** Besides `FRAMEWORK_JSON`. */
+/** The JSON fields that a framework's detail output has in addition to `FRAMEWORK_JSON`. */
 export const FRAMEWORK_DETAIL_JSON: readonly JsonField<FrameworkMatch>[] = [
   json('capabilities', 'texts', (match) => capabilityNames(match.framework_detail?.framework_info?.capabilities)),
   jsonList('labels', LABEL_JSON, (match) => match.framework_detail?.framework_info?.labels?.labels ?? []),

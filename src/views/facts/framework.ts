@@ -1,4 +1,7 @@
-/** Frameworks. SHARE: dominant share; OFFERS: held now; DECLINED, FAILED: since it registered with this master. */
+/**
+ * Table and JSON fields of frameworks. SHARE is the dominant share and OFFERS is the number of outstanding offers.
+ * DECLINED and FAILED cover the time since the framework registered with this master.
+ */
 import { formatAge, formatPercent } from '../../base/text/format.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { column, type Field, field, foreign, problemField, severityField, whyField } from './field.js';
@@ -120,7 +123,7 @@ export const FRAMEWORK_JSON: readonly JsonField<FrameworkRow>[] = [
   ...JUDGEMENT_JSON,
 ];
 
-/** Of the offers it was sent; `-` without any. */
+/** Formats `count` as a percentage of the offers sent to the framework, or `-` if none were sent. */
 export function partOfSent({ offers_sent = 0 }: api.FrameworkUsage, count: number | bigint = 0): string {
   return Number(offers_sent) === 0 ? '-' : formatPercent(Number(count), Number(offers_sent));
 }

@@ -1,4 +1,4 @@
-/** One character for how bad a thing is, so that it is told without colour. */
+/** A one-character marker for each severity, so that severity is readable without colour. */
 import type { Severity } from './rows.js';
 
 const GLYPHS: { readonly [S in Severity]: string } = { bad: '!', unknown: '?', waiting: '~', normal: ' ' };

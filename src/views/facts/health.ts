@@ -1,6 +1,6 @@
 /**
- * How bad a thing is, and why, in one or two words: every rule of src/views/model/DESIGN.md#severity once. Pure; a rule that time
- * alone makes true says when (`dueAt`), so that nobody has to look again before.
+ * Assigns each entity a severity and a one- or two-word reason, by the rules in src/views/model/DESIGN.md#severity.
+ * Pure. Time-dependent rules return `dueAt`, so the caller does not need to re-evaluate them earlier.
  */
 import { formatAgeOf } from '../../base/text/format.js';
 import { findProcessEnd } from '../../client/task-end.js';
@@ -15,21 +15,21 @@ export interface Judgement {
 }
 
 export interface TimedJudgement extends Judgement {
-  /** Unix seconds: when it must be judged again; undefined: it changes with its thing only. */
+  /** When to re-evaluate, in Unix seconds. Undefined if the result changes only when the entity does. */
   readonly dueAt: number | undefined;
 }
 
-/** Waiting for longer is a problem: to start, to get what is guaranteed, to have an offer answered. */
+/** How long a task may take to start, a role stay below its guarantee, or an offer be held, before it is a problem. */
 export const WAITING_LIMIT_SECONDS = 60;
-/** Half of an offer's life is too long before that, but nothing below this is. */
+/** Minimum age at which an offer is flagged as held too long, even if half of its lifetime has already passed. */
 const HELD_AT_LEAST_SECONDS = 30;
-/** A role that has this part of its limit is told so. */
+/** Fraction of its quota limit at which a role is flagged as near the limit. */
 const NEAR_LIMIT = 0.85;
 
 export const SEVERITIES: readonly Severity[] = ['bad', 'unknown', 'waiting', 'normal'];
 const RANK: Readonly<Record<Severity, number>> = { bad: 0, unknown: 1, waiting: 2, normal: 3 };
 
-/** 0 is the worst. */
+/** Returns the sort rank of a severity, where 0 is the most severe. */
 export function rankOf(severity: Severity): number {
   return RANK[severity];
 }
@@ -52,7 +52,7 @@ export function judgeAgent({ full, state }: api.Agent): Judgement {
   return AGENT_JUDGEMENTS[state];
 }
 
-/** FULL has no state of its own on the wire: clients from before it would not know what to do with it. */
+/** Returns the agent's display state. FULL is not a wire state, because older clients would not recognize it. */
 export function agentStateName({ full, state }: api.Agent): string {
   return full === undefined ? state : 'FULL';
 }
@@ -67,14 +67,14 @@ const FRAMEWORK_JUDGEMENTS: Readonly<Record<api.Framework_State, Judgement>> = {
 };
 
 export function judgeFramework({ state, back_pressured, deactivated, detached }: api.Framework): Judgement {
-  // `task launch --detach` leaves its framework behind on purpose, also for the leaders that follow.
+  // `task launch --detach` deliberately leaves its framework disconnected, including after a master failover.
   if ((state === 'DISCONNECTED' || state === 'RECOVERED') && detached === true) return NORMAL;
   if (deactivated === true) return { severity: 'bad', note: 'driver aborted' };
   if (state === 'ACTIVE' && back_pressured === true) return { severity: 'waiting', note: 'reads slowly' };
   return FRAMEWORK_JUDGEMENTS[state];
 }
 
-/** States in which a task has ended badly. */
+/** Terminal task states that indicate a failure. */
 const BAD_ENDS: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_FAILED',
   'TASK_ERROR',
@@ -88,7 +88,9 @@ const GONE: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_UNKNOWN',
 ]);
 
-/** `healthy`: in its last status, where only a task that was killed for it says that it is not. */
+/**
+ * Whether a task terminated in failure. A killed task has `healthy: false` only if its health check caused the kill.
+ */
 export function isBadEnd({ healthy, state }: Pick<api.Task, 'healthy' | 'state'>): boolean {
   return BAD_ENDS.has(state) || (state === 'TASK_KILLED' && healthy === false);
 }
@@ -108,7 +110,9 @@ export function judgeTask(task: api.Task, now: number): TimedJudgement {
   return NORMAL;
 }
 
-/** Time counts from the launch where that is known: a task that goes from STAGING to STARTING still does not run. */
+/**
+ * Flags a task that is slow to start. Measures from the launch, if known, so that STARTING does not reset the timer.
+ */
 function judgeStarting(task: api.Task, now: number): TimedJudgement {
   const begun = task.launched_at ?? task.since;
   if (begun === undefined) return NORMAL;
@@ -117,7 +121,7 @@ function judgeStarting(task: api.Task, now: number): TimedJudgement {
   return { severity: 'waiting', note: mentionsImage(task.message) ? 'image' : 'not started', dueAt: undefined };
 }
 
-/** Reasons that are the cause themselves, whatever the process did in the end. */
+/** Labels for the status reasons that take precedence over the process's exit status. */
 const CAUSES: Readonly<Partial<Record<mesos.TaskStatus_Reason, string>>> = {
   REASON_CONTAINER_LIMITATION_MEMORY: 'OOM',
   REASON_CONTAINER_LIMITATION_DISK: 'disk limit',
@@ -159,7 +163,7 @@ const CAUSE_OF_STATE: Readonly<Partial<Record<mesos.TaskState, string>>> = {
   TASK_UNKNOWN: 'unknown',
 };
 
-/** Why a task ended, or is not to be seen: `OOM`, `exit 137`, `killed`, `files`, `agent`. */
+/** Returns a short label for why a task terminated or is unreachable: `OOM`, `exit 137`, `killed`, `files`, `agent`. */
 export function causeOf(task: api.Task): string {
   const { reason, state } = task;
   if (state === 'TASK_KILLED' && isBadEnd(task)) return 'unhealthy';
@@ -179,7 +183,7 @@ function executorCause(reason: mesos.TaskStatus_Reason | undefined): string | un
   return reason === 'REASON_EXECUTOR_TERMINATED' || reason === 'REASON_EXECUTOR_UNREGISTERED' ? 'executor' : undefined;
 }
 
-/** The API has one reason for all launches that fail; which word is shown, never what is done, hangs on the message. */
+/** Classifies a launch failure by its message, because the API has one reason code for all. For display only. */
 function launchCause(message: string | undefined): string {
   if (message !== undefined && /\bfailed to fetch\b/i.test(message)) return 'files';
   return mentionsImage(message) ? 'image' : 'launch';
@@ -189,7 +193,7 @@ function mentionsImage(message: string | undefined): boolean {
   return message !== undefined && /\b(image|registry|manifest|pull)/i.test(message);
 }
 
-/** When an offer has been held for too long. */
+/** Returns the Unix time, in seconds, from which an offer is considered held for too long. */
 export function offerHeldLongAt({ made_at, expires_at }: api.Offer): number {
   const half = expires_at === undefined ? Number.POSITIVE_INFINITY : (expires_at - made_at) / 2;
   return made_at + Math.max(HELD_AT_LEAST_SECONDS, Math.min(WAITING_LIMIT_SECONDS, half));
@@ -200,16 +204,18 @@ export function judgeOffer(offer: api.Offer, now: number): TimedJudgement {
   return now < dueAt ? { ...NORMAL, dueAt } : { severity: 'bad', note: 'held', dueAt: undefined };
 }
 
-/** It wants resources, and has less than its quota guarantees, even with what it is offered. */
+/** Whether a role wants resources and its allocated plus offered resources are below its quota guarantee. */
 export function isBelowGuarantee(role: api.Role): boolean {
   const { guarantee, fair_share = 0 } = role;
-  // Who wants nothing, in the role or below it, has no part in sharing.
+  // The fair share is 0 if no framework in the role or its descendants wants resources.
   if (guarantee === undefined || fair_share === 0) return false;
   const has = (name: keyof api.Amounts) => (role.allocated?.[name] ?? 0) + (role.offered?.[name] ?? 0);
   return AMOUNT_NAMES.some((name) => has(name) < (guarantee[name] ?? 0));
 }
 
-/** `belowSince`: since when `isBelowGuarantee` holds; undefined: it does not. */
+/**
+ * Evaluates a role against its quota. `belowSince` is when `isBelowGuarantee` became true; undefined while it is false.
+ */
 export function judgeRole(role: api.Role, belowSince: number | undefined, now: number): TimedJudgement {
   if (isOverLimit(role)) return { severity: 'bad', note: 'over limit', dueAt: undefined };
   if (belowSince !== undefined) {
@@ -235,7 +241,7 @@ function isNearLimit({ allocated, limit }: api.Role): boolean {
   });
 }
 
-/** `DRAINING for 12m: maintenance`; a cause that only repeats the state is left out. */
+/** Formats a state with its age and cause: `DRAINING for 12m: maintenance`. Omits a cause that repeats the state. */
 export function standingText(state: string, since: number | undefined, now: number, cause: string): string {
   const text = since === undefined ? state : `${state} for ${formatAgeOf(since, now)}`;
   return cause === '' || state.toLowerCase().includes(cause.toLowerCase()) ? text : `${text}: ${cause}`;

@@ -1,4 +1,4 @@
-/** The fields of every table of the model, and its columns: the fields that are printed. */
+/** Looks up the fields, displayed columns and JSON fields of each table of the model. */
 import { AGENT_FIELDS, AGENT_JSON } from './agent.js';
 import { type Column, type Field, isColumn } from './field.js';
 import { FRAMEWORK_FIELDS, FRAMEWORK_JSON } from './framework.js';
@@ -24,17 +24,17 @@ const RECORDS: { readonly [Name in TableName]: readonly JsonField<RowOf[Name]>[]
   roles: ROLE_JSON,
 };
 
-/** What programs are told of each row. */
+/** Returns the fields of a table's JSON output. */
 export function recordFieldsOf<Name extends TableName>(table: Name): readonly JsonField<RowOf[Name]>[] {
   return RECORDS[table];
 }
 
-/** What `table` is sorted and filtered by; the first is the default order. */
+/** Returns the fields by which `table` can be sorted and filtered. The first one is the default sort order. */
 export function fieldsOf<Name extends TableName>(table: Name): readonly Field<RowOf[Name]>[] {
   return FIELDS[table];
 }
 
-/** In the order of printing. */
+/** Returns a table's columns in display order. */
 export function columnsOf<Name extends TableName>(table: Name): readonly Column<RowOf[Name]>[] {
   return fieldsOf(table).filter((field): field is Field<RowOf[Name]> & Column<RowOf[Name]> => isColumn(field));
 }

@@ -1,4 +1,4 @@
-/** How jobs and their runs stand, and in which order they are shown, in lists and pages alike. Pure. */
+/** Severity, sort order and schedule text of jobs and runs, shared by lists and detail pages. Pure. */
 import { parseUtcOffset } from '../../base/text/utc-offset.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Severity } from './rows.js';
@@ -18,24 +18,26 @@ export function isLive({ state }: Run): boolean {
   return LIVE.has(state);
 }
 
-/** It has schedules, and all are off. */
+/** Whether the job has schedules and all of them are disabled. */
 export function isSuspended({ spec: { schedules } }: JobReport): boolean {
   return schedules.length > 0 && !schedules.some(({ enabled }) => enabled);
 }
 
-/** The last run, if it went wrong and none lives. One that was skipped says nothing of the job. */
+/**
+ * Returns the latest run if it finished unsuccessfully. Ignores skipped runs, which do not reflect the job's health.
+ */
 export function runToRetry({ runs }: JobReport): Run | undefined {
   const last = runs.find(({ state }) => state !== 'skipped');
   return last === undefined || isLive(last) || last.state === 'succeeded' ? undefined : last;
 }
 
-/** Those whose last run failed first, then by name. */
+/** Sorts jobs whose last run failed first, then by name. */
 export function compareJobs(a: JobReport, b: JobReport): number {
   const isBad = ({ runs }: JobReport) => Number(severityOfRun(runs[0]) === 'bad');
   return isBad(b) - isBad(a) || (a.spec.id < b.spec.id ? -1 : Number(a.spec.id !== b.spec.id));
 }
 
-/** `0 3 * * * Europe/Berlin`; '': none. */
+/** Formats schedules, such as `0 3 * * * Europe/Berlin`. Returns an empty string if there are none. */
 export function scheduleText(schedules: JobReport['spec']['schedules']): string {
   return schedules
     .map(
@@ -45,7 +47,10 @@ export function scheduleText(schedules: JobReport['spec']['schedules']): string 
     .join('; ');
 }
 
-/** `2027-01-01 03:00:00 +01:00`: a due time in the time zone of the job's first active schedule, so that it matches the cron pattern. */
+/**
+ * Formats a due time as `2027-01-01 03:00:00 +01:00`. Uses the time zone of the job's first active schedule, so that
+ * the result matches the cron pattern.
+ */
 export function dueTimeText(unixMs: number, schedules: JobReport['spec']['schedules']): string {
   const { timezone: timeZone = 'UTC' } = schedules.find(({ enabled }) => enabled) ?? schedules[0] ?? {};
   const offset = parseUtcOffset(timeZone) ?? zoneOffsetAt(unixMs, timeZone);

@@ -1,31 +1,32 @@
 /**
- * What commands print for programs: our own shapes, names like those on the wire, times as RFC 3339, amounts with their unit in the name,
- * what is not known as null, so that every field is always there. docs/schemas is made of the same lists. Pure.
+ * Field definitions for the JSON output of commands. The format is specific to mesoctl: names follow the wire protocol,
+ * times are RFC 3339, and amounts have their unit in the name. Unknown values are null, so every field is always
+ * present. docs/schemas is generated from the same definitions. Pure.
  */
 import { thousandths } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Int64 } from '../../wire/int64.js';
 import type { Amounts } from './amounts.js';
 
-/** What each kind of value is made of; `?`: null where there is none. */
+/** The input type of each JSON field kind. Kinds with a `?` suffix write null for a missing value. */
 interface Sources {
   readonly text: string;
   readonly 'text?': string | undefined;
   readonly 'task-state': string;
-  /** Counters are below 2^53 for any cluster. */
+  /** A counter. It is written as a JSON number, which is safe because counters stay below 2^53 in any cluster. */
   readonly count: Int64 | undefined;
   readonly 'count?': number | undefined;
   readonly number: number | undefined;
   readonly 'number?': number | undefined;
   readonly flag: boolean | undefined;
   readonly 'flag?': boolean | undefined;
-  /** Unix seconds. */
+  /** A timestamp in Unix seconds. */
   readonly time: number | undefined;
   readonly amounts: api.Amounts | undefined;
   readonly 'amounts?': api.Amounts | undefined;
   readonly texts: readonly string[] | undefined;
   readonly counts: readonly number[] | undefined;
-  /** Texts by name. */
+  /** A string-to-string map. */
   readonly map: Readonly<Record<string, string>>;
 }
 
@@ -33,9 +34,9 @@ export type JsonKind = keyof Sources;
 
 export interface JsonField<R> {
   readonly name: string;
-  /** Texts: one of them. Fields: a list of such objects. */
+  /** The field's type: a basic kind, an array of allowed enum values, or a list of objects with the given fields. */
   readonly kind: JsonKind | readonly string[] | { readonly listOf: readonly JsonField<never>[] };
-  /** For whoever reads the schema. */
+  /** The field's description in the generated JSON Schema. */
   readonly about: string | undefined;
   readonly write: (row: R) => unknown;
 }
@@ -88,7 +89,7 @@ export function recordOf<R>(fields: readonly JsonField<R>[], row: R): Readonly<R
   return Object.fromEntries(fields.map(({ name, write }) => [name, write(row)]));
 }
 
-/** Anything that holds amounts, in the wire's names. */
+/** Converts resource amounts to JSON with the wire's field names, rounded to thousandths. Missing amounts become 0. */
 export function amountsRecord({ cpus = 0, gpus = 0, mem_mb = 0, disk_mb = 0 }: api.Amounts = {}): Amounts {
   return {
     cpus: thousandths(cpus),

@@ -1,4 +1,4 @@
-/** How bad a thing is, as every record ends. */
+/** The `severity` and `note` fields that come last in every entity's JSON record. */
 import { SEVERITIES } from './health.js';
 import { type JsonField, json, jsonWord } from './json.js';
 import type { Severity } from './rows.js';

@@ -1,4 +1,4 @@
-/** `mesoctl task launch` with what a task was given, so that people can launch one like it. Pure. */
+/** Reconstructs a `mesoctl task launch` command line from an existing task, so users can launch a copy. Pure. */
 import { formatDuration } from '../../base/text/duration.js';
 import { formatExactSizes } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
@@ -8,15 +8,15 @@ import { isSystemContainer, SYSTEM_RUNTIME } from '../../wire/system-container.j
 
 export interface LaunchCommand {
   readonly text: string;
-  /** What it runs, as a line for a shell; '': its image says. */
+  /** The task's command as a shell line. Empty if the task runs its image's default command. */
   readonly program: string;
-  /** What the task had and no flag says: `the secret TOKEN`. */
+  /** Task settings that the command line cannot reproduce, such as `the secret TOKEN`. */
   readonly lacks: readonly string[];
 }
 
 const NS_PER_MS = 1e6;
 
-/** `command`: as its agent tells it. `role`: whose resources it had. */
+/** Builds the command that launches a copy of `task`. `command` comes from its agent; `role` is its allocation role. */
 export function launchCommand(task: mesos.Task, command: mesos.CommandInfo, role: string): LaunchCommand {
   const grace = task.kill_policy?.grace_period?.nanoseconds;
   const words = [
@@ -81,7 +81,7 @@ function processFlags(task: mesos.Task, { arguments: args = [], value }: mesos.C
   );
   return [
     ...flag('host-user', task.user === 'root' ? undefined : task.user),
-    // To Docker a size without a unit is bytes.
+    // Docker interprets a size without a unit as bytes.
     ...[...options].flatMap(([key, text]) => flag(key, key === 'shm-size' ? text.replace(/\d$/, '$&b') : text)),
     ...(value === undefined && args.length > 0 ? ['--args'] : []),
   ];
@@ -107,7 +107,7 @@ function containerFlags(container: mesos.ContainerInfo | undefined): readonly st
       drivers.find((driver) => driver !== undefined),
     ),
     ...networksOf(container).flatMap((name) => flag('network', name)),
-    // Any port of the machine will do: that one may still be taken.
+    // Omit the host port, because the original one may still be in use.
     ...published.flatMap(({ container_port, protocol = 'tcp' }) =>
       flag('publish', protocol === 'tcp' ? container_port : `${container_port}/${protocol}`),
     ),
@@ -122,7 +122,7 @@ function networksOf({ docker, network_infos = [] }: mesos.ContainerInfo): readon
   return network_infos.flatMap(({ name }) => name ?? []);
 }
 
-/** undefined: no flag says it. */
+/** Formats a volume as a `--volume` value. Returns undefined if the flag cannot express it. */
 function volumeText({ container_path, host_path, mode, source }: mesos.Volume): string | undefined {
   const from = host_path ?? source?.docker_volume?.name;
   return from === undefined ? undefined : `${from}:${container_path}${mode === 'RO' ? ':ro' : ''}`;
@@ -156,12 +156,15 @@ function healthFlags(check: mesos.HealthCheck | undefined): readonly string[] {
   ];
 }
 
-/** Words that are read as this very command: several are a program and its arguments, a single one with blanks is a line for a shell. */
+/**
+ * Returns the arguments that `task launch` parses back into `command`. It treats several arguments as an argv, and a
+ * single argument containing whitespace as a shell line.
+ */
 function programOf(command: mesos.CommandInfo, isEngine: boolean): readonly string[] {
   const { arguments: args = [], shell = true, value } = command;
   if (value === undefined) return args;
   if (shell) return /\s/.test(value) ? [value] : ['sh', '-c', value];
-  // An engine is given the arguments alone; elsewhere the first one is the program's own name.
+  // Except for Docker Engine containers, `arguments` starts with the program name (argv[0]).
   const words = [value, ...(isEngine ? args : args.slice(1))];
   return words.length === 1 && /\s/.test(value) ? ['env', value] : words;
 }

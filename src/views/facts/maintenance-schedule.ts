@@ -1,10 +1,10 @@
-/** Changes of the maintenance schedule, which goes to the master as a whole: every window that a change is not about stays as it was. Pure. */
+/** Edits the maintenance schedule. The master replaces it as a whole, so edits preserve all unrelated windows. Pure. */
 import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { canonicalInt64 } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
 
-/** Without these machines, and without windows that have none then. */
+/** Returns the schedule without the given machines, dropping windows that become empty. */
 export function withoutMachines(
   { windows = [] }: maintenance.Schedule,
   ids: readonly mesos.MachineID[],
@@ -16,7 +16,9 @@ export function withoutMachines(
   return { windows: left };
 }
 
-/** With these machines in a window at the end, or in the one of the same time; they leave the one that they were in. */
+/**
+ * Returns the schedule with the machines moved to the given window. Appends the window unless one has the same times.
+ */
 export function withWindow(
   schedule: maintenance.Schedule,
   ids: readonly mesos.MachineID[],

@@ -1,4 +1,6 @@
-/** Maintenance as people see it: windows with their machines, the agents on them and what frameworks answered. Pure. */
+/**
+ * View model for maintenance: windows, their machines and agents, and frameworks' responses to inverse offers. Pure.
+ */
 import { shortId } from '../../base/text/format.js';
 import type * as allocator from '../../wire/gen/allocator.js';
 import type * as maintenance from '../../wire/gen/maintenance.js';
@@ -10,22 +12,22 @@ import { sanitize } from '../text/width.js';
 
 export interface Machine {
   readonly id: mesos.MachineID;
-  /** UP: not in the schedule. */
+  /** The maintenance mode. UP means that the machine is not in the schedule. */
   readonly mode: 'UP' | 'DRAINING' | 'DOWN';
-  /** Registered or known ones. */
+  /** The agents on this machine that are registered or otherwise known to the master. */
   readonly agents: readonly api.Agent[];
   readonly answers: readonly allocator.InverseOfferStatus[];
 }
 
 export interface Window {
-  /** Unix seconds. */
+  /** Start of the window, in Unix seconds. */
   readonly start: number;
-  /** undefined: it has no end. */
+  /** Duration of the window. Undefined if it is open-ended. */
   readonly seconds: number | undefined;
   readonly machines: readonly Machine[];
 }
 
-/** By their start. */
+/** Joins the schedule with machine status and agents. Returns the windows sorted by start time. */
 export function windowsOf(
   { windows = [] }: maintenance.Schedule,
   status: maintenance.ClusterStatus,
@@ -51,12 +53,12 @@ export function windowsOf(
     .sort((left, right) => left.start - right.start);
 }
 
-/** `node-17 (10.0.0.17)` */
+/** Formats a machine ID for display, such as `node-17 (10.0.0.17)`. */
 export function machineName({ hostname = '', ip = '' }: mesos.MachineID): string {
   return sanitize(hostname === '' || ip === '' ? `${hostname}${ip}` : `${hostname} (${ip})`);
 }
 
-/** As a command takes it. */
+/** Returns the command-line argument that identifies a machine: its hostname, or its IP address if it has none. */
 export function machineArgument({ hostname, ip }: mesos.MachineID): string {
   return hostname === undefined || hostname === '' ? (ip ?? '') : hostname;
 }
@@ -65,13 +67,13 @@ export function machineIdOf({ hostname, ip }: api.Agent): mesos.MachineID {
   return { hostname, ip };
 }
 
-/** What a machine's id leaves out fits any. */
+/** Whether the agent runs on the machine. A hostname or IP that the machine ID omits matches any value. */
 export function isOn(agent: api.Agent, { hostname = '', ip = '' }: mesos.MachineID): boolean {
   const sameHost = hostname === '' || agent.hostname?.toLowerCase() === hostname.toLowerCase();
   return sameHost && (ip === '' || agent.ip === ip);
 }
 
-/** Live tasks on it. */
+/** Returns the number of active tasks on a machine. */
 export function tasksOn({ agents }: Machine): number {
   return agents.reduce((sum, { usage }) => sum + (usage?.tasks ?? 0), 0);
 }

@@ -1,10 +1,10 @@
-/** The table of masters. */
+/** Column definitions for the table of masters. */
 import { formatAge, formatCount } from '../../base/text/format.js';
 import { sanitize } from '../text/width.js';
 import type { Column } from './field.js';
 import type { MemberRow } from './member-rows.js';
 
-/** As many of an id as tell members apart. */
+/** Number of leading ID characters shown, enough to distinguish members. */
 const SHORT_ID_CHARS = 8;
 
 export const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
@@ -81,7 +81,7 @@ export function shortMemberId(id: string): string {
   return id.slice(0, SHORT_ID_CHARS);
 }
 
-/** `connected`, `silent 3s`, `not connected`, `unknown from here` */
+/** Formats a member's connection state for display, such as `connected` or `not connected`. */
 export function stateText({ state, member }: MemberRow): string {
   switch (state) {
     case 'silent':

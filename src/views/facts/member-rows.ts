@@ -1,37 +1,37 @@
-/** The masters of a cluster as commands show them: rows, and how many of them may fail. Pure. */
+/** Builds display rows for a cluster's masters and computes its failure tolerance. Pure. */
 import type { SeenMembers } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Severity } from './rows.js';
 
 export type MemberState =
   | 'connected'
-  /** Not heard of by the leader for a while. */
+  /** The leader has not received a message from this member for several heartbeats. */
   | 'silent'
   | 'disconnected'
-  /** Not connected with a master that does not lead: nobody who could say was asked. */
+  /** The queried master is not connected to this member, but it is not the leader and cannot know the real state. */
   | 'unknown';
 
 export interface MemberRow {
   readonly severity: Severity;
   readonly member: api.Response_Member;
   readonly state: MemberState;
-  /** Entries of the log that it has not; undefined: only the leader knows, and of the others only. */
+  /** Number of Raft log entries that the member is behind. Only the leader reports it, and only for other members. */
   readonly lag: number | undefined;
 }
 
-/** How many members a cluster can lose and still decide. */
+/** How many members a cluster can lose without losing quorum. */
 export interface Tolerance {
   readonly voters: number;
-  /** Of them those that cannot be reached now. */
+  /** Number of voters that are currently unreachable. */
   readonly away: number;
-  /** Further ones that may fail. */
+  /** Number of additional voter failures that the cluster can tolerate. */
   readonly survives: number;
 }
 
-/** Several heartbeats. Seconds. */
+/** Seconds without a message (several heartbeats) after which a member is shown as `silent`. */
 const SILENT_FROM = 1;
 
-/** By name. */
+/** Returns one row per member, in the order of the response (by name). */
 export function memberRows({ members, isLeader }: Pick<SeenMembers, 'members' | 'isLeader'>): readonly MemberRow[] {
   return (members.members ?? []).map((member) => {
     const state = stateOf(member, isLeader);
@@ -56,7 +56,7 @@ function lagOf({ durable_index }: api.Response_Member, { last_index }: api.Respo
   return durable_index === undefined ? undefined : Math.max(0, Number(last_index) - Number(durable_index));
 }
 
-/** Who votes: those that are leaving do until they have left. */
+/** Returns the voting members. A leaving member votes until its removal completes. */
 export function votersOf(rows: readonly MemberRow[]): readonly MemberRow[] {
   return rows.filter(({ member }) => member.role === 'VOTER' || member.role === 'LEAVING');
 }
@@ -74,7 +74,7 @@ export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** `3 voters survive the loss of 1`, `3 voters (1 away) survive no loss` */
+/** Formats the failure tolerance, such as `3 voters survive the loss of 1`. */
 export function toleranceText({ voters, away, survives }: Tolerance): string {
   const part = away === 0 ? '' : ` (${away} away)`;
   const who = voters === 1 ? `1 voter${part} survives` : `${voters} voters${part} survive`;

@@ -1,15 +1,15 @@
 /**
- * Texts in the order people expect: without regard to case, and numbers by value (`node-9` before `node-10`). The key of a text is
- * made once; plain `<` of two keys is then the order, many times cheaper than a collator. Pure.
+ * Natural sort order: case-insensitive, with numbers compared by value (`node-9` before `node-10`). Each string's key
+ * is computed once and compared with `<`, which is many times cheaper than a collator. Pure.
  */
 const ZERO = 48;
 const NINE = 57;
-/** Longer runs of digits compare as if they had this many: their length must fit below the letters. */
+/** Cap on the encoded length of a digit run, so that the length prefix sorts before all letters. */
 const MAX_DIGITS = 48;
-/** What differs only behind this is in order by whatever else decides. */
+/** Number of leading characters used for the key. Strings that differ only after that compare as equal. */
 const MAX_LENGTH = 256;
 
-/** Each run of digits, without leading zeros, behind a character that tells its length. */
+/** Returns the natural sort key of `text`. Each digit run loses its leading zeros and gets a length prefix. */
 export function naturalKey(text: string): string {
   const lower = (text.length > MAX_LENGTH ? text.slice(0, MAX_LENGTH) : text).toLowerCase();
   const codes: number[] = [];
@@ -27,7 +27,7 @@ export function naturalKey(text: string): string {
   return hasDigits ? String.fromCharCode(...codes) : lower;
 }
 
-/** Returns where the digits end. */
+/** Appends the encoded digit run that starts at `from` to `codes`. Returns the index after the run. */
 function pushDigits(text: string, from: number, codes: number[]): number {
   let end = from + 1;
   while (end < text.length && isDigit(text.charCodeAt(end))) end++;

@@ -1,4 +1,4 @@
-/** Offers: who holds what of which agent, for how long already, and until when. */
+/** Table and JSON fields of offers: framework, agent, resources, age and expiry. */
 import { formatAge, formatCpus } from '../../base/text/format.js';
 import { amountsInWords, sizeOrNone } from './amounts.js';
 import { column, type Field, field, foreign, hiddenField, problemField, severityField, whyField } from './field.js';

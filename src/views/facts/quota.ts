@@ -1,9 +1,9 @@
-/** Quotas as people change them: amounts by name of the resource. Pure. */
+/** Converts between wire quota configs and the per-resource amounts that users edit. Pure. */
 import { thousandths } from '../../base/text/format.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as quota from '../../wire/gen/quota.js';
 
-/** By name of the resource; mem and disk in MB. */
+/** Amounts keyed by resource name. `mem` and `disk` are in MB. */
 export type Amounts = Readonly<Record<string, number>>;
 
 export interface Quota {
@@ -15,7 +15,7 @@ export function amountsOf(scalars: Readonly<Record<string, mesos.Value_Scalar>> 
   return Object.fromEntries(Object.entries(scalars).map(([name, { value }]) => [name, thousandths(value)]));
 }
 
-/** As the wire carries them, by role. */
+/** Converts quotas, keyed by role, to wire `QuotaConfig` messages. */
 export function configsOf(quotas: ReadonlyMap<string, Quota>): quota.QuotaConfig[] {
   return Array.from(quotas, ([role, { guarantees, limits }]) => ({
     role,

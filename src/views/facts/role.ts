@@ -1,4 +1,7 @@
-/** Roles. CPU, MEM: allocated, of the role and all below it; GUAR, LIMIT: quota in cpus. */
+/**
+ * Table and JSON fields of roles. CPU and MEM are the allocation of the role and its descendants. GUAR and LIMIT are
+ * its CPU quota.
+ */
 import { formatCount, formatSize, formatSizeOf } from '../../base/text/format.js';
 import { fairnessBar } from '../text/bars.js';
 import { sanitize } from '../text/width.js';
@@ -12,7 +15,7 @@ import type { RoleRow } from './rows.js';
 const FAIRNESS_CELLS = 19;
 
 export const ROLE_FIELDS: readonly Field<RoleRow>[] = [
-  // A role with all below it, the worst tree first; inside a tree, and without problems, by name.
+  // Keep each role tree together and put the most severe tree first. Otherwise sort by name.
   field('problem', 'problem', () => undefined, { sortValue: (row) => `${rankOf(row.treeSeverity)}${treeKey(row)}` }),
   column('role', 'text', ({ key }) => key, {
     aliases: ['name', 'id'],
@@ -99,7 +102,7 @@ export const ROLE_JSON: readonly JsonField<RoleRow>[] = [
   ...JUDGEMENT_JSON,
 ];
 
-/** A tree in the order of its branches: the separator comes before all characters of names, `web/front` before `web-2`. */
+/** Returns a sort key for depth-first tree order. The separator sorts first, so `web/front` precedes `web-2`. */
 function treeKey({ key }: RoleRow): string {
   return naturalKey(key.replaceAll('/', '\u0001'));
 }
@@ -108,7 +111,7 @@ function leafName(name: string, depth: number): string {
   return depth === 0 ? foreign(name) : '  '.repeat(depth) + foreign(name.slice(name.lastIndexOf('/') + 1));
 }
 
-/** `2.0`, `0.05`, `1,000`. */
+/** Formats a role weight, such as `2.0`, `0.05` or `1,000`. */
 function weightText(weight: number): string {
   if (weight >= 100) return formatCount(weight);
   return Number.isInteger(weight * 10) ? weight.toFixed(1) : String(Number(weight.toPrecision(3)));

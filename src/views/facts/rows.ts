@@ -1,18 +1,20 @@
 /**
- * What one line of a view is made of: the wire's record and what the model adds to it. Rows are immutable: a change makes
- * a new row with the same key, so `===` tells whether a line must be drawn again. Times are Unix seconds of the
+ * Row types of the views. A row combines a wire record with data that the model derives. Rows are immutable: a change
+ * creates a new row with the same key, so `===` decides whether to redraw a line. Times are Unix seconds on the
  * master's clock, as on the wire.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
-/** How bad a thing is, worst first: its glyph, its word's colour and its place under "problems first". */
+/**
+ * An entity's health level, most severe first. It determines the glyph, the state colour and the default sort order.
+ */
 export type Severity = 'bad' | 'unknown' | 'waiting' | 'normal';
 
 interface Row {
-  /** Identity for selection: an id, for tasks `frameworkId/taskId`. */
+  /** Stable identity of the row, used for selection: the entity's ID, or `frameworkId/taskId` for a task. */
   readonly key: string;
   readonly severity: Severity;
-  /** Why it is not normal, in one or two words ("OOM", "agent", "image"); '' when it is. */
+  /** One or two words that explain the severity ("OOM", "agent", "image"). Empty if the severity is normal. */
   readonly note: string;
 }
 
@@ -24,15 +26,15 @@ export interface AgentRow extends Row {
 export interface FrameworkRow extends Row {
   readonly framework: api.Framework;
   readonly usage: api.FrameworkUsage;
-  /** When the oldest of the offers it holds was made. */
+  /** Creation time of the framework's oldest outstanding offer. */
   readonly oldestOfferAt: number | undefined;
 }
 
 export interface TaskRow extends Row {
   readonly task: api.Task;
-  /** Name of its framework; its id while the framework is not known. */
+  /** Name of the task's framework, or its ID while the name is unknown. */
   readonly frameworkName: string;
-  /** Host of its agent; '' while that is not known. */
+  /** Hostname of the task's agent. Empty while unknown. */
   readonly hostname: string;
 }
 
@@ -44,23 +46,23 @@ export interface OfferRow extends Row {
 
 export interface RoleRow extends Row {
   readonly role: api.Role;
-  /** 0 for a top-level role. */
+  /** Depth in the role hierarchy; 0 for a top-level role. */
   readonly depth: number;
-  /** The worst of its top-level role and all roles below that: what keeps a tree together when problems come first. */
+  /** The worst severity in this role's whole tree. Keeps the tree together when sorting problems first. */
   readonly treeSeverity: Severity;
 }
 
-/** One line of the event log, already worded without any cluster-wide look-up left to do. */
+/** One line of the event log. Its text is fully formatted, so displaying it needs no lookups. */
 export interface EventRow {
-  /** Grows by one with every event. */
+  /** Sequence number, incremented for each event. */
   readonly sequence: number;
-  /** Unix seconds of the master's clock. */
+  /** Time of the event, in Unix seconds on the master's clock. */
   readonly time: number;
   readonly severity: Severity;
   readonly kind: 'agent' | 'framework' | 'task' | 'offer' | 'role' | 'master';
-  /** What it is about, to open it: a row's key. */
+  /** Row key of the affected entity, used to open its details. */
   readonly key: string;
-  /** `task web.11d0 FAILED, OOM 512M  node-17`; foreign text in it is sanitized. */
+  /** The sanitized description, such as `task web.11d0 FAILED, OOM 512M  node-17`. */
   readonly text: string;
 }
 
@@ -77,11 +79,11 @@ export type TableName = keyof RowOf;
 /** One entry of the problem list. */
 export interface Problem {
   readonly severity: Severity;
-  /** `node-09 unreachable (31 tasks)`; its age is `since`. */
+  /** The description without the age, such as `node-09 unreachable (31 tasks)`. */
   readonly text: string;
-  /** Unix seconds. */
+  /** When the problem began, in Unix seconds. */
   readonly since: number;
-  /** What to open. An empty key stands for the list of all apps. */
+  /** With `key`, identifies the entity that this entry opens. An empty key stands for the list of all apps. */
   readonly table: TableName | 'apps' | 'jobs';
   readonly key: string;
   /** The cause and the next step, for an app or a job. Other problems are explained on request. */

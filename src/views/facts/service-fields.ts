@@ -1,4 +1,6 @@
-/** Apps, jobs, instances, runs and versions as tables that are sorted and filtered; the first order of each is that of the web UI. */
+/**
+ * Sortable and filterable table fields of apps, jobs, instances, runs and versions. Default orders match the web UI.
+ */
 import { formatAge, formatCount, formatSpan } from '../../base/text/format.js';
 import { APP_RANKS, rankOfApp } from '../../services/client/app-order.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
@@ -9,16 +11,16 @@ import { type Column, column, type Field, field, foreign, problemField, severity
 import type { Severity } from './rows.js';
 import type { AppRow, AppVersion, InstanceRow, JobRow, RolloutStep, RunRow } from './service-rows.js';
 
-/** With all that the questions before a change need: they are asked from a list, too. */
+/** An app row with the extra data that confirmation prompts need, because actions can also start from the list. */
 export interface ListedApp extends AppRow {
   readonly rank: number;
   readonly steps: readonly RolloutStep[];
-  /** Another change is refused unless it ends the one that is under way. */
+  /** Whether a deployment is in progress. If so, another change is rejected unless it is forced. */
   readonly isLocked: boolean;
   readonly hasOlderVersions: boolean;
-  /** Of a ready instance; '': none. */
+  /** Address of one ready instance. Empty if there is none. */
   readonly address: string;
-  /** Key of the task of `failure`; '': none. */
+  /** Row key of the task in `failure`. Empty if there is none. */
   readonly failedTask: string;
 }
 
@@ -27,7 +29,7 @@ export interface ListedJob extends JobRow {
 }
 
 export interface ListedRun extends RunRow {
-  /** From 0, as services tell them: those that live, then the newest. */
+  /** 0-based index in the scheduler's order: active runs first, then newest first. */
   readonly place: number;
 }
 
@@ -56,7 +58,7 @@ export function listedJob(report: JobReport, frameworkId: string | undefined): L
   return { ...row, note: row.last?.note ?? '' };
 }
 
-/** While a new version takes over, its note says of which it is. */
+/** During a rollout, prefixes the instance's note with whether it runs the old or the new version. */
 export function listedInstance(instance: InstanceRow, isChanging: boolean): InstanceRow {
   const { isOld, note } = instance;
   return isChanging
@@ -68,7 +70,7 @@ export function listedVersion(version: AppVersion, index: number): ListedVersion
   return { ...version, key: version.version, severity: 'normal', note: version.message, isCurrent: index === 0 };
 }
 
-/** Prose, and so the last column: it takes what the others leave. */
+/** Defines the free-text NOTE column, which comes last and takes the remaining width. */
 function noteColumn<R>(value: (row: R) => string, more: Partial<Column<R>> = {}): Field<R> {
   return column('note', 'text', value, {
     aliases: ['why', 'reason'],
@@ -164,7 +166,7 @@ export const INSTANCE_FIELDS: readonly Field<InstanceRow>[] = [
 ];
 
 export const RUN_FIELDS: readonly Field<ListedRun>[] = [
-  // All begin with the name of their job.
+  // Strip the job name, with which every run ID starts.
   column('run', 'text', ({ key }) => key.slice(key.lastIndexOf('.') + 1), {
     aliases: ['id'],
     priority: 1,

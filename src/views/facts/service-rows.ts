@@ -1,36 +1,37 @@
 /**
- * Apps and jobs as the web UI and `top` show them, and the changes that both ask for. Types only: the browser reads them, too.
+ * Row types for apps and jobs in the web UI and `top`, and the changes that both can request. This file contains only
+ * types, because the browser code imports it too.
  *
- * Times are Unix seconds; memory is MB.
+ * Times are Unix seconds; memory is in MB.
  */
 import type { Severity } from './rows.js';
 
 export interface AppRow {
-  /** `/shop/web` */
+  /** The app ID, such as `/shop/web`. */
   readonly key: string;
   readonly severity: Severity;
-  /** `running`, `waiting`, `deploying`... */
+  /** The app's state, such as `running`, `waiting` or `deploying`. */
   readonly state: string;
-  /** What is under way, or why it waits; '' if there is nothing to say. */
+  /** Describes the rollout in progress or why the app is waiting. Empty if there is nothing to report. */
   readonly note: string;
-  /** What is wrong, as a predicate that follows its name. Undefined if nothing is. */
+  /** The app's problem, phrased to follow the app's name. Undefined if there is none. */
   readonly problem?: string | undefined;
   readonly wanted: number;
   readonly ready: number;
-  /** Of each instance. */
+  /** CPUs per instance. */
   readonly cpus: number;
   readonly memMb: number;
-  /** It has persistent volumes. */
+  /** Set if the app has persistent volumes. */
   readonly hasData?: true | undefined;
-  /** When it was last changed. */
+  /** When the app's definition last changed. */
   readonly changedAt: number;
   readonly failure: AppFailure | null;
 }
 
-/** The last of its tasks that ended unasked. */
+/** The most recent unexpected termination of one of an app's tasks. */
 export interface AppFailure {
   readonly at: number;
-  /** `out of memory on node-09` */
+  /** The cause and the host, such as `out of memory on node-09`. */
   readonly text: string;
   readonly taskId: string;
 }
@@ -38,35 +39,35 @@ export interface AppFailure {
 export interface AppDetail<Row = AppRow> {
   readonly row: Row;
   readonly role: string;
-  /** What it runs, in a line. */
+  /** The app's command or image, as one line. */
   readonly program: string;
   /** `host:port` of ready instances, at most 20. */
   readonly addresses: readonly string[];
-  /** A change that has not ended, or has failed. */
+  /** The rollout that is in progress or has failed. Null if there is none. */
   readonly rollout: AppRollout | null;
-  /** Another change is refused unless it ends the one that is under way. */
+  /** Whether a deployment is in progress. If so, another change is rejected unless it is forced. */
   readonly isLocked: boolean;
-  /** Newest first, that of today included. */
+  /** The app's versions, newest first, including the current one. */
   readonly versions: readonly AppVersion[];
-  /** Problems first. */
+  /** The app's instances, problems first. */
   readonly rows: readonly InstanceRow[];
 }
 
 export interface AppRollout {
-  /** `rolling`, `awaiting`, `paused`... */
+  /** The rollout's state, such as `rolling`, `awaiting` or `paused`. */
   readonly state: string;
-  /** What that means, in a sentence. */
+  /** A sentence that describes the state. */
   readonly text: string;
-  /** Instances of the new version that are ready. */
+  /** Number of ready instances of the new version. */
   readonly done: number;
-  /** What may be done to it now. */
+  /** The actions that are allowed in the current state. */
   readonly steps: readonly RolloutStep[];
 }
 
 export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
 
 export interface AppVersion {
-  /** As it is asked for. */
+  /** The version identifier, in the form that a rollback request takes. */
   readonly version: string;
   readonly at: number;
   readonly by: string;
@@ -76,16 +77,16 @@ export interface AppVersion {
 export interface InstanceRow {
   readonly key: string;
   readonly severity: Severity;
-  /** `Ready`, `Starting`... */
+  /** The state's display label, such as `Ready` or `Starting`. */
   readonly state: string;
   readonly note: string;
-  /** While a change is under way: of the old version. */
+  /** Whether the instance still runs an old version during a rollout. */
   readonly isOld: boolean;
-  /** Key of its row among tasks; '': it has none yet. */
+  /** Row key of the instance's task. Empty if it has no task yet. */
   readonly task: string;
   readonly agentId: string;
   readonly host: string;
-  /** `10.0.0.17:31021`; '': none. */
+  /** The instance's address, such as `10.0.0.17:31021`. Empty if it has none. */
   readonly address: string;
   readonly since: number;
 }
@@ -94,11 +95,11 @@ export interface JobRow {
   readonly key: string;
   readonly severity: Severity;
   readonly last: RunRow | null;
-  /** null: never, or when somebody asks for it. */
+  /** Time of the next scheduled run. Null if none is scheduled. */
   readonly nextAt: number | null;
-  /** `0 3 * * * Europe/Berlin`; '': none. */
+  /** The job's schedules, such as `0 3 * * * Europe/Berlin`. Empty if it has none. */
   readonly schedule: string;
-  /** Its schedules are off. */
+  /** Whether all of the job's schedules are disabled. */
   readonly isSuspended: boolean;
 }
 
@@ -106,17 +107,17 @@ export interface RunRow {
   readonly key: string;
   readonly severity: Severity;
   readonly state: string;
-  /** Exit status, or why it never ran. */
+  /** The exit status, or the reason why the run never started. */
   readonly note: string;
-  /** When it ended, else began, else was due. */
+  /** The run's finish time, falling back to its start time and then to its due time. */
   readonly at: number;
-  /** null: it has not begun. */
+  /** Null if the run has not started. */
   readonly startedAt: number | null;
   readonly endedAt: number | null;
-  /** Key of its last task's row; '': it had none. */
+  /** Row key of the run's latest task. Empty if it never had a task. */
   readonly task: string;
   readonly host: string;
-  /** What may be done to it now. */
+  /** The action that is currently available for this run, if any. */
   readonly step: 'stop' | 'retry' | null;
 }
 
@@ -124,17 +125,17 @@ export interface JobDetail<Row = JobRow> {
   readonly row: Row;
   readonly role: string;
   readonly program: string;
-  /** Those that live, then ended ones, newest first. */
+  /** The job's runs: active ones first, then finished ones, newest first. */
   readonly rows: readonly RunRow[];
 }
 
 // ---- changes
 
-/** `force`: ends another change of the app that is under way, which else refuses this one. */
+/** A change to an app. `force` cancels a deployment in progress, which would otherwise block the change. */
 export type AppChange =
   | { readonly action: 'scale'; readonly instances: number; readonly force: boolean }
   | { readonly action: 'restart'; readonly force: boolean }
-  /** Refused if the app is no longer as it was in `from`. */
+  /** Rolls back to `version`. Rejected if the app's current version is no longer `from`. */
   | { readonly action: 'rollback'; readonly version: string; readonly from: string; readonly force: boolean }
   | { readonly action: RolloutStep }
   | { readonly action: 'delete' };

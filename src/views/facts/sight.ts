@@ -1,8 +1,8 @@
-/** Of what a picture is that is not of the whole cluster, in words. Pure. */
+/** Describes which part of the cluster is visible to a user with restricted permissions. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { sanitize } from '../text/width.js';
 
-/** `role web`, `roles db, web`, `your part`; '': the whole cluster. */
+/** Returns a label such as `role web`, `roles db, web` or `your part`. Empty if the whole cluster is visible. */
 export function sightOf({ partial = false, roles = [] }: api.Event_Subscribed): string {
   if (!partial) return '';
   if (roles.length === 0) return 'your part';

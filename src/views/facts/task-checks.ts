@@ -1,19 +1,19 @@
-/** What the checks of a task found last, in words. Pure. */
+/** Formats the latest results of a task's health check and general check. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { healthWord } from './task.js';
 import { statusesOf, type TaskMatch } from './task-detail.js';
 
-/** `unhealthy: Health check failed (2 of 3): it answered 503`; undefined: it has no health check. */
+/** Returns the task's health, with the failure message if it is unhealthy. Undefined if it has no health check. */
 export function healthText(match: TaskMatch): string | undefined {
   const word = healthWord(match.task);
   const last = statusesOf(match).at(-1);
   if (word === undefined) return match.task_detail?.health_check === undefined ? undefined : 'not known yet';
-  // What it found is in the status of a task that runs; the end of a task has a message of its own.
+  // Only a TASK_RUNNING status carries the check's message. A terminal status describes the termination instead.
   const why = match.task.healthy === false && last?.state === 'TASK_RUNNING' ? last.message : undefined;
   return why === undefined ? word : `${word}: ${why}`;
 }
 
-/** undefined: it has no check. */
+/** Returns the latest result of the task's general (non-health) check. Undefined if it has none. */
 export function checkText(match: TaskMatch): string | undefined {
   const found = statusesOf(match).at(-1)?.check_status;
   return found?.type === undefined ? undefined : (resultOf(found) ?? 'no result');

@@ -1,4 +1,4 @@
-/** One task with all that is known of it, as FIND tells it. Pure. */
+/** Detail fields of one task, derived from the master's FIND response. Pure. */
 
 import { sandboxPath } from '../../client/agent-client.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
@@ -13,11 +13,11 @@ import { TASK_JSON } from './task.js';
 
 export type TaskMatch = Response_Match & {
   readonly task: Task;
-  /** What its agent is fetching for it, in words. */
+  /** Describes the file that the agent is currently fetching for the task. */
   readonly fetching?: string | undefined;
 };
 
-/** `now`: the master's clock, as far as we know it. */
+/** Builds a task row from a FIND match. `now` is the estimated master time, in Unix seconds. */
 export function taskRow({ task, framework, agent }: TaskMatch, now: number): TaskRow {
   const { severity, note } = judgeTask(task, now);
   return {
@@ -39,7 +39,7 @@ const STATUS_JSON: readonly JsonField<mesos.TaskStatus>[] = [
   json('healthy', 'flag?', ({ healthy }) => healthy),
 ];
 
-/** Besides `TASK_JSON`. */
+/** The JSON fields that a task's detail output has in addition to `TASK_JSON`. */
 export const TASK_DETAIL_JSON: readonly JsonField<TaskMatch>[] = [
   json('user', 'text?', ({ task_detail }) => task_detail?.user),
   jsonList('labels', LABEL_JSON, ({ task_detail }) => task_detail?.labels?.labels ?? []),
@@ -64,7 +64,7 @@ export function taskDetailRecord(match: TaskMatch, now: number): object {
   return { ...recordOf(TASK_JSON, taskRow(match, now)), ...recordOf(TASK_DETAIL_JSON, match) };
 }
 
-/** Oldest first. */
+/** Returns the task's status updates, oldest first. */
 export function statusesOf({ task_detail }: Response_Match): readonly mesos.TaskStatus[] {
   return [...(task_detail?.statuses ?? [])].sort((left, right) => (left.timestamp ?? 0) - (right.timestamp ?? 0));
 }
@@ -74,14 +74,17 @@ export function ignoredFieldsOf(match: Response_Match): readonly string[] {
   return [...new Set(statusesOf(match).flatMap(({ labels }) => ignoredFieldsIn(labels)))];
 }
 
-/** The newest status knows best. */
+/** Returns the task's container ID, from the newest status update that has one. */
 export function containerOf(match: Response_Match): mesos.ContainerID | undefined {
   return statusesOf(match)
     .map(({ container_status }) => container_status?.container_id)
     .findLast((id) => id !== undefined);
 }
 
-/** undefined: no agent ever had it. Where no statuses are known, a task in a group is looked for in the newest run of its executor. */
+/**
+ * Returns the task's sandbox path, or undefined if it was never assigned to an agent. For a task group member without
+ * status updates, assumes the latest run of its executor.
+ */
 export function sandboxOf(match: Response_Match): string | undefined {
   if (match.task?.agent_id === undefined) return undefined;
   const { executor_id, framework_id, in_group, task_id } = match.task;
@@ -90,7 +93,7 @@ export function sandboxOf(match: Response_Match): string | undefined {
   return sandboxPath(framework_id.value, executorId, task_id.value, containerOf(match)?.parent?.value);
 }
 
-/** The first instruction of the task never ran: it left no output. */
+/** Whether the task's process never started, so that it has no output. */
 export function neverBegan({ reason, state }: Task): boolean {
   const isRefused = state === 'TASK_ERROR' || state === 'TASK_DROPPED' || state === 'TASK_STAGING';
   return isRefused || reason === 'REASON_CONTAINER_LAUNCH_FAILED' || reason === 'REASON_TASK_KILLED_DURING_LAUNCH';

@@ -1,4 +1,7 @@
-/** Tasks. CPU, MEM: what they were given; measured use is on a task's own page (it is asked of the agent). */
+/**
+ * Table and JSON fields of tasks. CPU and MEM are allocations. Measured usage comes from the agent and appears only on
+ * the task's detail page.
+ */
 
 import { formatCpus, formatScalar } from '../../base/text/format.js';
 import { hostAndPort } from '../../net/address.js';
@@ -121,23 +124,23 @@ export const TASK_JSON: readonly JsonField<TaskRow>[] = [
   ...JUDGEMENT_JSON,
 ];
 
-/** `RUNNING` of `TASK_RUNNING`. */
+/** Strips the prefix from a task state: `TASK_RUNNING` becomes `RUNNING`. */
 export function taskStateWord(state: string): string {
   return state.replace(/^TASK_/, '');
 }
 
-/** undefined: it has no health check. */
+/** Returns `healthy` or `unhealthy`, or undefined if the task has no health check result. */
 export function healthWord({ healthy }: api.Task): string | undefined {
   if (healthy === undefined) return undefined;
   return healthy ? 'healthy' : 'unhealthy';
 }
 
-/** Those that it is reached by at its address: in a network of its own only published ones are known. */
+/** Returns the ports that are reachable at the task's IP. On a container network, only published ports are known. */
 export function portsAtAddress({ networks = [], ports = [], published = [] }: api.Task): readonly number[] {
   return networks.length === 0 ? ports : published.map(({ container_port }) => container_port);
 }
 
-/** `node-3:31005 -> 80`, `node-3:31006 -> 53/udp`. */
+/** Formats the task's published ports, such as `node-3:31005 -> 80, node-3:31006 -> 53/udp`. */
 export function publishedText({ published = [] }: api.Task, host: string): string | undefined {
   const texts = published.map((mapping) => {
     const protocol = protocolOf(mapping);
@@ -151,7 +154,7 @@ function protocolOf({ protocol }: mesos.NetworkInfo_PortMapping): string {
   return protocol?.toLowerCase() ?? 'tcp';
 }
 
-/** `10.1.0.0:31000`; several ports are not all told. undefined: it has no address, or not yet. */
+/** Formats the task's IP and first port (`10.1.0.0:31000`), with `+N` for more ports. Undefined if it has no IP. */
 function addressText(task: api.Task): string | undefined {
   const { ip } = task;
   if (!ip) return undefined;

@@ -1,4 +1,4 @@
-/** The rows of agents. A new hostname goes to the rows of the agent's tasks and offers. Pure. */
+/** Maintains the agent rows and propagates hostname changes to task and offer rows. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { judgeAgent } from '../facts/health.js';
 import type { AgentRow } from '../facts/rows.js';
@@ -6,7 +6,7 @@ import type { ModelState } from './model-state.js';
 import { sameValue } from './same-value.js';
 
 export class AgentKeeper {
-  /** `onNameChanged`: rows that show the hostname of that agent must follow. */
+  /** `onNameChanged` is called when an agent's hostname changes, to refresh the rows that show it. */
   constructor(
     private readonly state: ModelState,
     private readonly onNameChanged: (agentId: string) => void,
@@ -17,7 +17,7 @@ export class AgentKeeper {
     const { tables, agentNames, generation } = this.state;
     const isRenamed = agentNames.setName(key, facts.hostname);
     const old = tables.agents.get(key);
-    // A new master does not know the host of an agent that is unreachable since before; we may.
+    // Keep the cached hostname: a new leader does not have it for an agent that was already unreachable.
     const known: api.Agent = { ...facts, hostname: facts.hostname || agentNames.nameOf(key) || undefined };
     const agent = old !== undefined && sameValue(old.agent, known) ? old.agent : known;
     const usage = told ?? old?.usage ?? { agent_id: facts.agent_id };
@@ -27,7 +27,7 @@ export class AgentKeeper {
     if (isRenamed) this.onNameChanged(key);
   }
 
-  /** Usage of an agent that is not known says nothing. */
+  /** Updates an agent's usage. Ignores unknown agents. */
   use(usage: api.AgentUsage): void {
     const old = this.state.tables.agents.get(usage.agent_id.value);
     if (old === undefined || sameValue(old.usage, usage)) return;

@@ -1,6 +1,6 @@
 /**
- * Sums of resources that stay exact however often something is added and taken away: kept in whole thousandths, the precision of
- * Mesos scalars. Pure.
+ * Resource sums that stay exact under repeated addition and subtraction. Values are stored as integer thousandths, the
+ * precision of Mesos scalars. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
@@ -16,7 +16,7 @@ export class AmountSum {
       for (const name of NAMES) this.#parts[name] += sign * Math.round((amounts[name] ?? 0) * PARTS);
   }
 
-  /** This, and what it lacks to `parts` together: what is used exists. */
+  /** Returns, per resource, the larger of this sum and the sum of `parts`, so that a total is never below its usage. */
   atLeast(...parts: readonly AmountSum[]): AmountSum {
     return this.#with((name) => Math.max(this.#parts[name], sumOf(parts, name)));
   }

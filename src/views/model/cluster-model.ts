@@ -1,9 +1,9 @@
 /**
- * What views show, made of the extension API's event stream alone: one model for lists and `top`, so that one
- * fact is one number everywhere. Pure: no clock, no I/O; every time comes in.
+ * The cluster model, built from the extension API's event stream. List commands and `top` share it, so they show the
+ * same numbers. Pure: it does no I/O, and the caller passes in the time.
  *
- * Costs: applying an event is O(log n) per thing it names; a window is O(log n + rows in it); totals are O(1). Nothing
- * else ever walks a whole table but setting another order or filter.
+ * Complexity: applying an event is O(log n) per affected entity, reading a window is O(log n + window size), and totals
+ * are O(1). Only changing the order or the filter scans a whole table.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
@@ -13,27 +13,27 @@ import { StreamModel } from './stream-model.js';
 export { type EventLine, wordEvent } from './event-words.js';
 
 export interface ClusterModel {
-  /** Grows with every change that a view could show. */
+  /** Incremented on every change that could affect a view. */
   readonly version: number;
   readonly connection: Connection;
-  /** A snapshot has come to its end. Before that, what is empty here may not be so in the cluster. */
+  /** Whether a complete snapshot has been received. Until then, an empty table does not imply an empty cluster. */
   readonly hasSnapshot: boolean;
   readonly cluster: ClusterFacts;
   readonly totals: Totals;
   readonly history: History;
-  /** Newest first, at most 1,000. */
+  /** The event log, newest first, with at most 1,000 entries. */
   readonly events: readonly EventRow[];
   readonly tables: { readonly [Name in TableName]: Table<RowOf[Name]> };
 
-  /** Takes in one event of the stream; `nowUnixMs` is this machine's clock. Unknown types are ignored. */
+  /** Applies one stream event, ignoring unknown types. `nowUnixMs` is the local time. */
   apply(event: api.Event, nowUnixMs: number): void;
-  /** The stream is lost, or was never there; what is known stays, as stale. */
+  /** Records that the stream was lost or could not be opened. Existing data is kept and marked stale. */
   disconnected(loss: { readonly reason: string; readonly retryAtUnixMs: number }, nowUnixMs: number): void;
-  /** Time passed: things that become problems by age, rates, samples of the history. Call at least each second. */
+  /** Updates time-dependent state: age-based problems, rates and history samples. Call at least once per second. */
   tick(nowUnixMs: number): void;
-  /** The master's clock now, Unix seconds: what ages are measured against. While stale it goes on. */
+  /** Estimates the current master time in Unix seconds, for computing ages. Keeps advancing while disconnected. */
   masterTime(nowUnixMs: number): number;
-  /** What needs attention now, worst first, at most `limit`; `total` counts all. */
+  /** Returns up to `limit` current problems, most severe first, and the total count. */
   problems(limit: number): ProblemList;
   /** Replaces the problems of apps and jobs, which the event stream does not carry. */
   setServiceProblems(problems: ProblemList): void;
@@ -41,7 +41,7 @@ export interface ClusterModel {
 
 export type Connection =
   | { readonly kind: 'connecting' }
-  /** `expected`: tasks that the snapshot is about to hold; `received` so far. */
+  /** The snapshot is loading: `received` of `expected` tasks have arrived. */
   | { readonly kind: 'syncing'; readonly received: number; readonly expected: number; readonly sinceUnixMs: number }
   | { readonly kind: 'live'; readonly lastEventUnixMs: number }
   | {
@@ -52,50 +52,50 @@ export type Connection =
     };
 
 export interface ClusterFacts {
-  /** Name, or the first characters of the id; '' before the first connection. */
+  /** The cluster's name, or a prefix of its ID. Empty before the first connection. */
   readonly name: string;
   readonly info: api.Response_Info | undefined;
   /** `host:port` of the leader. */
   readonly leader: string;
   readonly term: number;
-  /** What of it is shown: `role web`; '': all. */
+  /** Label for the part of the cluster that the user may see, such as `role web`. Empty if everything is visible. */
   readonly sight: string;
 }
 
 export interface Totals {
-  /** Of agents that are ACTIVE, DRAINING, DRAINED, DEACTIVATED or DISCONNECTED. */
+  /** Total resources of the agents that are ACTIVE, DRAINING, DRAINED, DEACTIVATED or DISCONNECTED. */
   readonly total: Amounts;
   readonly allocated: Amounts;
   readonly offered: Amounts;
-  /** Of what is shown, in use by or offered to frameworks that are not; nothing where all are. */
+  /** Resources allocated or offered to frameworks that the user may not see. Zero if all are visible. */
   readonly others: Amounts;
-  /** total - allocated - offered - others, never below 0: these five always add up. */
+  /** `total - allocated - offered - others`. Never negative, and the five values always add up. */
   readonly free: Amounts;
   readonly agents: ReadonlyMap<api.Agent_State, number>;
   readonly agentCount: number;
   readonly frameworks: ReadonlyMap<api.Framework_State, number>;
   readonly frameworkCount: number;
-  /** Tasks that are LIVE or UNREACHABLE, by state. */
+  /** Number of LIVE and UNREACHABLE tasks in each task state. */
   readonly tasks: ReadonlyMap<string, number>;
-  /** LIVE and UNREACHABLE ones. */
+  /** Total number of LIVE and UNREACHABLE tasks. */
   readonly taskCount: number;
   readonly offerCount: number;
   readonly roleCount: number;
   readonly oldestOffer: { readonly madeAt: number; readonly frameworkName: string } | undefined;
 }
 
-/** Series have one point each 5 s, oldest first, at most 120: ten minutes. */
+/** Recent cluster activity. Each series has one point per 5 s, oldest first, for up to 120 points (ten minutes). */
 export interface History {
-  /** Allocated part of the total, 0 to 1. */
+  /** Allocated fraction of the total, from 0 to 1. */
   readonly cpus: readonly number[];
   readonly mem_mb: readonly number[];
   readonly disk_mb: readonly number[];
   readonly gpus: readonly number[];
   readonly launchesPerSecond: readonly number[];
   readonly offersPerSecond: readonly number[];
-  /** Over the last 5 minutes, or since the connection if that is shorter. */
+  /** Task and offer counts for the last 5 minutes, or since connecting if that is shorter. */
   readonly last5Minutes: {
-    /** How long that is, whole seconds; 0: nothing was watched yet, the counts say nothing. */
+    /** Length of the observed period, in whole seconds. If it is 0, the counts are meaningless. */
     readonly seconds: number;
     readonly finished: number;
     readonly failed: number;
@@ -103,20 +103,20 @@ export interface History {
     readonly accepted: number;
     readonly declined: number;
   };
-  /** Over the last 5 s. */
+  /** Current rates, averaged over the last 5 s. */
   readonly now: { readonly launchesPerSecond: number; readonly offersPerSecond: number };
 }
 
 export interface Table<R> {
   readonly size: number;
   get(key: string): R | undefined;
-  /** A sorted and filtered picture of the table that follows its changes. Close it when it is not shown any more. */
+  /** Opens a sorted, filtered view that tracks the table's changes. Close the view when it is no longer displayed. */
   open(options?: ViewOptions): SortedView<R>;
 }
 
 export interface ViewOptions {
   readonly order?: Order | undefined;
-  /** What the user typed: words that must all be found, `field=value`, `!not`. '' fits all. See DESIGN.md. */
+  /** Filter expression with search words, `field=value` and `!not` terms. Empty matches all rows. See DESIGN.md. */
   readonly filter?: string | undefined;
 }
 
@@ -127,24 +127,24 @@ export interface Order {
 }
 
 export interface SortedView<R> {
-  /** Grows when any row, or the order of rows, of this view changed. */
+  /** Incremented when a row of this view or the row order changes. */
   readonly version: number;
-  /** Rows that fit the filter. */
+  /** Number of rows that match the filter. */
   readonly size: number;
   readonly order: Order;
   readonly filter: string;
-  /** What is wrong with the filter (`there is no field "stat"`); a word that is not understood fits all. '' if nothing is. */
+  /** The filter's parse error, such as an unknown field. Empty if it is valid. Invalid terms are ignored. */
   readonly filterError: string;
-  /** Rows from index `from` on, at most `count`. */
+  /** Returns up to `count` rows, starting at index `from`. */
   window(from: number, count: number): readonly R[];
-  /** Where the row is now; -1: it does not fit, or is no more. */
+  /** Returns the row's current index, or -1 if the row is filtered out or was removed. */
   indexOf(key: string): number;
   setOrder(order: Order): void;
   setFilter(filter: string): void;
   close(): void;
 }
 
-/** A model that knows nothing yet. `knownAs`: the user's own name for the cluster. */
+/** Creates an empty model. `knownAs` is the user's local name for the cluster. */
 export function createClusterModel(knownAs?: string): ClusterModel {
   return new StreamModel(knownAs);
 }

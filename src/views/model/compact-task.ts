@@ -1,11 +1,13 @@
 /**
- * A task as the model keeps it: there may be a hundred thousand of them, and most of what a decoder makes for one is the same for
- * many. Ids of frameworks and agents, texts and amounts are held once, lists at their size. Says the same as what it was made from. Pure.
+ * Reduces the memory used by decoded tasks without changing their values. The model may hold 100,000 tasks with mostly
+ * repeated values, so IDs, strings and amounts are interned and arrays are copied to their exact size. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { sameValue } from './same-value.js';
 
-/** Beyond so many different values, what repeats is no longer worth finding. */
+/**
+ * Maximum size of an intern table. With more distinct values, interning no longer pays off and the table is cleared.
+ */
 const MOST_KEPT = 20_000;
 
 export class TaskCompactor {
@@ -13,7 +15,7 @@ export class TaskCompactor {
   readonly #texts = new Map<string, string>();
   readonly #known = new Map<string, api.Amounts>();
 
-  /** `old`: what is known of the same task; what did not change is taken from there. */
+  /** Returns a compact copy of `task`. Reuses unchanged values from `old`, the previous record of the same task. */
   compact(task: api.Task, old: api.Task | undefined): api.Task {
     const { task_id, executor_id, name } = task;
     const id = old?.task_id ?? task_id;
@@ -23,7 +25,7 @@ export class TaskCompactor {
       state: task.state,
       place: task.place,
       since: task.since,
-      // Of a task that was just launched: one number for both.
+      // A newly launched task has two equal timestamps, which can share one heap-allocated number.
       launched_at: task.launched_at === task.since ? task.since : task.launched_at,
       agent_id:
         task.agent_id?.value === old?.agent_id?.value ? old?.agent_id : task.agent_id && this.#id(task.agent_id),

@@ -1,6 +1,6 @@
 /**
- * Keys by a time each: the earliest first. For what becomes something else at a certain age, and for the oldest of many. A
- * binary heap that knows where each key lies. O(log n) set, delete, pop; O(1) first. Pure.
+ * Priority queue of keys ordered by time, earliest first. Used for deadlines and for finding the oldest item. It is an
+ * indexed binary heap: set, delete and pop are O(log n), and `first` is O(1). Pure.
  */
 interface Due {
   readonly key: string;
@@ -20,12 +20,12 @@ export class DueQueue {
     return this.#byKey.has(key);
   }
 
-  /** The earliest; of equal ones the smallest key. */
+  /** The entry with the earliest time. Ties go to the smallest key. */
   get first(): { readonly key: string; readonly at: number } | undefined {
     return this.#heap[0];
   }
 
-  /** Puts `key` at `at`, wherever it was before. */
+  /** Inserts `key` with time `at`, or updates its time. */
   set(key: string, at: number): void {
     let due = this.#byKey.get(key);
     if (due === undefined) {
@@ -54,7 +54,7 @@ export class DueQueue {
     this.#byKey.clear();
   }
 
-  /** Takes out the earliest if it is at or before `now`. */
+  /** Removes and returns the earliest key if its time is at or before `now`. */
   popDue(now: number): string | undefined {
     const first = this.#heap[0];
     if (first === undefined || first.at > now) return undefined;

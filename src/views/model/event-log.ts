@@ -1,14 +1,14 @@
 /**
- * The newest lines of the event log, at most 1,000. Routine lines (a task that runs, or finished) are there while a cluster is calm
- * enough to read them; a busy one writes hundreds a second, of which rates tell, and which must neither fill the screen nor wash away that
- * an agent was lost a minute ago. Pure.
+ * Retains the newest 1,000 lines of the event log. Routine lines (a task started or finished) are kept only while their
+ * rate is low enough to read. A busy cluster produces hundreds per second; those appear as rates instead, so they
+ * neither flood the screen nor evict important events such as a lost agent. Pure.
  */
 import type { EventRow } from '../facts/rows.js';
 import type { EventLine, IsRoutineWanted } from './event-words.js';
 
 const MOST_MAIN = 700;
 const MOST_ROUTINE = 300;
-/** More routine lines than this within 10 to 20 s, and none is kept until there are fewer. */
+/** Routine lines are dropped while more than this many have arrived in the last 10 to 20 s. */
 const MOST_READABLE = 30;
 const WINDOW_SECONDS = 10;
 
@@ -17,24 +17,24 @@ export class EventLog {
   readonly #routine: EventRow[] = [];
   #sequence = 0;
   #merged: readonly EventRow[] | undefined;
-  /** Routine lines, kept or not, of this window and the one before. */
+  /** Number of routine lines, including dropped ones, in the current and the previous rate window. */
   #arrived = { window: 0, now: 0, before: 0 };
 
-  /** Asked once for each routine line before it is worded: nobody could read most of them. Counts them. */
+  /** Counts a routine line and returns whether to keep it. Call once per line, before the cost of formatting it. */
   readonly wantsRoutine: IsRoutineWanted = (time) => this.#isReadable(time);
 
-  /** A main line, or a routine one that is wanted; details are not. */
+  /** Appends a main line, or a routine line that `wantsRoutine` accepted. Ignores detail lines. */
   add(line: EventLine): void {
     if (line.weight === 'detail') return;
     const { weight, time, severity, kind, key, text } = line;
     const [ring, most] = weight === 'main' ? [this.#main, MOST_MAIN] : [this.#routine, MOST_ROUTINE];
     ring.push({ sequence: ++this.#sequence, time, severity, kind, key, text });
-    // In large steps: moving the rest up costs more than the rest is worth.
+    // Trim in batches, because shifting the array for every line would be expensive.
     if (ring.length >= 2 * most) ring.splice(0, ring.length - most);
     this.#merged = undefined;
   }
 
-  /** Newest first. */
+  /** The retained lines, newest first. */
   get rows(): readonly EventRow[] {
     this.#merged ??= [...this.#main.slice(-MOST_MAIN), ...this.#routine.slice(-MOST_ROUTINE)].sort(
       (a, b) => b.sequence - a.sequence,

@@ -1,6 +1,6 @@
 /**
- * Events in words, one line for each thing that an operator may want to know of. `wordEvent` must see the model as it was before
- * the event: what changed is told against that. Pure; foreign text is sanitized here.
+ * Formats stream events as log lines for operators. `wordEvent` compares an event with the model, so it must run before
+ * the event is applied. Untrusted text is sanitized here. Pure.
  */
 
 import { formatAge, formatCount, formatCounted, formatScalar, formatSize, shortId } from '../../base/text/format.js';
@@ -12,18 +12,21 @@ import { taskStateWord } from '../facts/task.js';
 import { sanitize } from '../text/width.js';
 import type { ClusterModel } from './cluster-model.js';
 
-/** A line of the log before it has its number. */
+/** An event log line that has no sequence number yet. */
 export interface EventLine extends Omit<EventRow, 'sequence'> {
-  /** main: always logged; routine: logged, but never in the place of a main one; detail: only for who wants everything. */
+  /** Importance: `main` is always logged, `routine` never displaces a main line, and `detail` is for verbose output. */
   readonly weight: 'main' | 'routine' | 'detail';
 }
 
 export type WordingModel = Pick<ClusterModel, 'cluster' | 'tables'>;
 
-/** Whether a routine line of this time is worth being written. */
+/** Decides whether to format a routine line with the given timestamp. */
 export type IsRoutineWanted = (time: number) => boolean;
 
-/** What `event` says, in words; offers included. Call it before `model.apply(event)`. Asks `isWanted` before a routine line. */
+/**
+ * Formats `event`, including offer events, as log lines. Call it before `model.apply(event)`. Routine lines are
+ * produced only if `isWanted` accepts them.
+ */
 export function wordEvent(
   model: WordingModel,
   event: api.Event,
@@ -72,14 +75,14 @@ function subscribedLine({ cluster }: WordingModel, info: api.Response_Info, time
   });
 }
 
-/** `host:port` */
+/** Returns the leader's address as `host:port`. */
 export function leaderOf({ master_info }: api.Response_Info): string {
   const { address } = master_info;
   const host = address?.hostname || master_info.hostname || address?.ip || dotted(master_info.ip);
   return hostAndPort(host, address?.port ?? master_info.port);
 }
 
-/** MasterInfo's `ip` has its first part in the lowest byte. */
+/** Formats `MasterInfo.ip`, which stores the first octet in the lowest byte, in dotted notation. */
 function dotted(ip: number): string {
   return [ip & 255, (ip >>> 8) & 255, (ip >>> 16) & 255, ip >>> 24].join('.');
 }
@@ -97,7 +100,7 @@ function wordAgents(model: WordingModel, { time, agents_updated }: api.Event): r
   });
 }
 
-/** undefined: nothing that can be told in a word. */
+/** Describes an agent update. Returns undefined if neither its registration nor its state changed. */
 function agentWords(
   reason: api.Event_AgentsUpdated_Reason,
   { agent_id, state }: api.Agent,
@@ -177,7 +180,7 @@ function frameworkRemovedLine(model: WordingModel, removed: api.Event_FrameworkR
   return line({ time, severity, kind: 'framework', key, text }, removed.reason === 'FORGOTTEN' ? 'detail' : 'main');
 }
 
-/** undefined: neither its state nor its health changed, or it is not wanted. */
+/** Formats a task update. Returns undefined if state and health are unchanged, or if `isWanted` rejects the line. */
 function taskLine(model: WordingModel, task: api.Task, time: number, isWanted: IsRoutineWanted): EventLine | undefined {
   const key = taskKeyOf(task.framework_id.value, task.task_id.value);
   const before = model.tables.tasks.get(key)?.task;
@@ -198,7 +201,7 @@ function causeText(task: api.Task, note: string): string {
   return `, ${note}${limitMb === undefined ? '' : ` ${formatSize(limitMb)}`}`;
 }
 
-/** Tasks that go and come with their agent are told by the agent's line. */
+/** Rates a task update's importance. Reachability changes are only details, because the agent's event covers them. */
 function taskWeight(task: api.Task, before: api.Task | undefined, fellIll: boolean): EventLine['weight'] {
   if (isBadEnd(task) || fellIll) return 'main';
   if (task.state === 'TASK_UNREACHABLE' || before?.state === 'TASK_UNREACHABLE') return 'detail';
@@ -238,7 +241,7 @@ const QUANTITIES: readonly (readonly [keyof api.Amounts, string, (value: number)
   ['disk_mb', 'disk', formatSize],
 ];
 
-/** Its quota changed, or it came below its guarantee. */
+/** Returns lines for a role whose quota changed or that dropped below its guarantee. */
 function wordRole(model: WordingModel, role: api.Role, time: number, isWanted: IsRoutineWanted): readonly EventLine[] {
   const before = model.tables.roles.get(role.name)?.role;
   if (before === undefined) return [];

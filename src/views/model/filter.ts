@@ -1,7 +1,9 @@
 /**
- * The filter language of lists and screens: words, `field=value` or `field:value` (a part of a text; `==` the whole), `cpu>2`, `age<5m`, `"two words"`, `!not`; all must hold (DESIGN.md,
- * "Filters"). Read again with each key stroke, so nothing it cannot read fails: such a part is left out, and `error` says why.
- * Pure; a term about time says when it turns, so that a view need not ask again before.
+ * Parses the filter language of lists and screens: words, `field=value` or `field:value` (substring), `field==value`
+ * (exact), `cpu>2`, `age<5m`, `"two words"` and `!not`. All terms must match (see "Filters" in DESIGN.md).
+ *
+ * The filter is reparsed on every keystroke, so parsing never throws: an invalid term is ignored and reported in
+ * `error`. Time-based terms report when their result will change, so views need not poll them. Pure.
  */
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -10,27 +12,27 @@ import { splitList } from '../../base/text/split-list.js';
 import { type Field, type FieldKind, findField } from '../facts/field.js';
 
 export interface Filter<R> {
-  /** Fits everything: there is nothing to ask. */
+  /** Whether the filter has no terms and therefore matches every row. */
   readonly isEmpty: boolean;
-  /** What could not be understood, for the user; '' if nothing. */
+  /** User-facing message for the first invalid term. Empty if all terms are valid. */
   readonly error: string;
-  /** Whether time alone can change the answer. */
+  /** Whether the result can change as time passes, without a change to the row. */
   readonly isTimed: boolean;
   matches(row: R, searchText: () => string, now: number): boolean;
-  /** The next time after `now` at which a term's answer for `row` turns; Infinity: never. */
+  /** Returns the next time after `now` at which a term's result for `row` flips, or Infinity if none will. */
   turnsAt(row: R, now: number): number;
 }
 
 interface Term<R> {
   readonly isNegated: boolean;
   matches(row: R, searchText: () => string, now: number): boolean;
-  /** When its answer turns, once. */
+  /** Returns the time at which the term's result for `row` flips. It flips at most once. */
   readonly turnsAt?: (row: R) => number | undefined;
 }
 
 type Operator = '=' | '==' | '!=' | '<' | '<=' | '>' | '>=';
 
-/** A part of the filter as typed: quotes taken off, which part was quoted remembered. */
+/** One term of the filter text, with its quotes and negation removed and recorded as flags. */
 interface Token {
   readonly text: string;
   readonly isNegated: boolean;
@@ -55,7 +57,10 @@ export function parseFilter<R>(text: string, columns: readonly Field<R>[]): Filt
   };
 }
 
-/** The first part that asks nothing (`state=`, `!`), as typed but for quotes: harmless while somebody types, wrong in a finished filter. */
+/**
+ * Returns the first incomplete term (`state=`, `!`), without quotes. Such a term is harmless while the user is typing,
+ * but is an error in a submitted filter.
+ */
 export function findUnfinishedPart<R>(text: string, columns: readonly Field<R>[]): string | undefined {
   const token = tokensOf(text).find((candidate) => parseToken(candidate, columns) === undefined);
   return token === undefined ? undefined : `${token.isNegated ? '!' : ''}${token.text}`;
@@ -67,11 +72,11 @@ function earlier(next: number, at: number | undefined, now: number): number {
   return at !== undefined && at > now && at < next ? at : next;
 }
 
-/** Blanks around an operator mean nothing (`state = active` is one part), but before the next comparison (`state= cpu>2`). */
+/** Matches ignorable whitespace around an operator (`state = active`), except before a new term (`state= cpu>2`). */
 const BLANKS = /("[^"]*"?)|\s*(!=|==|<=|>=|=|<|>)(?:\s+(?!\s|[a-z]\w*\s*(?:!=|[=<>])))?/gi;
-/** As in `--filter "state='running'"`; an apostrophe within a word stays one. */
+/** Matches a single-quoted value, as in `--filter "state='running'"`, but not an apostrophe inside a word. */
 const SINGLE_QUOTES = /(^|[\s!=:])'([^'"]*)'(?!\S)/g;
-/** `mem>1 GB`, `age<5 m`: the unit is no word to look for. */
+/** Matches a unit separated from its number (`mem>1 GB`, `age<5 m`), so that it is not taken for a search word. */
 const UNIT_APART = /("[^"]*"?)|([=<>]\d+(?:\.\d+)?)\s+(%|[a-zµ]+)(?!\S)/gi;
 const TOKEN = /(!?)((?:"[^"]*"?|[^\s"])+)/g;
 
@@ -95,7 +100,7 @@ function isUnit(text: string): boolean {
 
 const COMPARISON = /^([a-z][a-z0-9_]*)(!=|==|<=|>=|=|<|>|:)(.*)$/i;
 
-/** undefined: nothing asked yet (`!`, `state=`); a text: why it cannot be. */
+/** Parses a token into a term. Returns undefined if it is incomplete (`!`, `state=`), or an error message. */
 function parseToken<R>(token: Token, columns: readonly Field<R>[]): Term<R> | string | undefined {
   const [, name, operator, value] = token.isQuoted ? [] : (COMPARISON.exec(token.text) ?? []);
   if (name === undefined) return patternComplaint(token, columns) ?? wordTerm(token);
@@ -107,7 +112,7 @@ function parseToken<R>(token: Token, columns: readonly Field<R>[]): Term<R> | st
   return comparisonTerm(column, operator === ':' ? '=' : (operator as Operator), value, token.isNegated);
 }
 
-/** `name~web.*` of other tools. */
+/** Returns an error message if the token uses the unsupported regex syntax of other tools (`name~web.*`). */
 function patternComplaint<R>({ text, isQuoted }: Token, columns: readonly Field<R>[]): string | undefined {
   const name = isQuoted ? undefined : /^([a-z]\w*)~/i.exec(text)?.[1];
   return name === undefined || findField(columns, name) === undefined
@@ -151,7 +156,7 @@ function textTerm<R>(column: Field<R>, operator: Operator, value: string, isNega
   return { isNegated: isNegated !== (operator === '!='), matches: (row) => textOf(row).includes(part) };
 }
 
-/** `state=run`, `state=TASK_RUNNING,TASK_STAGING`: one of them. */
+/** Builds a term for an enum field that matches any listed value: `state=run`, `state=TASK_RUNNING,TASK_STAGING`. */
 function wordsTerm<R>(
   column: Field<R>,
   known: readonly string[],
@@ -173,7 +178,7 @@ function wordsTerm<R>(
   };
 }
 
-/** Ages and times left: the answer turns once, at `turnsAt`; what is exactly that old is older, not younger. */
+/** Builds a term for an age or a remaining time. Its result flips once, at `turnsAt`. An exact tie counts as older. */
 function timeTerm<R>(column: Field<R>, operator: Operator, seconds: number, isNegated: boolean): Term<R> | string {
   if (operator === '=' || operator === '==' || operator === '!=')
     return `${column.key} is a time: use ${column.key}< or ${column.key}>`;
@@ -219,7 +224,7 @@ const WANTED: Readonly<Record<FieldKind, string>> = {
   left: 'a time such as 30s, 5m or 2h',
 };
 
-/** In the unit of the column's values; times in seconds, sizes in megabytes. */
+/** Parses an operand into the field's unit: seconds for times, megabytes for sizes. Undefined if it is invalid. */
 function parseQuantity(kind: FieldKind, text: string): number | undefined {
   if (kind === 'age' || kind === 'left') return unlessRejected(parseDuration(text, { bareMs: 1000 }), 1000);
   if (kind === 'size') return unlessRejected(parseSize(text, { bareBytes: MEGABYTE }), MEGABYTE);

@@ -1,4 +1,4 @@
-/** The rows of frameworks. A new name goes to the rows of the framework's tasks and offers. Pure. */
+/** Maintains the framework rows and propagates name changes to task and offer rows. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { judgeFramework } from '../facts/health.js';
 import type { FrameworkRow } from '../facts/rows.js';
@@ -7,7 +7,7 @@ import { sameValue } from './same-value.js';
 
 export interface FrameworkKeeperOptions {
   readonly state: ModelState;
-  /** Rows that show the name of that framework must follow. */
+  /** Called when a framework's name changes, to refresh the rows that show it. */
   readonly onNameChanged: (frameworkId: string) => void;
   readonly oldestOfferOf: (frameworkId: string) => number | undefined;
 }
@@ -32,14 +32,14 @@ export class FrameworkKeeper {
     if (isRenamed) this.options.onNameChanged(key);
   }
 
-  /** Usage of a framework that is not known says nothing. */
+  /** Updates a framework's usage. Ignores unknown frameworks. */
   use(usage: api.FrameworkUsage): void {
     const { frameworks } = this.options.state.tables;
     const old = frameworks.get(usage.framework_id.value);
     if (old !== undefined && !sameValue(old.usage, usage)) frameworks.replace({ ...old, usage });
   }
 
-  /** Its oldest offer may be another. */
+  /** Recomputes the framework's `oldestOfferAt` after its offers changed. */
   refreshOldest(key: string): void {
     const { frameworks } = this.options.state.tables;
     const old = frameworks.get(key);

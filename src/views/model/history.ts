@@ -1,6 +1,6 @@
 /**
- * What the cluster did lately: series of one point each 5 s, and rates as differences of the master's counts. A new master
- * counts from zero: its first counts are then the base. Pure; time is the master's.
+ * Records recent cluster activity: time series with one point per 5 s, and rates derived from the master's counters. A
+ * new leader restarts its counters at zero, so its first sample becomes the new baseline. Uses master time. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
@@ -32,7 +32,7 @@ const NO_SERIES: Readonly<Record<Series, readonly number[]>> = {
 };
 
 export class HistoryBook {
-  /** Oldest first, at most one a second, the last 5 minutes and one before them. */
+  /** Counter samples, oldest first, at most one per second. Covers the last 5 minutes plus one earlier sample. */
   readonly #counts: CountSample[] = [];
   #series = NO_SERIES;
   #sampledAt: number | undefined;
@@ -46,7 +46,7 @@ export class HistoryBook {
     while ((this.#counts[1]?.time ?? time) <= time - WINDOW_SECONDS) this.#counts.shift();
   }
 
-  /** Adds a point to each series if it is time; returns whether it did. After a long gap there is one point, not many. */
+  /** Appends a point to each series if one is due, and returns whether it did. Gaps are not backfilled. */
   maybeSample(totals: Totals, now: number): boolean {
     const { total, allocated } = totals;
     if (this.#sampledAt !== undefined && now < this.#sampledAt + SAMPLE_SECONDS) return false;
@@ -82,7 +82,7 @@ export class HistoryBook {
     };
   }
 
-  /** Over the last 5 s; a master that has nothing new to count says nothing, so the time since then counts as still. */
+  /** Returns rates over the last 5 s. The master sends only changed counters, so time without a sample is idle time. */
   #rates(now: number): History['now'] {
     const newest = this.#counts.at(-1);
     const base = this.#baseOf(now - SAMPLE_SECONDS);
@@ -95,7 +95,7 @@ export class HistoryBook {
     };
   }
 
-  /** The newest sample at or before `time`, else the oldest of all. */
+  /** Returns the newest sample at or before `time`, or the oldest sample if there is none that early. */
   #baseOf(time: number): CountSample | undefined {
     for (let i = this.#counts.length - 1; i > 0; i--) {
       const sample = this.#counts[i];

@@ -1,6 +1,6 @@
 /**
- * What the keepers of the tables share: the tables themselves, names and who refers to them, totals, problems, the generation of the
- * stream and the master's clock. A keeper changes its own table and its own part of the books. Pure.
+ * State shared by the table trackers: tables, name indexes, totals, problems, the stream generation and the master's
+ * clock. Each tracker updates only its own table and its own contribution to the derived data. Pure.
  */
 import { fieldsOf } from '../facts/index.js';
 import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TaskRow } from '../facts/rows.js';
@@ -12,7 +12,7 @@ import { TotalsBook } from './totals.js';
 export class ModelState {
   /** The master's clock at the last event or tick, Unix seconds. */
   readonly clock = { now: 0 };
-  /** Grows with each subscription: what a snapshot does not name again is no more. */
+  /** Incremented for each subscription. Rows that the new snapshot does not confirm are removed. */
   generation = 0;
   readonly agentNames = new NameIndex();
   readonly frameworkNames = new NameIndex();
@@ -37,7 +37,7 @@ export class ModelState {
     );
   }
 
-  /** Its id while the name is not known. */
+  /** Returns a framework's name, or its ID while the name is unknown. */
   frameworkName(id: string): string {
     return this.frameworkNames.nameOf(id) || id;
   }

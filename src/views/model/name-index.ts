@@ -1,13 +1,13 @@
 /**
- * Names of agents or frameworks, and who refers to them: the tasks and offers whose rows must follow when a name becomes known or
- * changes. A name is kept as long as something refers to it, so that a task still tells its host when its agent is gone. Pure.
+ * Maps agent or framework IDs to names, and tracks the task and offer rows to refresh when a name changes. A name is
+ * retained while any row refers to it, so a task still shows its host after its agent was removed. Pure.
  */
 interface Known {
   name: string;
   isPresent: boolean;
   readonly tasks: Set<string>;
   readonly offers: Set<string>;
-  /** Of the tasks, those that have not ended. */
+  /** Number of entries in `tasks` that have not completed. */
   liveTasks: number;
 }
 
@@ -16,12 +16,12 @@ const NONE: ReadonlySet<string> = new Set();
 export class NameIndex {
   readonly #known = new Map<string, Known>();
 
-  /** '' if it is not known. */
+  /** Returns the name for `id`, or an empty string if it is unknown. */
   nameOf(id: string): string {
     return this.#known.get(id)?.name ?? '';
   }
 
-  /** Keys of tasks, ended ones too. */
+  /** Returns the keys of the tasks that refer to `id`, including completed ones. */
   tasksOf(id: string): ReadonlySet<string> {
     return this.#known.get(id)?.tasks ?? NONE;
   }
@@ -34,7 +34,7 @@ export class NameIndex {
     return this.#known.get(id)?.liveTasks ?? 0;
   }
 
-  /** It is there, by this name; unset or '': by the one it had. Returns whether the name changed. */
+  /** Marks `id` as present and sets its name. An empty name keeps the old one. Returns whether the name changed. */
   setName(id: string, name: string | undefined): boolean {
     const known = this.#ensure(id);
     known.isPresent = true;
@@ -56,7 +56,7 @@ export class NameIndex {
     if (isLive) known.liveTasks++;
   }
 
-  /** A task that refers to it ended, or lives again. */
+  /** Adjusts the active task count when a referring task completes or becomes active again. */
   changeLive(id: string, by: 1 | -1): void {
     const known = this.#known.get(id);
     if (known !== undefined) known.liveTasks += by;

@@ -1,4 +1,4 @@
-/** The rows of offers, and which is the oldest that each framework holds. An offer is looked at again when it has been held for long. Pure. */
+/** Maintains the offer rows and each framework's oldest offer. Re-evaluates an offer once it is held too long. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { judgeOffer } from '../facts/health.js';
 import type { OfferRow } from '../facts/rows.js';
@@ -7,12 +7,12 @@ import type { ModelState } from './model-state.js';
 import { sameValue } from './same-value.js';
 
 export class OfferKeeper {
-  /** Offers by when they have been held for too long. */
+  /** Offers ordered by the time at which they will have been held too long. */
   readonly #held = new DueQueue();
-  /** Of each framework: its offers by when they were made. */
+  /** Each framework's offers, ordered by creation time. */
   readonly #byFramework = new Map<string, DueQueue>();
 
-  /** `onOldestChanged`: the oldest offer of that framework is another now. */
+  /** `onOldestChanged` is called when a framework's oldest offer may have changed. */
   constructor(
     private readonly state: ModelState,
     private readonly onOldestChanged: (frameworkId: string) => void,
@@ -31,7 +31,7 @@ export class OfferKeeper {
     if (old !== undefined) this.#track(old, undefined);
   }
 
-  /** What its row says of others changed: the name of its framework, its host. */
+  /** Recomputes the derived fields of an offer row: framework name, hostname and severity. */
   refresh(key: string): void {
     const old = this.state.tables.offers.get(key);
     if (old === undefined) return;
@@ -41,7 +41,7 @@ export class OfferKeeper {
     this.state.tables.offers.replace(row);
   }
 
-  /** Returns whether any row changed. */
+  /** Flags offers that have now been held too long. Returns whether any row changed. */
   tick(): boolean {
     const { now } = this.state.clock;
     let changed = false;
@@ -56,7 +56,7 @@ export class OfferKeeper {
     return this.#byFramework.get(frameworkId)?.first?.at;
   }
 
-  /** The row of `offer` as of now; `old` itself if that says the same. */
+  /** Builds the current row for `offer`. Returns `old` if nothing changed. */
   #rowOf(offer: api.Offer, old: OfferRow | undefined): OfferRow {
     const { severity, note } = judgeOffer(offer, this.state.clock.now);
     const frameworkName = this.state.frameworkName(offer.framework_id.value);
@@ -69,7 +69,7 @@ export class OfferKeeper {
     return isSame ? old : { key: offer.offer_id.value, severity, note, offer, frameworkName, hostname };
   }
 
-  /** All books, from one row to the next; undefined: none. */
+  /** Updates all derived data for a row change. `old` is undefined for an insert, and `row` for a removal. */
   #track(old: OfferRow | undefined, row: OfferRow | undefined): void {
     this.#trackReferences(old, row);
     if (old !== undefined) this.#trackGone(old);
@@ -79,7 +79,7 @@ export class OfferKeeper {
     if (after !== undefined && after !== before) this.onOldestChanged(after);
   }
 
-  /** Never out and in again: the last to refer to a name keeps it alive. */
+  /** Updates only the name references that changed. Removing and re-adding the last reference would lose the name. */
   #trackReferences(old: OfferRow | undefined, row: OfferRow | undefined): void {
     const { agentNames, frameworkNames } = this.state;
     const key = (row ?? old)?.key ?? '';

@@ -1,18 +1,19 @@
 /**
- * A list that keeps a total order while its entries come, go and move, and sorts only what is looked at. Pure.
+ * A totally ordered list with inserts and removals that sorts lazily, only where it is read. Pure.
  *
- * Entries lie in chunks; every entry of a chunk stands before every entry of the next. A chunk is in order or not yet: a
- * whole table is loaded as one chunk without order, and looking at a place parts the chunk there (quicksort's step) until
- * a small one is left, which is sorted. So the first window of 100,000 rows costs a few passes over them, not a sort, and
- * what nobody scrolls to is never sorted.
+ * Entries are stored in chunks, and every entry of a chunk precedes every entry of the next. A table is loaded as one
+ * unsorted chunk. Reading an index partitions its chunk, as in quicksort, until it is small enough to sort. The first
+ * window of 100,000 rows therefore costs a few linear passes, and ranges that are never read are never sorted.
  *
- * Costs, n entries: insert, remove O(log n) comparisons and a move inside one chunk; a window or an index the same plus one addition for
- * each of the n/512 to n/256 chunks, if anything changed since the last. Invariants: sizes of chunks sum up to `size`; an entry stands
- * at or after `low` of its chunk and before `low` of the next; `position` is right in chunks without order.
+ * Complexity: insert and remove take O(log n) comparisons and a shift within one chunk. Reading a window or an index
+ * costs the same, plus one addition per chunk (n/512 to n/256 chunks) if the list changed since the last read.
+ *
+ * Invariants: chunk sizes add up to `size`; an entry sorts at or after its chunk's `low` and before the next chunk's
+ * `low`; `position` is accurate in unsorted chunks.
  */
 import { assert } from '../../base/assert.js';
 
-/** Where something stands: by `sort`, then by `key`, which no two entries share. */
+/** An entry's position in the sort order: by `sort`, with the unique `key` as the tie-breaker. */
 export interface Place {
   readonly sort: number | string;
   readonly key: string;
@@ -20,13 +21,13 @@ export interface Place {
 
 export interface Entry<T> extends Place {
   readonly item: T;
-  /** The list's own: where it lies in a chunk without order. */
+  /** The entry's index within an unsorted chunk. Maintained by the list. */
   position: number;
 }
 
 interface Chunk<T> {
   entries: Entry<T>[];
-  /** No entry stands before it; of the first chunk: not used. */
+  /** Inclusive lower bound of the chunk's entries. Unused for the first chunk. */
   low: Place | undefined;
   isSorted: boolean;
 }
@@ -43,7 +44,7 @@ export function compareTexts(a: Place, b: Place): number {
   return a.sort < b.sort ? -1 : a.sort > b.sort ? 1 : compareKeys(a, b);
 }
 
-/** Texts from the last to the first; those of one text still by ascending key. */
+/** Compares strings in descending order. Ties are still broken by ascending key. */
 export function compareTextsDown(a: Place, b: Place): number {
   return a.sort > b.sort ? -1 : a.sort < b.sort ? 1 : compareKeys(a, b);
 }
@@ -54,12 +55,12 @@ function compareKeys(a: Place, b: Place): number {
 
 export class OrderedList<T> {
   #chunks: Chunk<T>[];
-  /** Index of the first entry of each chunk; right for the first `#validStarts`. */
+  /** List index of each chunk's first entry. Only the first `#validStarts` values are up to date. */
   readonly #starts: number[] = [0];
   #validStarts = 1;
   #size: number;
 
-  /** Takes `entries` over, in any order. */
+  /** Takes ownership of `entries`, which may be in any order. */
   constructor(
     private readonly compare: Compare,
     entries: Entry<T>[] = [],
@@ -98,7 +99,7 @@ export class OrderedList<T> {
     this.#maybeMerge(index);
   }
 
-  /** The items from index `from` on, at most `count`. */
+  /** Returns up to `count` items, starting at index `from`. */
   window(from: number, count: number): T[] {
     const items: T[] = [];
     let next = Math.max(0, from);
@@ -113,7 +114,7 @@ export class OrderedList<T> {
     return items;
   }
 
-  /** Where `entry`, which is in the list, stands. */
+  /** Returns the index of `entry`, which must be in the list. */
   indexOf(entry: Entry<T>): number {
     let index = this.#findChunk(entry);
     while (!this.#refine(index)) index = this.#findChunk(entry);
@@ -121,12 +122,12 @@ export class OrderedList<T> {
     return (this.#starts[index] as number) + this.#findPosition(this.#chunks[index] as Chunk<T>, entry);
   }
 
-  /** In no order. */
+  /** Yields all entries in unspecified order. */
   *all(): Generator<Entry<T>> {
     for (const chunk of this.#chunks) yield* chunk.entries;
   }
 
-  /** The last chunk whose `low` is at or before `place`. */
+  /** Returns the index of the last chunk whose `low` is at or before `place`. */
   #findChunk(place: Place): number {
     let low = 0;
     let high = this.#chunks.length - 1;
@@ -138,7 +139,7 @@ export class OrderedList<T> {
     return low;
   }
 
-  /** In a sorted chunk: the first position at or after `place`. */
+  /** Binary-searches a sorted chunk for the first entry at or after `place`. */
   #findPosition({ entries }: Chunk<T>, place: Place): number {
     let low = 0;
     let high = entries.length;
@@ -169,7 +170,7 @@ export class OrderedList<T> {
     return low;
   }
 
-  /** Brings a chunk nearer to order; returns whether it is in order. */
+  /** Sorts a small chunk, or partitions a large one once. Returns whether the chunk is now sorted. */
   #refine(index: number): boolean {
     const chunk = this.#chunks[index] as Chunk<T>;
     if (chunk.isSorted) return true;
@@ -182,7 +183,7 @@ export class OrderedList<T> {
     return true;
   }
 
-  /** Two chunks instead of one: what stands before some middling entry, and that entry with the rest. */
+  /** Splits a chunk in two: the entries before a pivot, and the pivot with the remaining entries. */
   #part(index: number, chunk: Chunk<T>): void {
     const pivot = this.#middlingOf(chunk.entries);
     const before: Entry<T>[] = [];
@@ -192,7 +193,7 @@ export class OrderedList<T> {
     this.#invalidate(index);
   }
 
-  /** The median of nine samples: never the first of all, so that parting always parts. */
+  /** Returns the median of nine samples. It is never the minimum, so both partitions are non-empty. */
   #middlingOf(entries: readonly Entry<T>[]): Entry<T> {
     const samples: Entry<T>[] = [];
     for (let i = 0; i < 9; i++) samples.push(entries[Math.floor(((entries.length - 1) * i) / 8)] as Entry<T>);
@@ -205,7 +206,7 @@ export class OrderedList<T> {
     this.#chunks.splice(index + 1, 0, { entries, low: placeOf(entries[0] as Entry<T>), isSorted: true });
   }
 
-  /** An empty chunk goes; a small one joins the one before it. */
+  /** Removes an empty chunk, or merges a small sorted chunk into its predecessor. */
   #maybeMerge(index: number): void {
     const chunk = this.#chunks[index] as Chunk<T>;
     if (this.#chunks.length === 1) return;
@@ -237,7 +238,7 @@ function unsorted<T>(entries: Entry<T>[], low: Place | undefined): Chunk<T> {
   return { entries, low, isSorted: false };
 }
 
-/** A copy: an entry would keep a row alive that is long gone. */
+/** Copies an entry's sort position. Holding the entry itself would keep a removed row in memory. */
 function placeOf({ sort, key }: Place): Place {
   return { sort, key };
 }

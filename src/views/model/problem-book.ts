@@ -1,7 +1,7 @@
 /**
- * What needs attention now, one line each, kept in order as it comes and goes. Like things are one line: failures of one framework and
- * cause within 5 minutes, tasks of one framework that do not start, offers that one framework holds. Which thing is a problem is
- * decided here; how bad a single row is, in health.ts. Texts are made for the lines that are asked for. Pure.
+ * Maintains the sorted list of current problems. Similar problems of one framework share a line: failures with the same
+ * cause within 5 minutes, tasks that do not start, and offers held too long. This file decides what is a problem;
+ * health.ts decides each row's severity. Texts are formatted lazily, for the requested lines only. Pure.
  */
 import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AgentRow, FrameworkRow, ProblemList, RoleRow, Severity, TableName, TaskRow } from '../facts/rows.js';
@@ -19,7 +19,7 @@ interface Line {
   readonly text: () => string;
 }
 
-/** Like things of one framework. */
+/** The kinds of problems that are grouped into one line per framework. */
 type GroupKind = 'not-started' | 'unhealthy' | 'held';
 
 interface FailureGroup {
@@ -36,7 +36,7 @@ export interface ProblemNames {
 }
 
 export const FAILURE_WINDOW_SECONDS = 300;
-/** Beyond so many pairs of framework and cause, causes are told together. */
+/** Maximum number of (framework, cause) groups. Further failures are grouped by framework only. */
 const MOST_FAILURE_GROUPS = 500;
 
 export class ProblemBook {
@@ -87,7 +87,7 @@ export class ProblemBook {
     this.#set(id, { severity: row.severity, since, table: 'roles', key, text: () => `role ${key} ${row.note}` });
   }
 
-  /** `at`: since when the thing of that key is one of its group. */
+  /** Adds the task or offer `key` to a framework's problem group. `at` is when its problem began. */
   join(kind: GroupKind, frameworkId: string, key: string, at: number): void {
     const id = `${kind}/${frameworkId}`;
     let members = this.#groups.get(id);
@@ -116,7 +116,7 @@ export class ProblemBook {
     this.#refreshFailures(group);
   }
 
-  /** Failures of long ago are no problem any more; returns whether anything changed. */
+  /** Expires failures older than the failure window. Returns whether anything changed. */
   tick(): boolean {
     let changed = false;
     for (const [id, group] of this.#failures) {
@@ -202,7 +202,10 @@ export class ProblemBook {
   }
 }
 
-/** 0 is the worst. What many tasks depend on comes before single tasks, of which there are always some; what only waits, last. */
+/**
+ * Returns a problem's sort rank, where 0 comes first. Problems that affect many tasks precede those of single tasks and
+ * offers, which are common. Problems with severity `waiting` come last.
+ */
 function gravityOf({ severity, table }: Line): number {
   const isOne = table === 'tasks' || table === 'offers';
   return (severity === 'waiting' ? 2 : 0) + (isOne ? 1 : 0);

@@ -1,6 +1,6 @@
-/** How many things happened lately, in buckets of 10 s: however many there are, it stays small. Pure. */
+/** Sliding-window event counter with 10 s buckets, so memory use does not depend on the event rate. Pure. */
 interface Bucket {
-  /** Unix seconds of its beginning. */
+  /** Start of the bucket, in Unix seconds. */
   readonly from: number;
   count: number;
 }
@@ -8,7 +8,7 @@ interface Bucket {
 const BUCKET_SECONDS = 10;
 
 export class RecentCount {
-  /** Oldest first. */
+  /** The non-empty buckets, oldest first. */
   readonly #buckets: Bucket[] = [];
   #count = 0;
 

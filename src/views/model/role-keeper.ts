@@ -1,6 +1,6 @@
 /**
- * The rows of roles. Remembers since when a role is below its guarantee or over its limit, which the stream does not say, and how bad
- * the worst role of each tree is, so that a tree moves as one when problems come first. Pure.
+ * Maintains the role rows. Records when a role fell below its guarantee or exceeded its limit, which the stream does
+ * not report. Also tracks the worst severity of each role tree, so that a tree sorts as a unit. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isBelowGuarantee, isOverLimit, judgeRole, SEVERITIES } from '../facts/health.js';
@@ -19,7 +19,7 @@ export class RoleKeeper {
   readonly #trees = new Map<string, Tree>();
   readonly #belowSince = new Map<string, number>();
   readonly #overSince = new Map<string, number>();
-  /** Roles below their guarantee by when that is a problem. */
+  /** Roles below their guarantee, ordered by the time at which they will be flagged as starved. */
   readonly #starving = new DueQueue();
 
   constructor(private readonly state: ModelState) {}
@@ -42,7 +42,7 @@ export class RoleKeeper {
     this.#refreshTree(old, undefined);
   }
 
-  /** Returns whether any row changed. */
+  /** Flags roles that have now been below their guarantee for too long. Returns whether any row changed. */
   tick(): boolean {
     const { now } = this.state.clock;
     let changed = false;
@@ -75,7 +75,7 @@ export class RoleKeeper {
     if (old?.severity !== severity) this.#refreshTree(old, row);
   }
 
-  /** A role of a tree came, went or got better or worse: all of its rows follow where the worst of them is another. */
+  /** Updates `treeSeverity` on all rows of a tree after one of its roles was added, removed or changed severity. */
   #refreshTree(old: RoleRow | undefined, row: RoleRow | undefined): void {
     const key = (row ?? old)?.key ?? '';
     const name = topLevelOf(key);

@@ -1,4 +1,4 @@
-/** Whether two decoded records say the same: a field that is unset and one that is absent are equal. Pure. */
+/** Deep equality for decoded records. An undefined field equals an absent one. Pure. */
 export function sameValue(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

@@ -1,7 +1,7 @@
 /**
- * The model of a cluster, made of its event stream: puts each event where it belongs, follows the connection and the master's clock.
- * Nothing is ever blanked: a lost stream leaves all as it is, a new one is laid over it, and only its SNAPSHOT_END takes away what the
- * new master did not name. Pure. See `Event` in mesoctl/api.proto.
+ * Implements the cluster model: dispatches stream events, and tracks the connection state and the master's clock. A
+ * lost stream never clears data. A new stream updates the existing rows, and only its SNAPSHOT_END removes the rows
+ * that the new snapshot did not include. Pure. See `Event` in mesoctl/api.proto.
  */
 
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -21,9 +21,9 @@ import { OfferKeeper } from './offer-keeper.js';
 import { RoleKeeper } from './role-keeper.js';
 import { MOST_COMPLETED, TaskKeeper } from './task-keeper.js';
 
-/** An event that waited on its way must not turn the clock back; a clock that was set must. */
+/** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
 const MOST_DELAY_SECONDS = 5;
-/** While a snapshot comes, completed tasks of before and after stand side by side. */
+/** Limit on completed tasks while a snapshot loads. It is higher because old and new rows coexist until then. */
 const MOST_COMPLETED_IN_SYNC = 3 * MOST_COMPLETED;
 
 export class StreamModel implements ClusterModel {
@@ -33,7 +33,7 @@ export class StreamModel implements ClusterModel {
   #cluster: ClusterFacts = { name: '', info: undefined, leader: '', term: 0, sight: '' };
   #totals: { readonly version: number; readonly value: Totals } | undefined;
   #history: { readonly version: number; readonly value: History } | undefined;
-  /** Master's clock minus ours, seconds. */
+  /** Master time minus local time, in seconds. */
   #offset: number | undefined;
   #staleSinceUnixMs: number | undefined;
   #serviceProblems = NO_PROBLEMS;
@@ -113,7 +113,7 @@ export class StreamModel implements ClusterModel {
 
   apply(event: api.Event, nowUnixMs: number): void {
     this.#followClock(event, nowUnixMs);
-    // Offers are in the log as rates only.
+    // Offer events are not logged individually; they appear only as rates.
     if (event.type !== 'OFFERS_MADE' && event.type !== 'OFFERS_ENDED')
       for (const line of wordEvent(this, event, this.#log.wantsRoutine)) this.#log.add(line);
     this.#take(event, nowUnixMs);
@@ -144,7 +144,7 @@ export class StreamModel implements ClusterModel {
     changed = this.#roles.tick() || changed;
     changed = problems.tick() || changed;
     for (const table of Object.values(tables)) changed = table.tick() || changed;
-    // The history is of what was seen: nothing is while there is no connection.
+    // The history records only observed values, so take no samples while disconnected.
     if (this.#connection.kind === 'live') {
       changed = this.#historyBook.maybeSample(this.totals, clock.now) || changed;
       this.#history = undefined;
@@ -160,7 +160,7 @@ export class StreamModel implements ClusterModel {
     this.#state.clock.now = this.masterTime(nowUnixMs);
   }
 
-  /** One dispatcher for all types; what a later master may add is passed over. */
+  /** Dispatches an event by type. Ignores types added by newer masters. */
   #take(event: api.Event, nowUnixMs: number): void {
     switch (event.type) {
       case 'SUBSCRIBED':
@@ -260,7 +260,7 @@ export class StreamModel implements ClusterModel {
     this.#tasks.bound(this.#connection.kind === 'syncing' ? MOST_COMPLETED_IN_SYNC : MOST_COMPLETED);
   }
 
-  /** Rows that show a name of `names` follow it. */
+  /** Refreshes the task and offer rows that show the name of `id`. */
   #refresh(names: NameIndex, id: string): void {
     for (const key of names.tasksOf(id)) this.#tasks.refresh(key);
     for (const key of names.offersOf(id)) this.#offers.refresh(key);

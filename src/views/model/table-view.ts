@@ -1,7 +1,7 @@
 /**
- * A sorted and filtered picture of one table that follows its changes (`SortedView`). Decides where a row stands and whether it fits;
- * each change costs O(log n) comparisons. Only another order or filter, and opening, walk the table. A row that does not fit, before and
- * after its change, leaves `version` alone. Pure: the time comes from the model's clock. After `close` it is empty.
+ * Implements `SortedView`: a sorted, filtered view that tracks one table's changes with O(log n) comparisons each. Only
+ * opening the view or changing its order or filter scans the table. Changes to filtered-out rows do not increment
+ * `version`. The view is empty after `close`. Pure: time comes from the model's clock.
  */
 import { type Field, findField } from '../facts/field.js';
 import { naturalKey } from '../facts/natural-key.js';
@@ -22,16 +22,16 @@ export interface TableViewOptions<R extends AnyRow> {
   readonly columns: readonly Field<R>[];
   readonly clock: MasterClock;
   readonly slots: ReadonlyMap<string, Slot<R>>;
-  /** Its place in `Slot.entries`. */
+  /** This view's index into each slot's array of entries. */
   readonly index: number;
   readonly options: ViewOptions;
   readonly onClose: () => void;
 }
 
 const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
-/** Texts without a value stand behind all others. */
+/** Sort key that puts missing text values last. */
 const LAST_TEXT = '\uffff';
-/** A column with more different texts than this does not repeat enough. */
+/** Maximum size of the sort key cache. A column with more distinct values gains little from caching. */
 const MOST_KEYS = 16_384;
 
 export class TableView<R extends AnyRow> implements SortedView<R> {
@@ -47,7 +47,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   #filterText: string;
   #filter: Filter<R>;
   #list: OrderedList<Slot<R>>;
-  /** When rows next enter or leave the filter by their age. */
+  /** Rows ordered by the next time at which they enter or leave a time-based filter. */
   readonly #turns = new DueQueue();
   readonly #naturalKeys = new Map<string, string>();
   #shown: { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] } | undefined;
@@ -122,7 +122,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     this.#onClose();
   }
 
-  /** The row of `slot` is new, or another than before. */
+  /** Handles an inserted or replaced row. */
   onPut(slot: Slot<R>): void {
     const { now } = this.#clock;
     const fits = this.#fits(slot, now);
@@ -140,7 +140,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     if (entry !== undefined) this.#take(slot, entry);
   }
 
-  /** Returns whether a row came or went by its age. */
+  /** Re-evaluates a time-based filter for the rows that are due. Returns whether any row entered or left the view. */
   tick(): boolean {
     if (!this.#filter.isTimed) return false;
     const { now } = this.#clock;
@@ -215,7 +215,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     return { sort: this.#sortOf(slot.row), key: slot.key, item: slot, position: 0 };
   }
 
-  /** States, hosts and names repeat: their keys are made once. */
+  /** Returns the natural sort key of `text`. Keys are cached, because states, hosts and names repeat. */
   #naturalKey(text: string): string {
     const known = this.#naturalKeys.get(text);
     if (known !== undefined) return known;
@@ -233,7 +233,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     return this.#order.descending ? compareTextsDown : compareTexts;
   }
 
-  /** Ascending in the direction of the order: numbers are negated for a descending one, texts compared the other way. */
+  /** Returns a row's sort value. For descending order, numbers are negated here; strings use a reversed comparator. */
   #sortOf(row: R): number | string {
     const { kind, value, sortValue } = this.#sortColumn;
     if (sortValue !== undefined) return sortValue(row);
@@ -243,7 +243,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
       return this.#naturalKey(String(found));
     }
     if (found === undefined) return Number.POSITIVE_INFINITY;
-    // The youngest of all is the one that began last.
+    // Age fields hold start times, and a later start means a smaller age.
     const number = kind === 'age' ? -Number(found) : Number(found);
     return this.#order.descending ? -number : number;
   }

@@ -1,6 +1,6 @@
 /**
- * One table of the model: immutable rows by key, and the views that are open on it. A change goes to each view as one row; nothing here
- * walks all rows but opening a view and `sweep` at the end of a snapshot. Pure.
+ * One table of the model: immutable rows by key, and the views that are open on it. Changes reach the views one row at
+ * a time. Only opening a view and `notOf`, at the end of a snapshot, scan all rows. Pure.
  */
 import { type Field, searchTextOf } from '../facts/field.js';
 import type { Severity } from '../facts/rows.js';
@@ -14,11 +14,11 @@ export interface AnyRow {
   readonly note: string;
 }
 
-/** What a table knows of one key: the row of now, and what was made of it once. */
+/** A table's storage for one key: the current row and the data cached for it. */
 export class Slot<R extends AnyRow> {
-  /** In which generation it was heard of last. */
+  /** The stream generation that last reported this row. */
   generation: number;
-  /** Where each open view has it; undefined: it does not fit there. Never longer than needed: there is one for each row. */
+  /** The row's entry in each open view; undefined where it is filtered out. Sized exactly, as every row has one. */
   #entries: (Entry<Slot<R>> | undefined)[] = NO_ENTRIES;
   #searchText: string | undefined;
 
@@ -50,14 +50,14 @@ export class Slot<R extends AnyRow> {
     }
   }
 
-  /** Made when a filter first asks. */
+  /** Returns the row's text for free-text filters. It is computed on first use and cached. */
   searchText(columns: readonly Field<R>[]): string {
     this.#searchText ??= searchTextOf(columns, this.row);
     return this.#searchText;
   }
 }
 
-/** Stays empty: what is longer is made by `concat`, which leaves no room for more. */
+/** Shared empty array that is never mutated. Slots grow with `concat`, which allocates no spare capacity. */
 const NO_ENTRIES: never[] = [];
 
 /** The master's clock as the model last saw it, Unix seconds. */
@@ -82,7 +82,7 @@ export class RowTable<R extends AnyRow> implements Table<R> {
     return this.#slots.get(key)?.row;
   }
 
-  /** The row of its key, from now on; heard of in `generation`. */
+  /** Inserts or replaces a row, and marks it as reported in `generation`. */
   put(row: R, generation: number): void {
     const slot = this.#slots.get(row.key);
     if (slot === undefined) {
@@ -97,7 +97,7 @@ export class RowTable<R extends AnyRow> implements Table<R> {
     for (const view of this.#views) view?.onPut(slot);
   }
 
-  /** A row that changed by what the model concludes, not by what it heard of it. */
+  /** Replaces an existing row without updating its generation. For changes that the model derives itself. */
   replace(row: R): void {
     const slot = this.#slots.get(row.key);
     if (slot !== undefined) this.put(row, slot.generation);
@@ -111,14 +111,14 @@ export class RowTable<R extends AnyRow> implements Table<R> {
     return slot.row;
   }
 
-  /** Keys of rows that were not heard of in `generation`. */
+  /** Returns the keys of the rows that were not reported in `generation`. */
   notOf(generation: number): readonly string[] {
     const keys: string[] = [];
     for (const slot of this.#slots.values()) if (slot.generation !== generation) keys.push(slot.key);
     return keys;
   }
 
-  /** Time passed: rows come into filters and leave them by their age. Returns whether any did. */
+  /** Re-evaluates the time-based filters of all open views. Returns whether any view changed. */
   tick(): boolean {
     let changed = false;
     for (const view of this.#views) changed = view?.tick() === true || changed;

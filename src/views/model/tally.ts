@@ -1,8 +1,8 @@
-/** How many there are of each kind. Kinds of which there are none are not in `counts`. Pure. */
+/** Counts items by kind. Kinds with a count of zero are omitted from `counts`. Pure. */
 export class Tally<Kind> {
   readonly #counts = new Map<Kind, number>();
 
-  /** A copy: it does not change any more. */
+  /** A copy of the current counts, unaffected by later changes. */
   get counts(): ReadonlyMap<Kind, number> {
     return new Map(this.#counts);
   }

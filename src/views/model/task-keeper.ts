@@ -1,6 +1,6 @@
 /**
- * The rows of tasks: who they belong to, how bad they are, and all that is counted about them. Completed ones are kept up to a bound, the
- * oldest go first. A task that does not start is looked at again when that becomes a problem, not before. Pure.
+ * Maintains the task rows, including their owner names, severities and derived counts. Completed tasks are retained up
+ * to a limit and evicted oldest first. A starting task is re-evaluated only when it becomes overdue. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isBadEnd, isStarting, judgeTask } from '../facts/health.js';
@@ -14,9 +14,9 @@ import { sameValue } from './same-value.js';
 export const MOST_COMPLETED = 10_000;
 
 export class TaskKeeper {
-  /** Completed tasks by when they ended. */
+  /** Completed tasks, ordered by completion time. */
   readonly #completed = new DueQueue();
-  /** Tasks on their way by when that takes too long. */
+  /** Starting tasks, ordered by the time at which they become overdue. */
   readonly #starting = new DueQueue();
 
   readonly #compactor = new TaskCompactor();
@@ -44,7 +44,7 @@ export class TaskKeeper {
     if (old !== undefined) this.#track(old, undefined);
   }
 
-  /** What its row says of others changed: the name of its framework, its host. */
+  /** Recomputes the derived fields of a task row: framework name, hostname and severity. */
   refresh(key: string): void {
     const old = this.state.tables.tasks.get(key);
     if (old === undefined) return;
@@ -54,7 +54,7 @@ export class TaskKeeper {
     this.state.tables.tasks.replace(row);
   }
 
-  /** Returns whether any row changed. */
+  /** Flags tasks that have now been starting for too long. Returns whether any row changed. */
   tick(): boolean {
     const { now } = this.state.clock;
     let changed = false;
@@ -65,12 +65,12 @@ export class TaskKeeper {
     return changed;
   }
 
-  /** Drops the oldest completed ones beyond `most`. */
+  /** Evicts the oldest completed tasks until no more than `most` remain. */
   bound(most: number): void {
     while (this.#completed.size > most) this.remove(this.#completed.first?.key ?? '');
   }
 
-  /** The row of `task` as of now; `old` itself if that says the same. */
+  /** Builds the current row for `task`. Returns `old` if nothing changed. */
   #rowOf(task: api.Task, old: TaskRow | undefined): TaskRow {
     const { severity, note } = judgeTask(task, this.state.clock.now);
     const frameworkName = this.state.frameworkName(task.framework_id.value);
@@ -86,7 +86,7 @@ export class TaskKeeper {
     return { key, severity, note, task, frameworkName, hostname };
   }
 
-  /** All books, from one row to the next; undefined: none. */
+  /** Updates all derived data for a row change. `old` is undefined for an insert, and `row` for a removal. */
   #track(old: TaskRow | undefined, row: TaskRow | undefined): void {
     const key = (row ?? old)?.key ?? '';
     if (old !== undefined) this.state.totals.addTask(old, -1);

@@ -1,7 +1,7 @@
 /**
- * The cluster in numbers, kept as rows come, change and go; never recounted. `total` covers agents whose resources exist for the
- * cluster now: an unreachable or not yet returned one has none. What is used counts as existing even where an agent says it has
- * less, so that allocated, offered, others and free always add up to the total, and free is never negative. Pure.
+ * Cluster totals, updated incrementally as rows change. `total` excludes agents that are unreachable or have not
+ * re-registered yet. If agents report less than is in use, `total` is raised to match, so allocated, offered, others
+ * and free always add up to it and free is never negative. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../facts/rows.js';
@@ -26,7 +26,7 @@ export class TotalsBook {
   readonly #agents = new Tally<api.Agent_State>();
   readonly #frameworks = new Tally<api.Framework_State>();
   readonly #tasks = new Tally<string>();
-  /** All offers by when they were made. */
+  /** All outstanding offers, ordered by creation time. */
   readonly #offers = new DueQueue();
 
   addAgent({ agent, usage }: AgentRow, sign: 1 | -1): void {
@@ -54,7 +54,7 @@ export class TotalsBook {
     this.#offers.delete(key);
   }
 
-  /** O(states). `offerOf` and `roleCount`: from the tables. */
+  /** Returns the current totals in O(number of states). `offerOf` and `roleCount` come from the model's tables. */
   toTotals(offerOf: (key: string) => OfferRow | undefined, roleCount: number): Totals {
     const taken = [this.#allocated, this.#offered, this.#others];
     const whole = this.#total.atLeast(...taken);

@@ -1,13 +1,13 @@
 /**
- * What happened, in sentences, for people who listen to their terminal: one line per change worth knowing, problems first,
- * and never more than they can take in. Pure.
+ * Announces cluster changes as sentences for screen reader users: one line per notable change, problems first, with a
+ * limit on the number of lines. Pure.
  */
 import { formatAge, formatClock, formatCount } from '../../base/text/format.js';
 import { rankOf } from '../facts/health.js';
 import type { EventRow } from '../facts/rows.js';
 import type { ClusterModel, Connection } from '../model/cluster-model.js';
 
-/** Up to where the listener has heard; what came after it is new. */
+/** Records what has already been announced, so that only later changes are reported. */
 export interface Heard {
   readonly sequence: number;
   readonly connection: Connection['kind'];
@@ -21,18 +21,18 @@ export interface Sentences {
 }
 
 export const NOTHING_HEARD: Heard = { sequence: 0, connection: 'connecting', serviceProblems: [] };
-/** At one time; the rest is counted. */
+/** Maximum number of changes announced per call. The rest are summarized as a count. */
 const MAX_SENTENCES = 5;
 const MAX_FOLLOWED_PROBLEMS = 100;
 
-/** Everything that is known now counts as heard. */
+/** Returns a cursor that marks the model's whole current state as announced. */
 export function heardAll(model: ClusterModel): Heard {
   const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
   const serviceProblems = first.filter(({ table }) => table === 'apps' || table === 'jobs').map(({ text }) => text);
   return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
 }
 
-/** Call every few seconds: each call says at most seven lines. */
+/** Returns at most seven lines about the changes since the cursor, and the new cursor. Call every few seconds. */
 export function changeSentences(model: ClusterModel, heard: Heard, nowUnixMs: number): Sentences {
   const worth = newEvents(model.events, heard.sequence)
     .filter(isWorthKnowing)
@@ -53,7 +53,7 @@ function newEvents(events: readonly EventRow[], since: number): EventRow[] {
   return events.slice(0, end < 0 ? events.length : end);
 }
 
-/** Tasks come and go by the thousand: only those that end badly are worth a sentence. Offers are nobody's news. */
+/** Whether to announce an event. Offers never are. Task and role events are frequent, so only their problems are. */
 function isWorthKnowing({ kind, severity }: EventRow): boolean {
   if (kind === 'offer') return false;
   if (kind === 'task' || kind === 'role') return severity === 'bad' || severity === 'unknown';

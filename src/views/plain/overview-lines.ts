@@ -1,6 +1,6 @@
 /**
- * The overview as plain text: the same facts as the first screen of `top`, once, without bars or control sequences, in 80 columns.
- * Without rates: they need a while of watching, and a snapshot has seen none. Pure.
+ * Renders the overview screen of `top` once as plain text, in 80 columns and without bars or control sequences. Rates
+ * are omitted, because they cannot be computed from a single snapshot. Pure.
  */
 import {
   formatAgeOf,
@@ -23,7 +23,7 @@ const NAME_WIDTH = 24;
 const MAX_PROBLEMS = 20;
 const MAX_ROWS = 10;
 
-/** No line is wider than 80 cells. */
+/** Returns the overview as lines of at most 80 cells. */
 export function overviewLines(model: ClusterModel, nowUnixMs: number): readonly string[] {
   const now = model.masterTime(nowUnixMs);
   const sections = [
@@ -59,7 +59,7 @@ function problemLines(model: ClusterModel, now: number): readonly string[] {
   return [head, ...lines, ...more(total - first.length)];
 }
 
-/** 80 columns have room for four parts, if they stand closer. */
+/** Renders the resource table. Narrows the TOTAL column when OTHERS is shown, to stay within 80 cells. */
 function resourceLines({ cluster, totals }: ClusterModel): readonly string[] {
   const isPart = cluster.sight !== '';
   const parts = [totals.allocated, totals.offered, ...(isPart ? [totals.others] : []), totals.free];
@@ -144,7 +144,7 @@ function more(rest: number): readonly string[] {
   return rest > 0 ? [`and ${formatCount(rest)} more`] : [];
 }
 
-/** The largest by `weight`. A snapshot is made once, so looking at every row is fine here. */
+/** Returns the top rows by `weight` and closes the view. A full scan is acceptable, because this runs only once. */
 function largest<R>(
   view: SortedView<R>,
   weight: (row: R) => number,

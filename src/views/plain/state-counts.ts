@@ -1,6 +1,6 @@
-/** How many things are in which state, in words. Pure. */
+/** Prepares per-state counts for plain-text output. Pure. */
 
-/** `unreachable` for TASK_UNREACHABLE and UNREACHABLE. */
+/** Converts a state to a lowercase label: TASK_UNREACHABLE and UNREACHABLE both become `unreachable`. */
 function stateWord(state: string): string {
   return state
     .replace(/^TASK_/, '')
@@ -8,7 +8,7 @@ function stateWord(state: string): string {
     .replaceAll('_', ' ');
 }
 
-/** States that anything is in, the most frequent first: `running 97,882`. */
+/** Returns the non-zero counts as [label, count] pairs, largest first. */
 export function stateCounts(counts: ReadonlyMap<string, number>): readonly (readonly [string, number])[] {
   return [...counts]
     .filter(([, count]) => count > 0)

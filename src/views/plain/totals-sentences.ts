@@ -1,6 +1,6 @@
 /**
- * The totals as `label: value`, one fact a line, for people who listen to their terminal. Said once, at the
- * start, so without rates, for which nobody has watched long enough yet. Pure.
+ * Renders the cluster totals as `label: value` lines for screen reader users. They are printed once at startup, before
+ * any rates are available. Pure.
  */
 import { formatAgeOf, formatCount, formatPercent } from '../../base/text/format.js';
 import { RESOURCE_KINDS, type ResourceKind } from '../facts/amounts.js';

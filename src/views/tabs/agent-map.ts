@@ -1,4 +1,7 @@
-/** All agents at a glance, by an attribute of theirs. What it shows changes all the time and is looked at as a whole: every 2 s is enough. Pure. */
+/**
+ * Subscription for the agent map, which shows all agents grouped by an attribute. The data changes constantly and is
+ * only read as an overview, so it is recomputed at most every 2 s. Pure.
+ */
 import { thousandths } from '../../base/text/format.js';
 import { formatAttributeValue } from '../../offers/resources/attributes.js';
 import type { ViewClock } from '../control/wish.js';
@@ -107,7 +110,7 @@ function groupsOf(rows: readonly AgentRow[], by: string): readonly MapGroup[] {
   }));
 }
 
-/** By whomever: who is full and who is empty is what the map is for. */
+/** Returns an agent's used amount, including that of hidden frameworks, because the map shows how full agents are. */
 function takenOf({ usage }: AgentRow, name: 'cpus' | 'mem_mb' | 'gpus'): number {
   return (usage.allocated?.[name] ?? 0) + (usage.others?.[name] ?? 0);
 }

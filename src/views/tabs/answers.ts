@@ -1,4 +1,7 @@
-/** Answers what a tab asks once. Calls go to the leader, whichever master serves the tab; files come from the task's agent. */
+/**
+ * Handles one-off requests from browser clients. API calls go to the leader, regardless of which master serves the
+ * client. Files are read from the task's agent.
+ */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatBytes } from '../../base/text/format.js';
@@ -22,10 +25,10 @@ import { TaskFolds } from './task-folds.js';
 import { usageOver } from './task-parts.js';
 
 const MOST_ANSWER_CHARS = 8 * 1024 * 1024;
-/** The leader waits a minute for a new master. */
+/** Timeout for extension API calls. It exceeds the minute for which the leader waits when a master is being added. */
 const PATIENCE_MS = 75_000;
 
-/** Rejects with a MesoError, or with the signal's reason. */
+/** Executes a browser request and resolves to its result. Rejects with a MesoError or the signal's abort reason. */
 export async function answer(world: TabWorld, question: KnownQuestion, signal: AbortSignal): Promise<unknown> {
   switch (question.ask) {
     case 'mesos': {
@@ -71,7 +74,7 @@ function membersOf({ views }: TabWorld, { filter, fold }: { readonly filter: str
   return members;
 }
 
-/** Calls that are answered by a stream have no one answer. */
+/** Decodes an API call from JSON. Rejects SUBSCRIBE, which returns a stream instead of a single response. */
 function readCall<Call extends { readonly type?: string | undefined }>(
   type: Parameters<typeof decodeJsonValue<Call>>[0],
   value: unknown,
@@ -82,7 +85,7 @@ function readCall<Call extends { readonly type?: string | undefined }>(
   return call;
 }
 
-/** Of what is too much for a page, the API itself is the place. */
+/** Converts a response to plain JSON. Throws OVERLOADED if it is too large for a page; use the API directly then. */
 function plain<Response extends object>(type: Parameters<typeof encodeJson<Response>>[0], response: Response): unknown {
   if (Object.keys(response).length === 0) return {};
   const text = encodeJson(type, response);

@@ -1,4 +1,4 @@
-/** The apps of a cluster, and one with its instances. */
+/** Subscriptions for the app list and for one app with its instances. */
 
 import { appDetail, appRow } from '../facts/app-rows.js';
 import type { AppPart, AppRequest, AppsPart, AppsRequest } from '../web/apps-protocol.js';

@@ -1,6 +1,6 @@
 /**
- * The way from a tab to whoever runs its apps: the masters know where that is, and it is asked in the name of whoever has the tab open. Nothing is
- * asked where no tab shows apps.
+ * Polls the services scheduler on behalf of a browser client, with that user's credentials. The masters provide the
+ * scheduler's address. Polling runs only while a client is subscribed.
  */
 import { reachServices } from '../../services/client/reach-services.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
@@ -15,12 +15,15 @@ export interface OfServices extends Polled {
 
 export interface Asked<Value> {
   readonly services: ServicesClient;
-  /** As it was shown last. */
+  /** The previously published value. Undefined on the first poll. */
   readonly before: Value | undefined;
   readonly signal: AbortSignal;
 }
 
-/** A part that services tell; `nothing` is shown where there are none, and while they do not answer. */
+/**
+ * Creates a subscription that polls the services scheduler. `nothing` is the value used if the cluster has no scheduler
+ * or the first poll fails.
+ */
 export function servicesPart<Value extends OfServices>(
   world: TabWorld,
   nothing: Value,
@@ -37,7 +40,10 @@ export function servicesPart<Value extends OfServices>(
   );
 }
 
-/** Of which all tasks of services are. It stays the same but for a framework that was torn down, which an hour's page may miss. */
+/**
+ * Caches the framework ID of the services scheduler, which owns all app and job tasks. The ID changes only if the
+ * framework is torn down, in which case a page that stays open keeps the old one.
+ */
 export class FrameworkName {
   #id: string | undefined;
 

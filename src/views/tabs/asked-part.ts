@@ -1,8 +1,8 @@
-/** A part that the model does not hold: others are asked for it, for as long as a tab shows it. */
+/** Helper for subscriptions whose data is not in the model and is fetched in the background while they are open. */
 import type { LivePart } from './live-part.js';
 import type { PartValue } from './part-changes.js';
 
-/** `ask` runs once, until its signal aborts; it never rejects. */
+/** Creates a subscription fed by `ask`, which is started once, runs until its signal aborts, and must not reject. */
 export function askedPart<Value extends object>(
   ask: (show: (value: Value) => void, signal: AbortSignal) => Promise<void>,
 ): LivePart {

@@ -1,4 +1,4 @@
-/** The masters and the maintenance schedule, which the leader tells when asked. */
+/** Subscriptions that poll the leader for the list of masters and for the maintenance schedule. */
 
 import { machineKey } from '../../wire/machine-key.js';
 import { tasksOn, type Window, windowsOf } from '../facts/maintenance.js';

@@ -1,4 +1,4 @@
-/** Opens the part that a tab asked for. */
+/** Creates the subscription that a browser client requested. */
 
 import { AgentMap } from './agent-map.js';
 import { appPart, appsPart } from './apps-part.js';

@@ -1,4 +1,6 @@
-/** What an agent or the leader logs itself: the file of its --external-log-file, which it shows to others. */
+/**
+ * Subscription that tails the log of an agent or the leader, which the daemon serves from its `--external-log-file`.
+ */
 
 import { MesoError } from '../../base/error.js';
 import type { FilePart } from '../../client/agent-client.js';
@@ -12,12 +14,12 @@ import { logPartOf } from './task-parts.js';
 
 const NAME = 'log';
 const RETRY_MS = 5_000;
-/** Where there is nothing to read: only the size is told. */
+/** An offset past the end of any file. Reading there returns only the file size. */
 const BEYOND = Number.MAX_SAFE_INTEGER;
 
 interface DaemonFile {
   readonly name: string;
-  /** From `offset` on; the size only where there is none. */
+  /** Reads from `offset`. Past the end of the file, returns the size and no data. */
   read(offset: number): Promise<FilePart>;
   close(): void;
 }
@@ -72,7 +74,7 @@ function follow(
   return new LogTail({
     taskKey: '',
     file: NAME,
-    // The one file that is shown, as a directory that holds it.
+    // `LogTail` expects a directory, so present the log as a directory with one file.
     source: {
       list: async () => [{ path: `/${NAME}`, size: (await read(BEYOND)).sizeBytes }],
       read: (_, offset) => read(offset),

@@ -1,4 +1,4 @@
-/** The newest events that fit. While it is held none comes in; those that would are counted. Pure. */
+/** Subscription for the newest events that match a filter. While it is on hold, new events are only counted. Pure. */
 import type { EventRow } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import type { EventsPart, EventsRequest, PartRequest } from '../web/protocol.js';
@@ -8,7 +8,7 @@ import type { PartValue } from './part-changes.js';
 export class EventWindow implements LivePart {
   readonly #model: ClusterModel;
   #request: EventsRequest;
-  /** Newer ones wait. */
+  /** Sequence number of the newest event shown while on hold. Undefined if not on hold. */
   #heldFrom: number | undefined;
   #seen: readonly EventRow[] | undefined;
   #value: EventsPart | undefined;

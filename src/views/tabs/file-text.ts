@@ -1,13 +1,16 @@
-/** Bytes of a file as text, and its mode as `ls` writes it. Pure. */
+/** Decodes file chunks as text, and formats file modes as `ls` does. Pure. */
 
-/** `next`: where to read on. A character that is cut at the end belongs to the next part; null: this is no text. */
+/**
+ * Decodes a chunk that was read at `offset`. `next` is the offset for the next read, which includes any incomplete
+ * trailing character. `text` is null for binary data.
+ */
 export function textPart(data: Uint8Array, offset: number): { readonly next: number; readonly text: string | null } {
   if (data.includes(0)) return { next: offset + data.length, text: null };
   const end = data.length - cutBytes(data);
   return { next: offset + end, text: new TextDecoder().decode(data.subarray(0, end)) };
 }
 
-/** Bytes at the end that begin a character of UTF-8 and do not finish it. */
+/** Returns the number of trailing bytes that form an incomplete UTF-8 character. */
 function cutBytes(data: Uint8Array): number {
   for (let back = 1; back <= Math.min(3, data.length - 1); back++) {
     const byte = data[data.length - back] ?? 0;
@@ -26,7 +29,7 @@ const KINDS: ReadonlyMap<number, string> = new Map([
   [0o140000, 's'],
 ]);
 
-/** `drwxr-xr-x` */
+/** Formats a file mode, such as `drwxr-xr-x`. */
 export function modeText(mode: number): string {
   const bits = [...'rwxrwxrwx'].map((letter, index) => ((mode >> (8 - index)) & 1 ? letter : '-'));
   return `${KINDS.get(mode & 0o170000) ?? '-'}${bits.join('')}`;

@@ -1,4 +1,4 @@
-/** The jobs of a cluster, and one with its runs. */
+/** Subscriptions for the job list and for one job with its runs. */
 
 import { jobDetail, jobRow } from '../facts/app-rows.js';
 import { compareJobs } from '../facts/job.js';

@@ -1,4 +1,7 @@
-/** How a task was launched. Its agent alone knows what it runs; that is told of command tasks, as all tools for Mesos see them. */
+/**
+ * Reconstructs a task's launch command. Only the agent knows what a command task runs, and it reports that through the
+ * standard GET_EXECUTORS call.
+ */
 import { MesoError } from '../../base/error.js';
 import { findThing } from '../control/find-thing.js';
 import { findSandbox } from '../control/sandbox-place.js';
@@ -7,7 +10,7 @@ import type { LaunchAnswer } from '../web/protocol.js';
 import type { TabWorld } from './live-part.js';
 import { untilLoaded } from './task-parts.js';
 
-/** Throws NOT_FOUND for a task that is not known, or that a program of its framework runs. */
+/** Returns the command line that relaunches a task. Throws NOT_FOUND if it is unknown or uses a custom executor. */
 export async function launchOf(world: TabWorld, key: string, signal: AbortSignal): Promise<LaunchAnswer> {
   await untilLoaded(world, key, signal);
   const row = world.model.tables.tasks.get(key);

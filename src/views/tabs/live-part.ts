@@ -1,4 +1,4 @@
-/** One part of what a tab shows, as long as it shows it. */
+/** A browser client's subscription to one piece of live data (a `part` in the protocol), open while a page shows it. */
 import type { Access } from '../../client/access.js';
 import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentPlace } from '../../client/agent-place.js';
@@ -10,24 +10,24 @@ import type { PartValue } from './part-changes.js';
 import type { SharedViews } from './shared-views.js';
 
 export interface LivePart {
-  /** As it is now. The same object as before: nothing changed. undefined: there is nothing to say yet. */
+  /** Returns the current value, or undefined if there is none yet. Returns the same object if nothing changed. */
   value(): PartValue | undefined;
-  /** Another window of the same. Returns false if it is not the same. */
+  /** Applies new parameters, such as another row range. Returns false if `request` needs a new subscription. */
   change?(request: PartRequest): boolean;
   close(): void;
 }
 
-/** What all tabs of a master look at. */
+/** The cluster model, API clients and master details that are used to serve a browser client. */
 export interface TabWorld {
   readonly model: ClusterModel;
   readonly views: SharedViews;
   readonly client: Pick<OperatorClient, 'accessToAgent' | 'call' | 'callExtension' | 'find' | 'members' | 'why'>;
   readonly connect: (agent: AgentPlace) => AgentClient;
-  /** With what `client` asks; undefined: the cluster is open. */
+  /** The credentials that `client` uses. Undefined if the cluster does not require authentication. */
   readonly access: Access | undefined;
   readonly clock: ViewClock;
-  /** `host:port` of the master that serves them. */
+  /** `host:port` of the master that serves the browser client. */
   readonly servedBy: string;
-  /** Of its software. */
+  /** The mesoctl version of that master. */
   readonly version: string;
 }

@@ -1,4 +1,4 @@
-/** The parts that are the model's own books: made anew when the model changed. Pure. */
+/** Subscriptions that are derived directly from the model and recomputed when its version changes. Pure. */
 import type { ClusterModel, Connection } from '../model/cluster-model.js';
 import type { ClusterConnection, ClusterPart, HistoryPart, TotalsPart } from '../web/protocol.js';
 import type { LivePart, TabWorld } from './live-part.js';
@@ -51,7 +51,7 @@ function connectionOf(model: ClusterModel, connection: Connection): ClusterConne
   }
 }
 
-/** undefined: pages would say that the cluster is empty, and nobody knows that yet. */
+/** Returns the cluster totals, or undefined until data arrives, so that pages do not wrongly show an empty cluster. */
 export function totalsPart({ hasSnapshot, totals }: ClusterModel): TotalsPart | undefined {
   if (!hasSnapshot && totals.agentCount === 0) return undefined;
   const { agents, frameworks, tasks, oldestOffer, ...rest } = totals;

@@ -1,4 +1,4 @@
-/** One row of a table with all that is known of it; when it goes, what was last known stays. Pure. */
+/** Subscription for one entity with all of its fields. If the entity is removed, its last row is retained. Pure. */
 import type { RowOf, TableName } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import type { ThingPart } from '../web/protocol.js';

@@ -1,10 +1,10 @@
-/** What changed of a part since it was last told, as short as it can be said: the other half of `web/live/weave.ts`. Pure. */
+/** Computes compact patches between successive values of a subscription. `web/live/weave.ts` applies them. Pure. */
 import { sameValue } from '../model/same-value.js';
 import type { PartUpdate, Weave } from '../web/protocol.js';
 
 export type PartValue = Readonly<Record<string, unknown>>;
 
-/** `before` undefined: all of it. undefined: nothing changed. */
+/** Returns the changed fields, or undefined if there are none. Returns the whole value if `before` is undefined. */
 export function changesOf(before: PartValue | undefined, after: PartValue): PartUpdate | undefined {
   if (before === after) return undefined;
   if (before === undefined) return after;
@@ -18,7 +18,7 @@ export function changesOf(before: PartValue | undefined, after: PartValue): Part
   return Object.keys(changes).length === 0 ? undefined : changes;
 }
 
-/** Items are compared by `===`. undefined: the lists are the same. */
+/** Encodes `after` as new items and ranges of `before`, comparing by `===`. Undefined if the lists are equal. */
 export function weaveOf(before: readonly unknown[], after: readonly unknown[]): Weave<unknown> | undefined {
   if (before === after) return undefined;
   const places = new Map(before.map((item, index) => [item, index]));
@@ -41,7 +41,7 @@ export function weaveOf(before: readonly unknown[], after: readonly unknown[]): 
   return isSame ? undefined : woven;
 }
 
-/** `after`, with those items of `before` that say the same in their places. Cost: both lists as text, so for short ones. */
+/** Returns `after`, reusing the equal objects of `before`. Serializes both lists, so use it only for short ones. */
 export function keepEqual<Item>(before: readonly Item[], after: readonly Item[]): readonly Item[] {
   const known = new Map(before.map((item) => [JSON.stringify(item), item]));
   return after.map((item) => known.get(JSON.stringify(item)) ?? item);

@@ -1,18 +1,19 @@
 /**
- * Pictures for those who may not see the whole cluster: one for all who see the same, there as long as one of them looks. What is made for
- * it is given, so this knows neither masters nor rights.
+ * Pool of cluster models for users who may see only part of the cluster. Users with the same visibility share one
+ * model, which lives until the last of them leaves. The factory is injected, so this file knows nothing about masters
+ * or permissions.
  */
 import type { TabWorld } from './live-part.js';
 
 export interface PartWorld {
   readonly world: TabWorld;
-  /** Tries the connection with the leader now. */
+  /** Retries the connection to the leader immediately. */
   retry(): void;
   end(): void;
 }
 
 interface OpenWorld extends PartWorld {
-  /** Who looks, by number. */
+  /** IDs of the viewers that share this model. */
   readonly lookers: Set<number>;
 }
 
@@ -20,7 +21,7 @@ export class PartWorlds {
   readonly #bySight = new Map<string, OpenWorld>();
   readonly #byLooker = new Map<number, string>();
 
-  /** `create`: `askFor` says in whose name the cluster is asked now; undefined: nobody looks any more. */
+  /** `create` builds a model. `askFor` returns the viewer whose credentials it should use, or undefined if all left. */
   constructor(private readonly create: (askFor: () => number | undefined) => PartWorld) {}
 
   get models(): Iterable<TabWorld['model']> {
@@ -48,7 +49,9 @@ export class PartWorlds {
     open.end();
   }
 
-  /** `first`: asks at once. */
+  /**
+   * Creates the model for a visibility scope. Registers the viewer `first` beforehand, as `create` connects at once.
+   */
   #open(sight: string, first: number): OpenWorld {
     const lookers = new Set([first]);
     const open = { lookers, ...this.create(() => lookers.values().next().value) };

@@ -1,4 +1,4 @@
-/** What no stream tells: asked again and again for as long as a tab shows it. An answer that does not come leaves the last one, with the reason. */
+/** Subscriptions that poll for data that no stream provides. A failed poll keeps the last value and adds the error. */
 import { failureText } from '../control/failure-text.js';
 import type { ViewClock } from '../control/wish.js';
 import { sameValue } from '../model/same-value.js';
@@ -6,14 +6,14 @@ import { askedPart } from './asked-part.js';
 import type { LivePart } from './live-part.js';
 
 export interface Polled {
-  /** '' if there is none. */
+  /** Error message of the latest poll. Empty if it succeeded. */
   readonly error: string;
 }
 
-/** Whoever takes long to answer is asked less: at most a tenth of the time is theirs. */
+/** The pause is at least this multiple of the last poll's duration, so polling takes at most a tenth of the time. */
 const PAUSE_SHARE = 10;
 
-/** `ask` gets the answer before; `nothing` is shown if the first fails. */
+/** Creates a polling subscription. `ask` receives the previous value. `nothing` is used if the first poll fails. */
 export function polledPart<Value extends Polled>(
   { clock, everyMs }: { readonly clock: ViewClock; readonly everyMs: number },
   ask: (before: Value | undefined, signal: AbortSignal) => Promise<Value>,

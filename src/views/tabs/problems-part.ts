@@ -1,6 +1,6 @@
 /**
- * The problem list of a tab. Apps and jobs are requested with the credentials of the tab's user, so their problems are not stored in the model,
- * which tabs of different users share. All problem lists that use the same credentials share one poll.
+ * Subscription for the problem list. Apps and jobs are requested with the user's credentials, so their problems are not
+ * stored in the model, which different users share. Subscriptions with the same credentials share one poll.
  */
 import { reachServices } from '../../services/client/reach-services.js';
 import { followServiceProblems } from '../control/service-problems.js';
@@ -15,7 +15,7 @@ const MAX_PROBLEMS = 100;
 interface Poll {
   readonly stop: AbortController;
   users: number;
-  /** Undefined until the first request has ended. */
+  /** Undefined until the first request has completed. */
   problems: ProblemList | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** What a tab sends, checked: a page of ours writes it, but whoever reaches the master can. Pure. */
+/** Validates messages from browser clients. They are untrusted: anyone who can reach the master can send them. Pure. */
 import { z } from 'zod';
 import { isRejection } from '../../base/rejection.js';
 import { parseJsonText } from '../../wire/json.js';
@@ -99,14 +99,14 @@ export type KnownMessage = z.infer<typeof message>;
 export type KnownPart = z.infer<typeof part>;
 export type KnownQuestion = z.infer<typeof question>;
 
-/** undefined: it is none that this master knows. */
+/** Parses a client message. Returns undefined if it is malformed or of an unknown type. */
 export function readTabMessage(json: string): KnownMessage | undefined {
-  // Nanoseconds of a maintenance window are larger than what a double holds.
+  // `JSON.parse` would lose precision on the nanosecond timestamps of maintenance windows.
   const value = parseJsonText(json);
   return isRejection(value) ? undefined : message.safeParse(value).data;
 }
 
-/** Of a question that is not known: its id, so that whoever asked need not wait. */
+/** Extracts the ID of an invalid request, so that the client gets an error instead of waiting. */
 export function questionIdOf(json: string): number | undefined {
   const value = parseJsonText(json);
   return isRejection(value) ? undefined : z.object({ type: z.literal('ask'), id }).safeParse(value).data?.id;

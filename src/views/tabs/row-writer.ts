@@ -1,4 +1,4 @@
-/** Rows of the model as a tab gets them: the columns and facts that it asked for. A row that did not change is written once. Pure. */
+/** Serializes model rows for a browser client, with the requested columns and JSON fields. Cached per row. Pure. */
 import { shortId } from '../../base/text/format.js';
 import { cellText, type Field, findField, isColumn, plainContext } from '../facts/field.js';
 import { fieldsOf, recordFieldsOf } from '../facts/index.js';
@@ -7,9 +7,9 @@ import type { RowOf, TableName } from '../facts/rows.js';
 import type { Cell, FieldHead, TableRow } from '../web/protocol.js';
 
 export interface Wanted {
-  /** undefined: all columns. */
+  /** Keys of the columns to include. Undefined means all columns. */
   readonly columns?: readonly string[] | undefined;
-  /** undefined: none. */
+  /** Names of the JSON fields to include. Undefined means none. */
   readonly facts?: readonly string[] | 'all' | undefined;
 }
 
@@ -18,7 +18,7 @@ export class RowWriter<Name extends TableName> {
   readonly #facts: readonly JsonField<RowOf[Name]>[];
   readonly #written = new WeakMap<RowOf[Name], TableRow>();
 
-  /** Names that the table does not have are passed over. */
+  /** Unknown column and field names are ignored. */
   constructor(table: Name, { columns, facts = [] }: Wanted) {
     const all = fieldsOf(table);
     this.#fields =
@@ -39,13 +39,13 @@ export class RowWriter<Name extends TableName> {
   }
 }
 
-/** Ages grow by themselves: the browser writes them. */
+/** Returns a cell's text. Time fields are sent as timestamps instead, so that the browser can keep ages current. */
 function cellOf<R>(field: Field<R>, row: R): Cell {
   const value = field.kind === 'age' || field.kind === 'left' ? field.value(row) : undefined;
   return typeof value === 'number' ? value : cellText(field, row, plainContext(0, shortId));
 }
 
-/** What `table` can be sorted and filtered by. */
+/** Describes the fields by which `table` can be sorted and filtered. */
 export function fieldHeads(table: TableName): readonly FieldHead[] {
   const fields: readonly Field<never>[] = fieldsOf(table);
   return fields

@@ -1,4 +1,4 @@
-/** Files of a task's sandbox, from its agent: names, text, and where a download finds them. */
+/** Lists and reads files in a task's sandbox through its agent, and locates them for downloads. */
 import { MesoError } from '../../base/error.js';
 import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentPlace } from '../../client/agent-place.js';
@@ -10,15 +10,15 @@ import type { TabWorld } from './live-part.js';
 import { untilLoaded } from './task-parts.js';
 
 export interface FileSubject {
-  /** Key of the task. */
+  /** Row key of the task. */
   readonly task: string;
-  /** Below its sandbox; '' is the sandbox. */
+  /** Path relative to the sandbox. An empty string is the sandbox root. */
   readonly path: string;
 }
 
 const MOST_BYTES = 64 * 1024;
 
-/** Throws NOT_FOUND for a task that is not known, BAD_INPUT for a path that leads out. */
+/** Resolves a file to its agent and path. Throws NOT_FOUND for an unknown task, BAD_INPUT if it escapes the sandbox. */
 export async function placeOfFile(
   world: TabWorld,
   { task, path }: FileSubject,
@@ -51,7 +51,7 @@ export function listFiles(world: TabWorld, subject: FileSubject, signal: AbortSi
   });
 }
 
-/** `offset` -1: the end of it. */
+/** Reads up to 64 KB of a sandbox file as text. An `offset` of -1 reads the end of the file. */
 export function readText(
   world: TabWorld,
   subject: FileSubject & { readonly offset: number },

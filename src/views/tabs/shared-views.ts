@@ -1,4 +1,4 @@
-/** Sorted and filtered pictures of tables: tabs that want the same one share it, because each holds a place for every row. */
+/** Reference-counted table views. Clients with the same order and filter share one, as each view indexes every row. */
 import type { RowOf, TableName } from '../facts/rows.js';
 import type { ClusterModel, Order, SortedView } from '../model/cluster-model.js';
 
@@ -6,7 +6,7 @@ const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
 
 export interface Picture<Name extends TableName> {
   readonly view: Pick<SortedView<RowOf[Name]>, 'version' | 'size' | 'order' | 'filter' | 'filterError' | 'window'>;
-  /** To be called once, when it is not shown any more. */
+  /** Releases the view. Call exactly once, when it is no longer needed. */
   release(): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * All tabs of a master. Each is told what changed at most `UPDATES_PER_SECOND` times a second, and only when it has taken what it was told
- * before: nothing is queued for a slow one. What a tab opens is told at once.
+ * Manages all browser clients of a master. Each client gets at most `UPDATES_PER_SECOND` updates per second, and only
+ * after the previous one was flushed, so nothing queues up for a slow client. A new subscription is sent immediately.
  */
 
 import type { ViewClock } from '../control/wish.js';
@@ -10,29 +10,29 @@ import type { TabWorld } from './live-part.js';
 import { Tab } from './tab.js';
 
 export interface TabDeskOptions {
-  /** What the tab looks at, with the rights of whoever has it open. */
+  /** Returns the context for a client, restricted to its user's permissions. */
   readonly worldOf: (tab: number) => TabWorld;
-  /** Of all worlds that there are: time passes in them, looked at or not. */
+  /** Returns all existing models. Each is ticked, even if no client is using it. */
   readonly models: () => Iterable<ClusterModel>;
   readonly clock: ViewClock;
   readonly version: string;
-  /** Resolves when it has left for the tab; never, if that is gone. */
+  /** Sends a message to a client. Resolves once it is flushed, and never settles if the client has disconnected. */
   readonly send: (tab: number, text: string) => Promise<void>;
   readonly onRetry: (tab: number) => void;
-  /** A fault of ours in what this tab shows: it is closed, the others go on. */
+  /** Called after an internal error has closed a client. Other clients are unaffected. */
   readonly onFault: (tab: number, error: unknown) => void;
 }
 
-/** A tab that hears nothing for longer takes the master for lost. */
+/** Heartbeat interval. A client that receives no updates treats its connection as lost. */
 const BEAT_MS = 1_000;
 export const TURN_MS = 1_000 / UPDATES_PER_SECOND;
 
 interface Seat {
   readonly tab: Tab;
   readonly model: ClusterModel;
-  /** Updates on their way. */
+  /** Whether an update is in flight. */
   sent: boolean;
-  /** It opened something meanwhile. */
+  /** Whether another update became due while one was in flight. */
   isDue: boolean;
   toldAtMs: number;
 }
@@ -57,7 +57,7 @@ export class TabDesk {
     void this.#say(id, { type: 'hello', protocol: PROTOCOL_VERSION, version });
   }
 
-  /** A message of a tab. */
+  /** Handles a message from client `id`. */
   take(id: number, text: string): void {
     const seat = this.#seats.get(id);
     if (seat !== undefined) this.#guard(id, () => seat.tab.take(text) && this.#tell(id, seat));
@@ -68,7 +68,7 @@ export class TabDesk {
     this.#seats.delete(id);
   }
 
-  /** To be called each `TURN_MS`. */
+  /** Ticks the models and sends pending updates. Call every `TURN_MS`. */
   turn(): void {
     const { clock, models } = this.#options;
     for (const model of models()) model.tick(clock.unixMs());

@@ -1,6 +1,6 @@
 /**
- * One browser tab: what it shows, what it was told of it, and the questions it waits for. `update` says what changed since it was last
- * called, so a tab that reads slowly hears less often and never falls behind.
+ * Server-side state of one browser tab: its subscriptions, the values last sent, and its pending requests. `update`
+ * returns the changes since the previous call, so a slow client gets fewer updates and never falls behind.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { failureText } from '../control/failure-text.js';
@@ -12,21 +12,21 @@ import { changesOf, type PartValue } from './part-changes.js';
 import { type KnownMessage, type KnownPart, type KnownQuestion, questionIdOf, readTabMessage } from './read-message.js';
 import { type ShellRequest, TaskShell } from './task-shell.js';
 
-/** On their way at a time. */
+/** Maximum number of concurrent requests per client. */
 const MOST_QUESTIONS = 32;
 const MOST_SHELLS = 4;
 
 interface OpenPart {
   readonly part: LivePart;
-  /** What the tab has of it. */
+  /** The value last sent to the client. */
   told: PartValue | undefined;
 }
 
 export interface TabOptions {
   readonly world: TabWorld;
-  /** Out of turn. Resolves when it has left for the tab. */
+  /** Sends a message immediately, outside the update cycle. Resolves once it is flushed. */
   readonly say: (message: MasterMessage) => Promise<void>;
-  /** The tab wants the connection with the leader to be tried now. */
+  /** Called when the client requests an immediate reconnection to the leader. */
   readonly onRetry: () => void;
 }
 
@@ -40,7 +40,7 @@ export class Tab {
     this.#options = options;
   }
 
-  /** Returns whether there is something new to tell because of it. */
+  /** Handles a client message. Returns whether an update should be sent immediately. */
   take(json: string): boolean {
     const message = readTabMessage(json);
     if (message === undefined) {
@@ -51,7 +51,7 @@ export class Tab {
     return this.#take(message);
   }
 
-  /** What changed, by part; undefined: nothing. */
+  /** Returns the changes since the last call, by subscription ID. Undefined if nothing changed. */
   update(): Readonly<Record<string, PartUpdate>> | undefined {
     const updates: Record<string, PartUpdate> = {};
     for (const [id, open] of this.#parts) {
@@ -109,7 +109,7 @@ export class Tab {
     if (open?.part.change?.(request) === true) return;
     open?.part.close();
     if (open === undefined && this.#parts.size >= MOST_PARTS) return;
-    // What the tab has under this id stays the ground that changes stand on.
+    // The client keeps its old value for this ID, so that value remains the base of the next patch.
     this.#parts.set(id, { part: createPart(this.#options.world, request), told: open?.told });
   }
 
@@ -145,7 +145,7 @@ export class Tab {
   }
 }
 
-/** What the leader said no to; everything else is told with whom it is about. */
+/** Error codes for which only the leader's rejection reason is shown. Others keep the message that names the peer. */
 const JUDGED: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_FOUND', 'REFUSED']);
 
 function refusalOf(error: unknown): Refusal {

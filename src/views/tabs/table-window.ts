@@ -1,6 +1,6 @@
 /**
- * A window of a table that follows its changes. While it is held its rows keep their places and go on changing there; what would come
- * is counted. Pure.
+ * Subscription for a range of table rows. While it is on hold, rows keep their positions and update in place, and new
+ * rows are only counted. Pure.
  */
 import type { RowOf, TableName, TaskRow } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
@@ -18,14 +18,14 @@ export class TableWindow<Name extends TableName> implements LivePart {
   #picture: Picture<Name>;
   #request: TableRequest;
   #writer: RowWriter<Name>;
-  /** undefined: every task is a row. */
+  /** Groups tasks with the same problem. Undefined if grouping is off. */
   #folds: TaskFolds | undefined;
-  /** What stands still, while it does. */
+  /** The frozen rows. Undefined unless the window is on hold. */
   #held: readonly TableRow[] | undefined;
   #value: TablePart | undefined;
-  /** Rows of folds, by what was written of their sums. */
+  /** Cache of group rows, keyed by their serialized summary row. */
   #written = new WeakMap<TableRow, TableRow>();
-  /** Of what `#value` was made. */
+  /** Cache key of `#value`: the view version and table size from which it was built. */
   #madeOf = '';
 
   constructor({ model, views }: Pick<TabWorld, 'model' | 'views'>, name: Name, request: TableRequest) {
@@ -76,7 +76,7 @@ export class TableWindow<Name extends TableName> implements LivePart {
   #make(total: number): TablePart {
     const { view } = this.#picture;
     const count = Math.min(this.#request.count, MOST_ROWS);
-    // What was looked at may be no more: then its end is shown.
+    // If the table shrank below the requested range, show its last rows.
     const size = this.#folds?.size ?? view.size;
     const from = Math.max(0, Math.min(this.#request.from, size - count));
     const current = this.#window(from, count);
@@ -96,7 +96,7 @@ export class TableWindow<Name extends TableName> implements LivePart {
     };
   }
 
-  /** Problems stand together only where they come first. */
+  /** Creates the task grouping, if requested. It requires the default order, in which problem tasks are adjacent. */
   #openFolds(): TaskFolds | undefined {
     const { openFolds, order } = this.#request;
     if (openFolds === undefined || this.#name !== 'tasks' || order !== undefined) return undefined;
@@ -120,7 +120,7 @@ export class TableWindow<Name extends TableName> implements LivePart {
     return known;
   }
 
-  /** A row that is no more stays as it was. */
+  /** Returns the current version of a frozen row, or the frozen row itself if its entity was removed. */
   #now(written: TableRow): TableRow {
     const row = this.#model.tables[this.#name].get(written.key);
     return row === undefined ? written : this.#writer.write(row);

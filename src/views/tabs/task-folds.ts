@@ -1,6 +1,6 @@
 /**
- * Tasks with the same trouble as one row: of one framework, named alike, in the same state for the same cause. Their sums stand in it, so
- * that the rows of a table still add up. Pure.
+ * Groups tasks with the same problem into one row: same framework, ID pattern, state and cause. The group row sums
+ * their resources, so the table still adds up. Pure.
  */
 import { formatCounted } from '../../base/text/format.js';
 import type { Amounts } from '../facts/amounts.js';
@@ -9,22 +9,22 @@ import type { SortedView } from '../model/cluster-model.js';
 
 export interface Line {
   readonly row: TaskRow;
-  /** How many tasks `row` stands for; undefined: it is one. */
+  /** Number of tasks that `row` summarizes. Undefined for a single task. */
   readonly count?: number;
 }
 
 interface Group {
   readonly members: readonly TaskRow[];
-  /** Of two and more. */
+  /** The summary line. Undefined if the group has only one task. */
   readonly line: Line | undefined;
 }
 
 type Tasks = Pick<SortedView<TaskRow>, 'size' | 'version' | 'window'>;
 
-/** Worst first; what is beyond stays as it is. */
+/** Maximum number of problem tasks that are grouped, most severe first. The rest are listed individually. */
 const MOST_TROUBLED = 5_000;
 
-/** Over tasks in the order "problems first". What has not changed keeps its objects. */
+/** A grouped view over tasks that are sorted problems first. Unchanged groups keep their object identity. */
 export class TaskFolds {
   readonly #tasks: Tasks;
   #version = -1;
@@ -32,7 +32,7 @@ export class TaskFolds {
   #troubled = 0;
   #lines: readonly Line[] = [];
 
-  /** `open`: keys of rows whose tasks are shown below them. */
+  /** `open` holds the keys of the expanded groups, whose tasks are listed below the summary row. */
   constructor(
     tasks: Tasks,
     private readonly open: ReadonlySet<string> = new Set(),
@@ -88,7 +88,7 @@ export class TaskFolds {
   }
 }
 
-/** Made once for each row, of which there may be thousands four times a second. */
+/** Cache of group keys, because thousands of rows may be regrouped four times per second. */
 const keys = new WeakMap<TaskRow, string>();
 
 function keyOf(row: TaskRow): string {
@@ -100,10 +100,10 @@ function keyOf(row: TaskRow): string {
   return key;
 }
 
-/** What changes from one to the next: a number, or digits of a random id. */
+/** Matches a task ID segment that varies between instances: a number or a random hex string. */
 const VARIABLE = /\d|^[a-f]{4,}$/i;
 
-/** `web.*` of `web.11d0`, `job*` of `job42`, `*` where nothing stays the same. */
+/** Returns a task ID's pattern: `web.*` for `web.11d0`, `job*` for `job42`, or `*` if it has no constant prefix. */
 export function kindOf(taskId: string): string {
   for (const { 0: part, index } of taskId.matchAll(/[^._:/-]+/g)) {
     if (!VARIABLE.test(part)) continue;
@@ -112,7 +112,7 @@ export function kindOf(taskId: string): string {
   return taskId;
 }
 
-/** As if it were one task, so that it is written as one. */
+/** Summarizes a group as a synthetic task row, so that it can be serialized like any other task. */
 function sumOf(key: string, members: readonly TaskRow[]): TaskRow {
   const [newest] = members as readonly [TaskRow];
   const common = <Value>(of: (row: TaskRow) => Value): Value | undefined =>

@@ -1,4 +1,4 @@
-/** What only the agent of a task knows of it: the end of its output, and what it uses. Asked for as long as a tab shows it. */
+/** Subscriptions for a task's log tail and resource usage, which are polled from its agent. */
 
 import { thousandths } from '../../base/text/format.js';
 import { failureText } from '../control/failure-text.js';
@@ -14,7 +14,7 @@ const SAMPLE_MS = 2_000;
 const RETRY_MS = 5_000;
 const LOOK_MS = 100;
 
-/** Resolves when the model knows the row, or knows that there is none. */
+/** Resolves once the model has the task's row, or is fully synchronized without it. */
 export async function untilLoaded({ model, clock }: TabWorld, taskKey: string, signal: AbortSignal): Promise<void> {
   while (!signal.aborted && model.tables.tasks.get(taskKey) === undefined && model.connection.kind !== 'live')
     await clock.pause(LOOK_MS, signal);
@@ -56,7 +56,7 @@ export function usagePart(world: TabWorld, { task: key }: UsageRequest): LivePar
   });
 }
 
-/** What its container used over its life. */
+/** Fetches the usage history of a task's container. */
 export async function usageOver(world: TabWorld, key: string, signal: AbortSignal): Promise<readonly UsagePoint[]> {
   await untilLoaded(world, key, signal);
   const match = await findThing(world.client, { table: 'tasks', key }, signal);

@@ -1,4 +1,7 @@
-/** A shell in the container of a task, for a terminal in a browser: what `mesoctl task exec -it TASK -- sh` does. Output waits for the tab. */
+/**
+ * Runs a shell in a task's container for the browser terminal, like `mesoctl task exec -it TASK -- sh`. A slow client
+ * applies backpressure to the output.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
@@ -17,7 +20,7 @@ import { untilLoaded } from './task-parts.js';
 
 export interface ShellRequest extends TerminalSize {
   readonly id: number;
-  /** Key of the task. */
+  /** Row key of the task. */
   readonly task: string;
 }
 
@@ -46,7 +49,7 @@ export class TaskShell {
     this.#size = { columns, rows };
   }
 
-  /** Resolves with how it ended; never rejects. The next output is read when `show` has resolved. */
+  /** Runs the shell and resolves to its exit status. Never rejects. Waits for `show` before reading more output. */
   async run(show: (text: string) => Promise<void>): Promise<ShellEnd> {
     try {
       const place = await this.#find();
@@ -72,12 +75,12 @@ export class TaskShell {
     this.#input?.resize(size.rows, size.columns);
   }
 
-  /** The agent ends what runs for nobody. */
+  /** Closes the session, which makes the agent kill the shell. */
   close(): void {
     this.#over.abort();
   }
 
-  /** Throws REFUSED for a task that does not run. */
+  /** Locates the task's agent and picks a nested container ID. Throws REFUSED if the task is not running. */
   async #find(): Promise<Place> {
     const { signal } = this.#over;
     await untilLoaded(this.#world, this.#task, signal);
@@ -100,7 +103,7 @@ export class TaskShell {
     };
   }
 
-  /** null: the agent does not know it any more. */
+  /** Returns the shell's exit code (128 + N for signal N), or null if the agent no longer has it. */
   async #status({ agent, containerId }: Place): Promise<number | null> {
     const client = this.#world.connect(agent);
     try {

@@ -1,10 +1,10 @@
 /**
- * Bars and sparklines in cells, of ASCII or of block characters. Whole cells only; a part that is more than nothing gets a
- * cell where there is one to give, so that it is seen. Pure.
+ * Renders bars and sparklines with ASCII or block characters, in whole terminal cells. A non-zero segment gets at least
+ * one cell if space allows, so that it is visible. Pure.
  */
 
 export interface BarPart {
-  /** 0 to 1, of the whole bar. */
+  /** The segment's fraction of the whole bar, from 0 to 1. */
   readonly part: number;
   readonly ascii: string;
   readonly block: string;
@@ -12,7 +12,7 @@ export interface BarPart {
 
 const FREE = { ascii: '.', block: '·' } as const;
 
-/** Allocated, then offered, then what others have, then free: `####==--..`, `██▒▒░░··`. */
+/** Renders allocated, offered, hidden frameworks' and free resources, in that order: `####==--..` or `██▒▒░░··`. */
 export function allocationBar(options: {
   readonly allocated: number;
   readonly offered: number;
@@ -28,7 +28,7 @@ export function allocationBar(options: {
   return stackedBar(parts, options.cells, options.unicode);
 }
 
-/** One part of a whole: `###....`. */
+/** Renders a single fraction as a bar: `###....`. */
 export function usageBar(part: number, cells: number, unicode: boolean): string {
   return stackedBar([{ part, ascii: '#', block: '█' }], cells, unicode);
 }
@@ -46,7 +46,7 @@ export function stackedBar(parts: readonly BarPart[], cells: number, unicode: bo
   return bar + (unicode ? FREE.block : FREE.ascii).repeat(Math.max(0, left));
 }
 
-/** What a role has against its fair share: `[====|##....]`, `|` at the fair share, `#` beyond it. */
+/** Renders a role's actual share against its fair share: `[====|##....]`. `|` marks the fair share, `#` the excess. */
 export function fairnessBar(options: {
   readonly actual: number;
   readonly fair: number;
@@ -69,8 +69,8 @@ const ASCII_STEPS = '_.-=#';
 const BLOCK_STEPS = '▁▂▃▄▅▆▇█';
 
 /**
- * The newest points of a series, at most one a cell, as heights from 0 to `top` (default: the largest of them): `_.-=#`. A
- * longer series is averaged into its cells.
+ * Renders a series as a sparkline (`_.-=#`), scaled from 0 to `top`, which defaults to the largest value. A series with
+ * more points than cells is downsampled by averaging.
  */
 export function sparkline(
   series: readonly number[],

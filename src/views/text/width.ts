@@ -1,6 +1,6 @@
 /**
- * Text in terminal cells: how wide it is, and cutting and padding it to a width. Foreign text (task names, logs, hostnames)
- * goes through `sanitize` first: control and bidirectional characters could repaint or reorder the screen.
+ * Measures, truncates and pads text in terminal cells. Untrusted text (task names, logs, hostnames) must pass through
+ * `sanitize` first, because control and bidirectional characters could repaint or reorder the screen.
  */
 import stringWidth from 'string-width';
 import { PLAIN_ASCII } from '../../base/text/sanitize.js';
@@ -9,12 +9,12 @@ export { sanitize } from '../../base/text/sanitize.js';
 
 const ELLIPSIS = '…';
 
-/** Cells that `text` takes; it holds no control characters. */
+/** Returns the width of `text` in terminal cells. `text` must not contain control characters. */
 export function widthOf(text: string): number {
   return PLAIN_ASCII.test(text) ? text.length : stringWidth(text);
 }
 
-/** At most `width` cells, an ellipsis in the place of what was cut from the middle. */
+/** Truncates `text` to `width` cells, replacing its middle with an ellipsis. */
 export function cutMiddle(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
   if (width <= 1) return width === 1 ? ELLIPSIS : '';
@@ -22,7 +22,7 @@ export function cutMiddle(text: string, width: number): string {
   return `${takeCells(text, width - 1 - tail)}${ELLIPSIS}${takeLastCells(text, tail)}`;
 }
 
-/** At most `width` cells, an ellipsis in the place of what was cut from the end. */
+/** Truncates `text` to `width` cells, replacing its end with an ellipsis. */
 export function cutEnd(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
   if (width <= 1) return width === 1 ? ELLIPSIS : '';
@@ -64,7 +64,7 @@ function takeLastCells(text: string, width: number): string {
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** Most commands need no segmenter, and making one takes a while. */
+/** Splits text into graphemes. The segmenter is created lazily, because that is slow and most commands need none. */
 function segmentsOf(text: string): Intl.Segments {
   segmenter ??= new Intl.Segmenter('en', { granularity: 'grapheme' });
   return segmenter.segment(text);

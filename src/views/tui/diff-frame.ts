@@ -1,17 +1,18 @@
 /**
- * What to send to a terminal so that it shows one frame instead of another: the lines that differ, each erased and written
- * anew, in one synchronized update. Pure.
+ * Computes the terminal output that turns one frame into the next. Changed lines are erased and rewritten in one
+ * synchronized update. Pure.
  *
- * Invariants: never scrolls, never touches the scrollback (`CSI 3J`), never relies on where the cursor was or on what
- * attributes were set; automatic wrapping is off while it writes, so that a line of full width stays one line.
+ * Invariants: the output never scrolls, never clears the scrollback (`CSI 3J`), and does not depend on the previous
+ * cursor position or attributes. Auto-wrap is off while writing, so a full-width line stays on one row.
  */
 const BEGIN = '\u001b[?2026h\u001b[?7l';
 const END = '\u001b[0m\u001b[?7h\u001b[?2026l';
 const ERASE_SCREEN = '\u001b[0m\u001b[2J';
 
 /**
- * `previous`: what the terminal shows, undefined if that is not known (at the start, after a resize, after somebody else
- * had the terminal). Lines hold SGR sequences and no other control characters. '' if there is nothing to do.
+ * Returns the output that replaces `previous` with `next`, or an empty string if they are equal. Pass undefined for a
+ * full repaint (at startup, after a resize, or after another program used the terminal). Lines may contain SGR
+ * sequences but no other control characters.
  */
 export function diffFrame(previous: readonly string[] | undefined, next: readonly string[]): string {
   const changes: string[] = [];

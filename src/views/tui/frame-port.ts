@@ -1,26 +1,25 @@
 /**
- * The stdout that Ink is given: takes whole frames, which is what Ink writes in debug mode, and hands them on as lines. Ink
- * itself never reaches the terminal: its own ways to draw are wrong or flicker (src/views/tui/DESIGN.md#reasons).
+ * A fake stdout for Ink. It receives the whole frames that Ink writes in debug mode and forwards them as lines. Ink
+ * never writes to the terminal, because its own rendering is incorrect or flickers (src/views/tui/DESIGN.md#reasons).
  *
- * In Ink's frame a line is one character, a mark that `place` gave for it: Ink decides which line stands in which row. Were it
- * given the text, it would take it apart into cells and put it together again, the dearest part of a frame, to end with what
- * the screens had painted.
+ * Ink sees each line as one placeholder character from `place`, and only assigns it a row. Given the real text, Ink
+ * would split it into cells and reassemble the same line, which is the most expensive part of a frame.
  *
- * It says that it is no terminal. Frames do not depend on that, and for terminals Ink would send cursor sequences here, and
- * register a handler that writes to the real terminal when the process ends.
+ * The stream reports that it is not a TTY. This does not affect frames, and it stops Ink from writing cursor sequences
+ * here and from registering an exit handler that writes to the real terminal.
  */
 import { EventEmitter } from 'node:events';
 
-/** Private characters, more of them than a terminal can have rows. */
+/** First placeholder code point, in a Unicode private use area that has more characters than a terminal has rows. */
 const FIRST_MARK = 0xf0000;
 
 export class FramePort extends EventEmitter {
   readonly isTTY = false;
   readonly writable = true;
-  /** A mark is all that stands in a row. */
+  /** Each row contains only its one-character placeholder. */
   readonly columns = 1;
   readonly #onFrame: (lines: readonly string[]) => void;
-  /** Lines of the frame that is being made, by their marks. */
+  /** Lines of the frame being rendered, indexed by placeholder. */
   #placed: string[] = [];
 
   constructor(onFrame: (lines: readonly string[]) => void) {
@@ -28,13 +27,13 @@ export class FramePort extends EventEmitter {
     this.#onFrame = onFrame;
   }
 
-  /** The mark that stands for `line` in the next frame. */
+  /** Registers `line` for the next frame and returns its placeholder character. */
   place(line: string): string {
     this.#placed.push(line);
     return String.fromCodePoint(FIRST_MARK + this.#placed.length - 1);
   }
 
-  /** One frame; an empty text is no frame but Ink's way to wait for what it wrote. */
+  /** Receives one frame. Ink writes an empty string only to wait for a flush, so that is ignored. */
   write(text: string, done?: () => void): boolean {
     if (text !== '') {
       const placed = this.#placed;

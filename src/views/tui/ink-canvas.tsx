@@ -1,17 +1,17 @@
 /**
- * Draws lines with Ink: one text per line and nothing else, whole frames out of `FramePort`. This is the only module that
- * knows Ink; it is loaded late, because that costs half a second, and only by what draws a full screen.
+ * Renders lines with Ink, one text node per line, and gets whole frames back through `FramePort`. This is the only
+ * module that imports Ink. Loading takes half a second, so it is imported lazily, by full-screen commands only.
  *
- * Each line goes in as the transformation of an empty text, and comes out as a mark that `FramePort` knows (there: why). Ink
- * keeps the measure of every text that it has ever seen, so a clock in a text would fill the memory of a program that runs for
- * weeks. The layout is one line each, nothing to measure, and the same for every size of the terminal.
+ * Each line is a `Transform` of a blank text that yields a placeholder (see `FramePort`). Ink caches the measurement of
+ * every text forever, so a text that contains a clock would leak memory in a process that runs for weeks. The layout is
+ * one row per line at any terminal size, so nothing needs measuring.
  */
 import { Box, render, Text, Transform } from 'ink';
 import { memo } from 'react';
 import { FramePort } from './frame-port.js';
 
 export interface InkCanvas {
-  /** Draws at once; the frame goes to `onFrame`. */
+  /** Renders synchronously and passes the frame to `onFrame`. */
   draw(lines: readonly string[]): void;
   close(): void;
 }

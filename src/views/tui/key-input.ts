@@ -1,6 +1,6 @@
 /**
- * Raw bytes of the keyboard to keys, in time: a lone Escape is one when nothing followed it for 50 ms, and a key that comes
- * again faster than a finger can press it is a repeat, which need not be drawn each time.
+ * Turns raw keyboard bytes into key presses, using timing. ESC is the Escape key if nothing follows within 50 ms. A key
+ * that recurs faster than a person can type is marked as auto-repeat, so that redraws can be throttled.
  */
 import { flushKeys, NO_PENDING_KEYS, type PendingKeys, parseKeys } from './parse-keys.js';
 import type { Schedule } from './schedule.js';
@@ -8,16 +8,16 @@ import type { Key } from './ui.js';
 
 export interface KeyPress {
   readonly key: Key;
-  /** The same key again, as of a key held down. */
+  /** Whether this is an auto-repeat of a key that is held down. */
   readonly isRepeat: boolean;
 }
 
 const ESCAPE_MS = 50;
-/** The end of a paste may be lost on the way; keys must work again. */
+/** Timeout for a bracketed paste, so that keys work again if its end marker is lost. */
 const PASTE_MS = 1_000;
-/** Nobody presses that many keys between two reads: text is a paste that was not announced, the rest is a key held down. */
+/** More keys than this in one read cannot be typed. They are treated as an unbracketed paste or as auto-repeat. */
 const MAX_KEYS_AT_ONCE = 32;
-/** Keyboards repeat at 15 to 40 a second; nobody presses one key 12 times a second. */
+/** Maximum interval between auto-repeats. Keyboards repeat 15 to 40 times per second; people stay below 12. */
 const REPEAT_MS = 80;
 
 export class KeyInput {
@@ -64,7 +64,7 @@ export class KeyInput {
   }
 }
 
-/** Bounds what one read can ask for, so that a flood of keys cannot hold up what comes after it. */
+/** Turns long runs of text into a paste and truncates other long runs, so a flood of keys cannot delay later input. */
 export function condensed(keys: readonly Key[]): readonly Key[] {
   if (keys.length <= MAX_KEYS_AT_ONCE) return keys;
   const kept: Key[] = [];
@@ -83,7 +83,7 @@ export function condensed(keys: readonly Key[]): readonly Key[] {
   return kept;
 }
 
-/** They may be a short paste that was not announced. */
+/** Sets `isInRun` on characters that arrived in the same read, because they may be a short unbracketed paste. */
 function markedAsRun(keys: readonly Key[]): readonly Key[] {
   const isTyped = (key: Key) => key.kind === 'text' && !key.pasted;
   return keys.filter(isTyped).length < 2 ? keys : keys.map((key) => (isTyped(key) ? { ...key, isInRun: true } : key));

@@ -1,16 +1,16 @@
 /**
- * Puts frames on the terminal: as differences, at most one in 33 ms, and none while the terminal has not taken the last
- * one. Of the frames that come meanwhile only the newest is kept, so a slow line costs smoothness and never delay.
+ * Writes frames to the terminal as diffs, at most one per 33 ms and only after the previous one has drained. Only the
+ * newest pending frame is kept, so a slow connection drops frames instead of lagging.
  */
 import { diffFrame } from './diff-frame.js';
 import type { Schedule } from './schedule.js';
 
-/** Where painted text goes. */
+/** The output stream to which frames are written. */
 export interface PaintTarget {
   write(text: string): void;
-  /** Everything written has been taken. */
+  /** Whether the terminal has accepted all written output. */
   readonly isDrained: boolean;
-  /** Calls once, when that is so again. */
+  /** Calls `run` once, when the output has drained. */
   onDrained(run: () => void): void;
 }
 
@@ -19,7 +19,7 @@ const MIN_INTERVAL_MS = 33;
 export class Painter {
   readonly #target: PaintTarget;
   readonly #schedule: Schedule;
-  /** What the terminal shows; undefined: not known. */
+  /** The frame currently on the terminal. Undefined if unknown. */
   #shown: readonly string[] | undefined;
   #next: readonly string[] | undefined;
   #lastPaintMs = Number.NEGATIVE_INFINITY;
@@ -32,25 +32,25 @@ export class Painter {
     this.#schedule = schedule;
   }
 
-  /** Paints at once if the last paint is long enough ago, else as soon as it is. */
+  /** Paints a frame as soon as the rate limit allows. */
   show(lines: readonly string[]): void {
     this.#next = lines;
     this.#maybePaint();
   }
 
-  /** The next frame answers a key: it does not wait for its turn. */
+  /** Exempts the next frame from the rate limit, because it responds to a key press. */
   hurry(): void {
     this.#cancel?.();
     this.#cancel = undefined;
     this.#lastPaintMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The terminal shows something else now: the next frame is painted whole. */
+  /** Marks the terminal's contents as unknown, so that the next frame is a full repaint. */
   forget(): void {
     this.#shown = undefined;
   }
 
-  /** The terminal is somebody else's until `resume`. */
+  /** Stops painting until `resume`, while another program uses the terminal. */
   pause(): void {
     this.#isPaused = true;
     this.forget();

@@ -1,16 +1,16 @@
 /**
- * Bytes of a terminal to keys. Pure: what is not complete yet is handed back and comes in again with the next bytes, so the
- * result does not depend on how the bytes were cut into reads. Only time tells a lone Escape from the beginning of a
- * sequence: `flushKeys` is called when nothing has followed for a while.
+ * Parses terminal input bytes into keys. Pure: incomplete input is returned as state for the next call, so the result
+ * does not depend on read boundaries. Only a timeout distinguishes the Escape key from the start of a sequence, so the
+ * caller invokes `flushKeys` when input pauses.
  *
- * Never: a key out of a paste (bracketed paste is one text), a key out of the middle of an unknown sequence.
+ * Bytes inside a bracketed paste or an unknown sequence never become key presses. A paste is a single text event.
  */
 import type { Key } from './ui.js';
 
 export interface PendingKeys {
   /** Bytes of an unfinished sequence or character. */
   readonly bytes: Uint8Array;
-  /** Bytes of an unfinished paste; undefined: none. */
+  /** Bytes of an unfinished paste. Undefined outside a paste. */
   readonly paste: Uint8Array | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface ParsedKeys {
 
 export const NO_PENDING_KEYS: PendingKeys = { bytes: new Uint8Array(), paste: undefined };
 
-/** More of a paste is dropped: it is meant for one line of input. */
+/** Maximum size of a paste. The excess is dropped, because input fields hold only one line. */
 export const MAX_PASTE_BYTES = 64 * 1024;
 const MAX_SEQUENCE_BYTES = 64;
 const ESC = 0x1b;
@@ -82,7 +82,7 @@ export function parseKeys(pending: PendingKeys, input: Uint8Array): ParsedKeys {
   return { keys, pending: { bytes: new Uint8Array(), paste } };
 }
 
-/** Nothing followed: an Escape was the key, a paste that never ended is taken as it is, a cut sequence is dropped. */
+/** Resolves pending input after a timeout: emits a lone Escape or an unterminated paste, drops a partial sequence. */
 export function flushKeys(pending: PendingKeys): ParsedKeys {
   const { bytes, paste } = pending;
   if (paste !== undefined) return { keys: [pasteKey(addToPaste(paste, bytes))], pending: NO_PENDING_KEYS };
@@ -98,7 +98,7 @@ interface Step {
   readonly beginsPaste?: boolean;
 }
 
-/** undefined: more bytes are needed to tell. */
+/** Parses the key or sequence at `at`. Returns undefined if more bytes are needed. */
 function readOne(bytes: Uint8Array, at: number): Step | undefined {
   const first = bytes[at] as number;
   if (first === ESC) return readEscape(bytes, at);
@@ -115,14 +115,14 @@ function readEscape(bytes: Uint8Array, at: number): Step | undefined {
   if (second === undefined) return undefined;
   const escapeKey: Key = { kind: 'named', name: 'escape' };
   if (second === 0x4f) return readApplicationKey(bytes, at);
-  // Alt means nothing here, so this is Escape and then another key.
+  // Alt combinations are not used, so treat this as Escape followed by another key.
   if (second !== 0x5b) return { keys: [escapeKey], length: 1 };
   let end = at + 2;
   while (end < bytes.length && isParameter(bytes[end] as number)) end++;
   if (end - at >= MAX_SEQUENCE_BYTES) return { keys: [], length: end - at };
   const final = bytes[end];
   if (final === undefined) return undefined;
-  // Not a final byte: the sequence was cut off; what cut it off is read by itself.
+  // This is not a final byte, so the sequence was interrupted. Drop it and parse this byte separately.
   if (final < 0x40 || final > 0x7e) return { keys: [], length: end - at };
   const parameters = String.fromCharCode(...bytes.subarray(at + 2, end));
   return readSequence(bytes, { at, end, parameters, final: String.fromCharCode(final) });
@@ -136,7 +136,7 @@ function readSequence(
   const length = end + 1 - at;
   if (final === '~' && parameters === '200') return { keys: [], length, beginsPaste: true };
   if (parameters.startsWith('<')) return { keys: wheelKeys(Number.parseInt(parameters.slice(1), 10)), length };
-  // The mouse of terminals without SGR reports: three bytes follow, which are no keys.
+  // Legacy (non-SGR) mouse report: the next three bytes are its payload, not keys.
   if (final === 'M' && parameters === '') {
     if (bytes.length < end + 4) return undefined;
     return { keys: wheelKeys((bytes[end + 1] as number) - 32), length: length + 3 };
@@ -145,7 +145,7 @@ function readSequence(
   return { keys: name === undefined ? [] : [{ kind: 'named', name }], length };
 }
 
-/** `ESC O A`: arrows and keypad in application mode. */
+/** Parses an arrow or keypad key in application mode, such as `ESC O A`. */
 function readApplicationKey(bytes: Uint8Array, at: number): Step | undefined {
   const third = bytes[at + 2];
   if (third === undefined) return undefined;
@@ -158,7 +158,7 @@ function wheelKeys(button: number): readonly Key[] {
   return [{ kind: 'named', name: (button & 1) === 0 ? 'up' : 'down' }];
 }
 
-/** One character of UTF-8. */
+/** Parses one multi-byte UTF-8 character. Drops invalid bytes and control characters. */
 function readCharacter(bytes: Uint8Array, at: number): Step | undefined {
   const first = bytes[at] as number;
   const length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 1;
@@ -195,7 +195,7 @@ function indexOfPasteEnd(bytes: Uint8Array, from: number): number {
   return -1;
 }
 
-/** From where on the bytes may be the beginning of the end of a paste. */
+/** Returns the index at which a partial paste end marker starts, or the length if the bytes do not end in one. */
 function heldBack(bytes: Uint8Array, from: number): number {
   for (let at = Math.max(from, bytes.length - PASTE_END.length + 1); at < bytes.length; at++)
     if (bytes.subarray(at).every((byte, i) => byte === PASTE_END[i])) return at;

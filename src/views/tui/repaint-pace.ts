@@ -1,13 +1,14 @@
 /**
- * When to draw. Keys at once, a key held down at 15 Hz, changes at 4 Hz, ages once a second. Where changes come in floods,
- * or the terminal is slow, once a second must do: nobody reads faster, and drawing costs by the screen. Pure.
+ * Decides when to redraw: immediately for a key, at 15 Hz for auto-repeat, at 4 Hz for model changes, and at 1 Hz for
+ * ages. With many changes or a slow terminal, changes drop to 1 Hz: users read no faster, and each redraw renders the
+ * whole screen. Pure.
  */
 export type RepaintReason = 'key' | 'repeat' | 'change' | 'tick';
 
 export interface RepaintLoad {
-  /** Changes of the model in the last second. */
+  /** Number of model changes in the last second. */
   readonly changesPerSecond: number;
-  /** For how long the terminal has not taken the last frame. */
+  /** How long the last frame has been waiting for the terminal to accept it. */
   readonly stalledMs: number;
 }
 
@@ -16,7 +17,7 @@ const CHANGE_MS = 250;
 const FLOOD_PER_SECOND = 50;
 const SLOW_LINE_MS = 200;
 
-/** The earliest time to draw for this reason, Infinity: the next tick will do. `lastMs`: when it was drawn last. */
+/** Returns the earliest time to redraw, or Infinity to wait for the next tick. `lastMs` is the last redraw's time. */
 export function repaintAt(reason: RepaintReason, lastMs: number, nowMs: number, load: RepaintLoad): number {
   switch (reason) {
     case 'key':

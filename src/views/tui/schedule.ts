@@ -1,8 +1,8 @@
-/** Time for what paces drawing and keys; tests hand in their own. */
+/** Clock and timers for redraws and key handling. Tests inject a fake. */
 export interface Schedule {
-  /** Of a clock that never goes back. */
+  /** Returns the monotonic time in ms. */
   nowMs(): number;
-  /** Runs once, later; returns how to take that back. */
+  /** Calls `run` after `ms`. Returns a function that cancels the timer. */
   after(ms: number, run: () => void): () => void;
 }
 

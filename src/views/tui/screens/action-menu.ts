@@ -1,4 +1,4 @@
-/** `a`: what may be done to one thing. Each action has its letter, which stays the same whatever else is offered; none acts without a question. */
+/** The action menu that the `a` key opens. Each action has a fixed letter and asks for confirmation before it runs. */
 import { padEndTo } from '../../text/width.js';
 import { type Line, span } from './paint.js';
 import type { Action, KeyName } from './screen.js';
@@ -21,7 +21,7 @@ export class ActionMenu {
     });
   }
 
-  /** What the key has chosen; undefined: nothing yet. */
+  /** Handles a key. Returns the chosen action, or undefined if the key chose none. */
   handleKey(key: KeyName): Action | undefined {
     if (key === 'down' || key === 'j') this.index = Math.min(this.actions.length - 1, this.index + 1);
     if (key === 'up' || key === 'k') this.index = Math.max(0, this.index - 1);
