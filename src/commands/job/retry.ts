@@ -14,7 +14,7 @@ export default class JobRetry extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show JOB · mesoctl job logs JOB',
     exits:
-      "the command's own · 1 it never ran · 3 no such job or run · 5 no services · 6 the run lives, or the last one has not failed · 7 not placed within --timeout, it stays queued · 130 Ctrl-C, it goes on",
+      "the command's own · 1 it never ran · 3 no such job or run · 5 no services · 6 the run lives, or the last one has not failed · 7 not placed within --timeout, it stays queued · 125 output is missing · 130 Ctrl-C, it goes on",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

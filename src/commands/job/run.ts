@@ -21,7 +21,7 @@ export default class JobRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
-      "the command's own · 128+n ended by signal n · 1 it never ran · 3 no such job · 5 no services · 7 not placed within --timeout, it stays queued · 130 Ctrl-C, it goes on",
+      "the command's own · 128+n ended by signal n · 1 it never ran · 3 no such job · 5 no services · 7 not placed within --timeout, it stays queued · 125 output is missing · 130 Ctrl-C, it goes on",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
