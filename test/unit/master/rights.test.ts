@@ -316,6 +316,10 @@ describe('a task with an image', () => {
     expect(launch({ ...restriction, container: ENGINE })).toContain('may not run tasks as root');
   });
 
+  it("gets its account's user where the login name of task launch is not allowed", () => {
+    expect(launch({ caller: { ...FW, runAs: ['team-a'] } })).toBe('team-a');
+  });
+
   it('is refused for an old agent that would ignore one of its options', () => {
     expect(launch({ isAgentOld: true, parameters: [{ key: 'workdir', value: '/w' }] })).toContain(
       'too old for the image option "workdir"',

@@ -9,8 +9,8 @@ import { mayRunAsRoot } from './rights.js';
 const DISPENSABLE_PARAMETERS: ReadonlySet<string> = new Set(['init', 'label']);
 
 /**
- * Makes root the host user of an image of `task launch` where the rules allow it, which the command cannot know. Other frameworks must ask for root,
- * because they may pass on the labels of users with fewer rights than their own.
+ * Chooses the host user for an image of `task launch`, which cannot know the rules: root if they allow it, or else a user of the account. Other
+ * frameworks must ask for root, because they may pass on the labels of users with fewer rights than their own.
  */
 export function withDefaultHostUser(
   { agent, caller, context, framework: { info }, role }: AcceptScope,
@@ -19,10 +19,10 @@ export function withDefaultHostUser(
   const { command } = task;
   if (command === undefined || command.user || !agent.hasDockerSemantics || dockerSemanticsOf(task) === undefined)
     return task;
-  const isLaunch = info.labels?.labels?.some(({ key }) => key === LAUNCH_LABEL) === true;
-  return isLaunch && mayRunAsRoot(context.approver, caller, info, role)
-    ? { ...task, command: { ...command, user: 'root' } }
-    : task;
+  if (info.labels?.labels?.some(({ key }) => key === LAUNCH_LABEL) !== true) return task;
+  const accountUser = caller.runAs?.includes(info.user) === true ? undefined : caller.runAs?.[0];
+  const user = mayRunAsRoot(context.approver, caller, info, role) ? 'root' : accountUser;
+  return user === undefined ? task : { ...task, command: { ...command, user } };
 }
 
 /** Returns an error if the agent would ignore an option that the task has set. */
