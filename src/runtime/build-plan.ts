@@ -87,7 +87,7 @@ function deviceMount(path: string): MountStep {
 
 /** undefined: it sees the file system of the machine. */
 function rootOf(
-  { root }: ContainerSpec,
+  { docker, root }: ContainerSpec,
   contributions: readonly LaunchContribution[],
   allowsSetuid: boolean,
 ): RootPlan | undefined {
@@ -103,6 +103,7 @@ function rootOf(
       ...all(({ devices }) => devices?.map(deviceMount)),
       ...all((one) => one.root?.protections),
     ],
+    directories: docker?.volumePaths,
     links: all((one) => one.root?.links),
     files: [...new Map(all(({ files }) => files))],
   };

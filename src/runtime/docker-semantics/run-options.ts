@@ -1,4 +1,6 @@
 /** The options of `docker run` that a task with Docker semantics has set, read by the same table as for a Docker Engine. Pure. */
+
+import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
@@ -32,6 +34,8 @@ export interface DockerSpec extends Pick<RunOptions, 'addedGroups' | 'rlimits' |
   /** `USER[:GROUP]` in the image, by name or number. Undefined means root. */
   readonly user: string | undefined;
   readonly process: ProcessPlan;
+  /** The absolute paths of the image's VOLUME instructions. */
+  readonly volumePaths: readonly string[];
 }
 
 /** The members that `withParameters` sets for the parameters that need no engine. */
@@ -116,5 +120,13 @@ export function dockerSpecOf(
   const ownMode = hasInit ? 'under-init' : 'pid-1';
   // In the host's pid namespace there is no process 1 to become.
   const mode = isShell || container?.linux_info?.share_pid_namespace === true ? 'shell' : ownMode;
-  return { user: options.user ?? image.user, process: { mode, stopSignal }, addedGroups, rlimits, shmSizeBytes };
+  const volumePaths = (image.volumes ?? []).map((path) => posix.resolve('/', path));
+  return {
+    volumePaths,
+    user: options.user ?? image.user,
+    process: { mode, stopSignal },
+    addedGroups,
+    rlimits,
+    shmSizeBytes,
+  };
 }

@@ -22,8 +22,8 @@ export async function populateVolumes(
   // A subdirectory is left out, because a task could replace it with a link.
   const pending = new Set(volumes.map(({ source }) => posix.resolve(source)));
   const Mounts: EngineMount[] = [];
-  for (const { ReadOnly, Source: device = '', Target } of HostConfig.Mounts ?? []) {
-    if (ReadOnly === true || isBelow(Target, SANDBOX_IN_ROOT) || !pending.delete(device)) continue;
+  for (const { Source: device = '', Target } of HostConfig.Mounts ?? []) {
+    if (isBelow(Target, SANDBOX_IN_ROOT) || !pending.delete(device)) continue;
     if ((await readdir(device)).length > 0) continue;
     await chmod(device, DEFAULT_MODE);
     const DriverConfig = { Name: 'local', Options: { type: 'none', o: 'bind', device } };

@@ -24,6 +24,8 @@ export interface MountStep {
   readonly keepsIds?: boolean | undefined;
   /** Whether an empty volume is filled from the directory of the image that it covers. */
   readonly populates?: boolean | undefined;
+  /** Whether its mount point may be created inside another volume. */
+  readonly nests?: boolean | undefined;
 }
 
 /** The values of `enum process_mode`. */
@@ -59,6 +61,8 @@ export interface RootPlan extends ContainerRoot {
    * directories of tasks: they come after all others, links and files, and nothing is made in them.
    */
   readonly mounts: readonly MountStep[];
+  /** Absolute paths that are created if the image lacks them. */
+  readonly directories?: readonly string[] | undefined;
   /** Path and what it says. */
   readonly links: readonly (readonly [path: string, target: string])[];
   readonly files: readonly (readonly [path: string, text: string])[];
@@ -178,12 +182,14 @@ const FIELD = {
   expendable: 39,
   devices: 40,
   owner: 41,
-  process: 50,
+  rootDirectory: 42,
+  process: 43,
 } as const;
 
 /** Beside the flags of the kernel. */
 const MOUNT_KEEPS_IDS = 2 ** 32;
 const MOUNT_POPULATES = 2 ** 33;
+const MOUNT_NESTS = 2 ** 34;
 
 const PRIVILEGES_BOUNDING = 1;
 const PRIVILEGES_EFFECTIVE = 2;
@@ -240,18 +246,26 @@ function encodeU64s(...values: readonly (number | bigint)[]): Buffer {
 }
 
 function writeMount(out: PlanWriter, field: number, step: MountStep): void {
-  const { data, flags, inside, keepsIds, populates, source, target, type } = step;
+  const { data, flags, inside, keepsIds, nests, populates, source, target, type } = step;
   const strings = [source, target, type, data, ...(inside === undefined ? [] : [inside === '' ? '.' : inside])];
-  const allFlags = flags + (keepsIds === true ? MOUNT_KEEPS_IDS : 0) + (populates === true ? MOUNT_POPULATES : 0);
+  const allFlags =
+    flags +
+    (keepsIds === true ? MOUNT_KEEPS_IDS : 0) +
+    (populates === true ? MOUNT_POPULATES : 0) +
+    (nests === true ? MOUNT_NESTS : 0);
   out.bytes(field, Buffer.concat([encodeU64s(allFlags), Buffer.from(`${strings.join('\0')}\0`)]));
 }
 
-function writeRoot(out: PlanWriter, { changesDir, files, flags, layers, links, mounts, place }: RootPlan): void {
+function writeRoot(
+  out: PlanWriter,
+  { changesDir, directories = [], files, flags, layers, links, mounts, place }: RootPlan,
+): void {
   for (const layer of layers) out.strings(FIELD.rootLayer, layer);
   if (changesDir !== undefined) out.strings(FIELD.rootChanges, changesDir);
   if (place !== undefined) out.strings(FIELD.rootPlace, place);
   out.bytes(FIELD.rootFlags, encodeU64s(flags));
   for (const step of mounts) writeMount(out, FIELD.rootMount, step);
+  for (const directory of directories) out.strings(FIELD.rootDirectory, directory);
   for (const link of links) out.strings(FIELD.rootLink, ...link);
   for (const file of files) out.strings(FIELD.rootFile, ...file);
 }

@@ -44,7 +44,7 @@ static size_t count_strings(const uint8_t *at, size_t length) {
 }
 
 struct counts {
-  size_t args, envs, writes, outer_writes, unmounts, mounts, rlimits, layers, root_mounts, links, files;
+  size_t args, envs, writes, outer_writes, unmounts, mounts, rlimits, layers, directories, root_mounts, links, files;
 };
 
 static const char *count_fields(const uint8_t *bytes, size_t length, struct counts *counts) {
@@ -62,6 +62,7 @@ static const char *count_fields(const uint8_t *bytes, size_t length, struct coun
     if (field == FIELD_MOUNT) counts->mounts++;
     if (field == FIELD_RLIMIT) counts->rlimits++;
     if (field == FIELD_ROOT_LAYER) counts->layers++;
+    if (field == FIELD_ROOT_DIRECTORY) counts->directories++;
     if (field == FIELD_ROOT_MOUNT) counts->root_mounts++;
     if (field == FIELD_ROOT_LINK) counts->links++;
     if (field == FIELD_ROOT_FILE) counts->files++;
@@ -245,6 +246,10 @@ static const char *read_field(struct plan *plan, uint8_t field, const uint8_t *a
       return read_text(&plan->root.links[plan->root.link_count++], at, size);
     case FIELD_ROOT_FILE:
       return read_text(&plan->root.files[plan->root.file_count++], at, size);
+    case FIELD_ROOT_DIRECTORY:
+      if (!read_strings(at, size, strings, 1)) return "a directory does not end with NUL";
+      plan->root.directories[plan->root.directory_count++] = strings[0];
+      return NULL;
     case FIELD_ROOT_LAYER:
       if (!read_strings(at, size, strings, 1)) return "a layer does not end with NUL";
       plan->root.layers[plan->root.layer_count++] = strings[0];
@@ -292,7 +297,8 @@ static bool make_root_arrays(struct root_plan *root, const struct counts *counts
   root->mounts = calloc(counts->root_mounts + 1, sizeof *root->mounts);
   root->links = calloc(counts->links + 1, sizeof *root->links);
   root->files = calloc(counts->files + 1, sizeof *root->files);
-  return root->layers && root->mounts && root->links && root->files;
+  root->directories = calloc(counts->directories + 1, sizeof *root->directories);
+  return root->layers && root->directories && root->mounts && root->links && root->files;
 }
 
 const char *plan_parse(struct plan *plan, const uint8_t *bytes, size_t length) {
@@ -341,6 +347,7 @@ void plan_free(struct plan *plan) {
   free(plan->root.layers);
   free(plan->root.mounts);
   free(plan->root.links);
+  free(plan->root.directories);
   free(plan->root.files);
   *plan = (struct plan){0};
 }

@@ -36,7 +36,8 @@ struct root_plan {
   struct mount_step *mounts;
   size_t mount_count;
   struct text_step *links, *files;
-  size_t link_count, file_count;
+  const char **directories;
+  size_t link_count, file_count, directory_count;
   /* Also for one that joins a container with such a root. */
   const char *cwd;
   uint64_t capabilities;

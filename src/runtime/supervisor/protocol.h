@@ -76,6 +76,8 @@ enum privilege_flag {
 #define MOUNT_KEEPS_IDS (1ull << 32)
 /* Another flag of ours: if the volume is empty, it is filled from the directory of the image that it covers (populate.h). */
 #define MOUNT_POPULATES (1ull << 33)
+/* The mount point may be created inside another volume. */
+#define MOUNT_NESTS (1ull << 34)
 
 /* How the program of a container with Docker semantics runs. */
 enum process_mode {
@@ -133,7 +135,8 @@ enum plan_field {
   FIELD_EXPENDABLE = 39, /* when the machine runs out of memory, it is the first to go */
   FIELD_DEVICES = 40, /* struct bpf_insn, one after the other: which devices it can use (devices.h); default: all */
   FIELD_OWNER = 41,   /* u32 uid, u32 gid: whose its files are on the machine; default: FIELD_USER, if it switches to that */
-  FIELD_PROCESS = 50, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
+  FIELD_ROOT_DIRECTORY = 42, /* repeated: a directory in the root that is created if it is missing */
+  FIELD_PROCESS = 43, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
 };
 
 #endif

@@ -320,17 +320,33 @@ static int make_place_for(const struct plan *plan, int root, const struct mount_
   return place < 0 ? -1 : 0;
 }
 
-/* A target in another mount, such as /dev/shm, has nothing of the image to copy. */
+/* A target that is missing or in another mount, such as /dev/shm, has nothing of the image to copy. */
 static int populate_from_image(const struct plan *plan, int root, const struct mount_step *step) {
   int image = resolve_in(root, step->target, RESOLVE_NO_XDEV);
-  if (image < 0) return errno == EXDEV ? 0 : -1;
+  if (image < 0) return errno == EXDEV || errno == ENOENT ? 0 : -1;
   int source = bind_source(plan, step);
-  int volume = source < 0 ? -1 : bind_clone(source, step->flags);
+  int volume = source < 0 ? -1 : bind_clone(source, step->flags & ~(uint64_t)MS_RDONLY);
   int result = volume < 0 ? -1 : populate_volume(image, volume, plan->uid_map == NULL);
   close_quietly(image);
   close_quietly(source);
   close_quietly(volume);
   return result;
+}
+
+/* Runs before any mount point is created, so that volumes get only what the image has. */
+static int prepare_volumes(const struct plan *plan, int root, const char **wrong) {
+  const struct root_plan *own = &plan->root;
+  for (size_t i = 0; i < own->mount_count; i++) {
+    *wrong = own->mounts[i].target;
+    if ((own->mounts[i].flags & MOUNT_POPULATES) && populate_from_image(plan, root, &own->mounts[i]) < 0) return -1;
+  }
+  for (size_t i = 0; i < own->directory_count; i++) {
+    *wrong = own->directories[i];
+    int directory = make_place(root, own->directories[i], true);
+    if (directory < 0) return -1;
+    close(directory);
+  }
+  return 0;
 }
 
 /* Volumes come last, and their places before the first of them: a link in the image must not have us make anything in there. */
@@ -340,13 +356,12 @@ static int mount_all(const struct plan *plan, int root, bool volumes, const char
     if (own->mounts[i].inside == NULL) continue;
     *wrong = own->mounts[i].target;
     if (make_place_for(plan, root, &own->mounts[i]) < 0) return -1;
-    if ((own->mounts[i].flags & MOUNT_POPULATES) && populate_from_image(plan, root, &own->mounts[i]) < 0) return -1;
   }
   for (size_t i = 0; i < own->mount_count; i++) {
     const struct mount_step *step = &own->mounts[i];
     if ((step->inside != NULL) != volumes) continue;
     *wrong = step->target;
-    if ((volumes ? bind_in(plan, root, step, false) : mount_in(plan, root, step)) < 0) return -1;
+    if ((volumes ? bind_in(plan, root, step, step->flags & MOUNT_NESTS) : mount_in(plan, root, step)) < 0) return -1;
   }
   return 0;
 }
@@ -386,7 +401,7 @@ int root_furnish(const struct plan *plan, int root, int sys, const char **wrong)
 }
 
 int root_enter(const struct plan *plan, int root, const char **wrong) {
-  if (mount_all(plan, root, true, wrong) < 0) return -1;
+  if (prepare_volumes(plan, root, wrong) < 0 || mount_all(plan, root, true, wrong) < 0) return -1;
   if (plan->root.place != NULL) return 0;
   *wrong = "/";
   if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0) return -1;

@@ -27,7 +27,12 @@ export function askedVolumes(spec: ContainerSpec): readonly AskedVolume[] {
   const all = (spec.containerInfo?.volumes ?? []).map((asked) => {
     return { asked, containerPath: accept(placeOf(spec, asked)), readOnly: asked.mode === 'RO' };
   });
-  if (all.length > 0) accept(findOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`));
+  // A secret is mounted first, so a volume around it would hide it.
+  const secrets = all
+    .filter(({ asked }) => asked.source?.secret !== undefined)
+    .map(({ containerPath }) => containerPath);
+  const mayNest = (path: string) => spec.docker !== undefined && path.startsWith('/') && !secrets.includes(path);
+  if (all.length > 0) accept(findOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`, mayNest));
   const usesStaging = all.find(({ containerPath }) => isBelow(containerPath, STAGING_DIR));
   if (usesStaging !== undefined)
     throw new MesoError('LAUNCH_FAILED', `${FIELD}.container_path '${usesStaging.containerPath}' is reserved`);

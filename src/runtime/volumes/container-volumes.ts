@@ -4,6 +4,7 @@
  */
 
 import { realpath } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
@@ -16,6 +17,9 @@ import { findHostPath, hostPathOf } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
 import { placeVolumes } from './place-volumes.js';
 import { type FoundVolume, mountVolumes } from './volume-mounts.js';
+
+/** Turns the 0750 of a new persistent volume into the 0755 of a Docker volume. */
+const READABLE_BY_ALL = 0o055;
 
 interface Surroundings {
   readonly topDir?: string | undefined;
@@ -84,10 +88,15 @@ export async function bringVolumes(
   for (const volume of asked) found.push(await find(volume));
   const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
   const volumes = staged?.volumes ?? found;
-  if (spec.docker !== undefined && isAgentRoot) await giveNewVolumes(volumes, seenAs);
+  if (spec.docker !== undefined && isAgentRoot) await giveNewVolumes(volumes, seenAs, hostUser ?? { uid: 0, gid: 0 });
   await placeVolumes({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: seenAs });
   if (!mounts) return {};
-  const contribution = mountVolumes(spec, volumes, { hiding, isTaskRoot: owner.uid === 0, hasOtherIds });
+  const contribution = mountVolumes(spec, volumes, {
+    hiding,
+    isHostRoot: hostUser === undefined && !hasOtherIds,
+    isTaskRoot: owner.uid === 0,
+    hasOtherIds,
+  });
   return {
     ...contribution,
     mounts: [...(contribution.mounts ?? []), ...(staged?.mounts ?? [])],
@@ -95,10 +104,19 @@ export async function bringVolumes(
   };
 }
 
-/** Makes a new volume writable even if it covers no directory of the image, from which it would take its owner. */
-async function giveNewVolumes(volumes: readonly FoundVolume[], owner: Owner): Promise<void> {
-  for (const { isPersistent, readOnly, source } of volumes)
-    if (isPersistent === true && !readOnly) await giveEmpty(`${source}/.`, owner);
+/**
+ * Sets the owner that a new volume has unless the image has a directory at its path. That is the container's root, as under Docker, or the task's
+ * user for a volume that is only in the sandbox.
+ */
+async function giveNewVolumes(volumes: readonly FoundVolume[], user: Owner, containerRoot: Owner): Promise<void> {
+  const persistent = volumes.filter(({ isPersistent }) => isPersistent === true);
+  const inImage = new Set(
+    persistent.filter(({ containerPath }) => containerPath.startsWith('/')).map(({ source }) => resolve(source)),
+  );
+  for (const { readOnly, source } of persistent) {
+    if (inImage.has(resolve(source))) await giveEmpty(source, containerRoot, READABLE_BY_ALL);
+    else if (!readOnly) await giveEmpty(source, user);
+  }
 }
 
 function notFound({ containerPath }: AskedVolume): ContainerVolume {

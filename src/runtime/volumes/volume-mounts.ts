@@ -25,6 +25,8 @@ interface Surroundings {
   /** What hides parts of the machine from a container that has a root file system of its own; else the isolators have mounted it. */
   readonly hiding: readonly MountStep[];
   readonly isTaskRoot: boolean;
+  /** Whether the container may have all the rights of the agent to the host's files. */
+  readonly isHostRoot: boolean;
   /** The ids of its users are others on the machine. */
   readonly hasOtherIds: boolean;
 }
@@ -32,7 +34,7 @@ interface Surroundings {
 export function mountVolumes(
   { docker, root, sandboxDir }: Pick<ContainerSpec, 'docker' | 'root' | 'sandboxDir'>,
   volumes: readonly FoundVolume[],
-  { hasOtherIds, hiding, isTaskRoot }: Surroundings,
+  { hasOtherIds, hiding, isHostRoot, isTaskRoot }: Surroundings,
 ): LaunchContribution {
   // Images can hold any device, and programs that make root of whoever runs them; in an image those of the machine find settings of the task's making.
   const foreign = MS_NODEV | (isTaskRoot ? 0 : MS_NOSUID);
@@ -48,17 +50,24 @@ export function mountVolumes(
       .filter((volume) => !volume.containerPath.startsWith('/') && (volume.ofMachine === true) === ofMachine)
       .map((volume) => mount(volume, `${sandboxDir}/${volume.containerPath}`));
   if (root === undefined) return { sandboxMounts: [...images, ...inSandbox(false)], mounts: inSandbox(true) };
+  // Init creates mount points as root, and a link in the image could lead it into any volume.
+  const nests =
+    isHostRoot || !volumes.some(({ isOfDriver, ofMachine, readOnly }) => ofMachine && !isOfDriver && !readOnly);
+  const ordered =
+    docker === undefined ? volumes : volumes.toSorted((a, b) => a.containerPath.length - b.containerPath.length);
   const showsMachine = volumes.some(({ ofMachine }) => ofMachine);
   return {
     sandboxMounts: [...images, ...inSandbox(false), ...(showsMachine ? hiding : []), ...inSandbox(true)],
-    mounts: volumes
+    mounts: ordered
       .filter(({ containerPath }) => containerPath.startsWith('/'))
       .map((volume) => {
         const step = mount(volume, volume.containerPath);
         // Before our directories are hidden, as it lies there.
         if (volume.isSecret === true) return step;
-        const populates = docker !== undefined && !volume.readOnly && (volume.isPersistent ?? volume.isOfDriver);
-        return { inside: '', ...step, ...(populates === true ? { populates } : {}) };
+        if (docker === undefined) return { inside: '', ...step };
+        // A driver may have mounted a read-only file system.
+        const populates = volume.isPersistent ?? (volume.isOfDriver === true && !volume.readOnly);
+        return { inside: '', ...step, populates, nests };
       }),
   };
 }

@@ -104,10 +104,13 @@ function volumeUseOf(resource: mesos.Resource): VolumeUse | Rejection | undefine
 export function findOverlap(
   uses: readonly Pick<VolumeUse, 'containerPath'>[],
   field = CONTAINER_PATH,
+  mayNest: (innerPath: string) => boolean = () => false,
 ): Rejection | undefined {
   const paths = uses.map(({ containerPath }) => containerPath).sort();
   for (const [i, path] of paths.entries()) {
-    const inside = paths.slice(i + 1).find((other) => other === path || other.startsWith(`${path}/`));
+    const inside = paths
+      .slice(i + 1)
+      .find((other) => other === path || (other.startsWith(`${path}/`) && !mayNest(other)));
     if (inside !== undefined)
       return reject('invalid', `${field}: two volumes lie in one another, '${path}' and '${inside}'`);
   }

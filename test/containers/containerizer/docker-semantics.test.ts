@@ -47,7 +47,7 @@ afterAll(async () => {
 });
 
 function imageSpec(user: string, docker: Partial<DockerSpec> = {}): Partial<ContainerSpec> {
-  const defaults = { user: undefined, addedGroups: [], rlimits: [], shmSizeBytes: undefined };
+  const defaults = { user: undefined, addedGroups: [], rlimits: [], shmSizeBytes: undefined, volumePaths: [] };
   return {
     user,
     root: rootOf(dir, [layer]),
@@ -131,6 +131,38 @@ describe.each(['root', 'nobody'])('an image with Docker semantics and the host u
     expect(await outputOf(script, { ...spec(), volumes })).toBe('7:50:710\nlink\nsub\nchanged\n');
   });
 
+  it('fills a read-only volume', async () => {
+    const volumes = [{ source: newVolume().source, containerPath: '/data', readOnly: true }];
+    expect(await outputOf('cat /data/link; touch /data/new', { ...spec(), volumes })).toMatch(
+      /^from the image\n.*Read-only/,
+    );
+  });
+
+  it('mounts one volume inside another, whatever their order', async () => {
+    const [inner, outer] = [newVolume(), newVolume()];
+    const container = (name: string, container_path: string) => ({
+      host_path: name,
+      container_path,
+      mode: 'RW' as const,
+    });
+    const output = await outputOf('touch /srv/a/b/made; stat -c %u:%a /srv', {
+      ...spec(),
+      volumes: [inner, outer].map(({ source }, i) => ({ source, containerPath: `v${i}`, readOnly: false })),
+      containerInfo: { type: 'MESOS', volumes: [container('v0', '/srv/a/b'), container('v1', '/srv')] },
+    });
+    expect([output, readdirSync(inner.source)]).toEqual(['0:755\n', ['made']]);
+  });
+
+  it('keeps the owner of an empty volume at a path that the image lacks', async () => {
+    const { volumes } = newVolume('/shared');
+    await agent.run('busybox chown 7 /shared', { ...spec(), volumes });
+    expect(await outputOf('stat -c %u /shared', { ...spec(), volumes })).toBe('7\n');
+  });
+
+  it('creates the directory of a VOLUME that no layer has', async () => {
+    expect(await outputOf('stat -c %u:%a /var/new', spec({ volumePaths: ['/var/new'] }))).toBe('0:755\n');
+  });
+
   it("gives a new volume in the sandbox to the image's user", async () => {
     const { volumes } = newVolume('data');
     expect(await outputOf('stat -c %u /mnt/mesos/sandbox/data', { ...spec({ user: 'app' }), volumes })).toBe('1234\n');
@@ -165,6 +197,15 @@ describe('an image with Docker semantics', () => {
     chownSync(parent, NOBODY, NOBODY);
     await run('nobody');
     expect(['root', 'nobody'].map((user) => statSync(join(parent, user, 'new/made')).uid)).toEqual([0, NOBODY]);
+  });
+
+  it('creates a mount point in a host volume only for the host user root', async () => {
+    const parent = mkdtempSync(join(dir, 'host-'));
+    const run = (user: string) =>
+      agent.run('', { ...imageSpec(user), ...hostVolume(parent), volumes: newVolume(`/host/${user}`).volumes });
+    await run('root');
+    await expect(run('nobody')).rejects.toThrow('/host/nobody');
+    expect(readdirSync(parent)).toEqual(['root']);
   });
 
   it('has no more rights on the host than an ordinary host user', async () => {

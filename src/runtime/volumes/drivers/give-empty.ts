@@ -11,11 +11,14 @@ import { pathOfHandle } from '../../sandbox/opened-node.js';
 const LOST_AND_FOUND = 'lost+found';
 
 /** Its top directory. Shares may forbid it: then it is for their owner to say who may write. */
-export async function giveEmpty(directory: string, { gid, uid }: Owner): Promise<void> {
+export async function giveEmpty(directory: string, { gid, uid }: Owner, addedMode = 0): Promise<void> {
   const top = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY).catch(() => undefined);
   if (top === undefined) return;
   try {
-    if ((await top.stat()).uid === 0 && (await isEmpty(pathOfHandle(top)))) await top.chown(uid, gid);
+    const stats = await top.stat();
+    if (stats.uid !== 0 || !(await isEmpty(pathOfHandle(top)))) return;
+    if (addedMode !== 0) await top.chmod((stats.mode & 0o7777) | addedMode);
+    await top.chown(uid, gid);
   } catch {
     // See above.
   } finally {
