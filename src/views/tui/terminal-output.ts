@@ -1,9 +1,9 @@
 /**
- * Writes to a terminal without ever waiting for it. Node makes terminals blocking, so a terminal that does not read (a
- * stopped multiplexer, a stalled SSH line) would stop keys, signals and the event stream with it. This one opens the
- * terminal a second time, non-blocking, and keeps what has not been taken.
+ * Non-blocking terminal writer. Node's TTY writes block, so a terminal that stops reading (a stopped multiplexer, a
+ * stalled SSH connection) would also stall keys, signals and the event stream. This class reopens the terminal with
+ * O_NONBLOCK and buffers unwritten output.
  *
- * Invariant: bytes go out in order; what waits is bounded by its users, who ask `isDrained` before they write more.
+ * Invariants: bytes are written in order; callers limit the buffer by checking `isDrained` before they write more.
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import type { PaintTarget } from './painter.js';
@@ -11,7 +11,7 @@ import type { Schedule } from './schedule.js';
 
 const FIRST_RETRY_MS = 4;
 const MAX_RETRY_MS = 64;
-/** Ends an escape sequence that was cut off. */
+/** The CAN control character, which aborts a partially written escape sequence. */
 const CANCEL = '\u0018';
 
 export class TerminalOutput implements PaintTarget {
@@ -26,7 +26,7 @@ export class TerminalOutput implements PaintTarget {
   #isGone = false;
   #stalledSinceMs: number | undefined;
 
-  /** `fd`: the terminal. `onGone`: it does not exist any more. */
+  /** `fd` is the terminal's file descriptor. `onGone` is called if a write shows that the terminal has disconnected. */
   constructor(fd: number, schedule: Schedule, onGone: () => void) {
     const own = reopen(fd);
     this.#fd = own ?? fd;
@@ -39,7 +39,7 @@ export class TerminalOutput implements PaintTarget {
     return this.#pending.length === 0;
   }
 
-  /** For how long the terminal has not taken what there is for it. Ms. */
+  /** How long pending output has been waiting for the terminal, in ms. */
   get stalledMs(): number {
     return this.#stalledSinceMs === undefined ? 0 : this.#schedule.nowMs() - this.#stalledSinceMs;
   }
@@ -56,8 +56,8 @@ export class TerminalOutput implements PaintTarget {
   }
 
   /**
-   * Drops what still waits and writes `text`, waiting for the terminal for at most `deadlineMs`: for the last words of a
-   * process, when no timer runs any more.
+   * Discards pending output and writes `text` synchronously, blocking for at most `deadlineMs`. Used for a process's
+   * final output, when timers no longer run.
    */
   writeLast(text: string, deadlineMs: number): void {
     this.#cancelRetry?.();
@@ -96,7 +96,7 @@ export class TerminalOutput implements PaintTarget {
     for (const run of this.#waiting.splice(0)) run();
   }
 
-  /** Whether everything is out. */
+  /** Writes as much pending output as possible. Returns whether all of it was written. */
   #tryWrite(): boolean {
     try {
       while (this.#pending.length > 0) {
@@ -114,12 +114,12 @@ export class TerminalOutput implements PaintTarget {
   }
 }
 
-/** The same terminal with an open file description of its own: flags of the given one are shared with the shell. */
+/** Reopens the terminal as non-blocking. The flags of `fd` cannot be changed, because the shell shares them. */
 function reopen(fd: number): number | undefined {
   try {
     return openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
-    // The terminal may belong to another user (after su): then writes to the given one may block.
+    // The terminal may belong to another user (after `su`). The caller then uses the original, blocking descriptor.
     return undefined;
   }
 }

@@ -1,10 +1,10 @@
 /**
- * The terminal while a full-screen program has it: taken on entry, given back on every way out, lent back on Ctrl-Z and to
- * whom the program lets use it. The one file that sets modes of the terminal and listens to signals.
+ * Owns the terminal for a full-screen program. It sets the terminal up on entry, restores it on every exit path, and
+ * releases it temporarily for Ctrl-Z and for `lend`. No other file sets terminal modes or handles signals.
  *
- * Invariants: what `withTerminal` took is given back before its promise settles, and, should the process end in another way,
- * by an exit handler: alternate screen, cursor, wrapping, bracketed paste, mouse, attributes, raw mode. Leaving twice does
- * nothing. A terminal that has vanished is left in silence: nothing is written to it, nothing is tried again.
+ * Invariants: `withTerminal` restores the alternate screen, cursor, wrapping, bracketed paste, mouse, attributes and
+ * raw mode before its promise settles. An exit handler does so if the process exits in another way. Restoring is
+ * idempotent. Once the terminal has disconnected, nothing is written or retried.
  */
 import { closeSync } from 'node:fs';
 import { isatty, type ReadStream, type WriteStream } from 'node:tty';
@@ -12,12 +12,12 @@ import { MesoError } from '../../base/error.js';
 import type { Schedule } from './schedule.js';
 import { TerminalOutput } from './terminal-output.js';
 
-/** How a full-screen program came to its end, other than by an error. */
+/** The reason why a full-screen program exited, other than an error. */
 export type Ending =
   | { readonly kind: 'quit' }
-  /** Ctrl-C or a signal from outside; the number makes the exit status. */
+  /** Ctrl-C or an external signal. The signal number determines the exit status. */
   | { readonly kind: 'signal'; readonly number: number }
-  /** The terminal does not exist any more. */
+  /** The terminal has disconnected. */
   | { readonly kind: 'gone' };
 
 export interface TerminalStreams {
@@ -28,25 +28,25 @@ export interface TerminalStreams {
 export interface TerminalHandlers {
   onInput(bytes: Uint8Array): void;
   onResize(columns: number, rows: number): void;
-  /** The terminal is about to be lent to the shell. */
+  /** Called before the terminal is handed over to a shell. */
   onSuspend(): void;
-  /** It is ours again and shows nothing of ours. */
+  /** Called after the terminal is reacquired. The screen needs a full repaint. */
   onResume(): void;
   /**
-   * What the shell's screen says after an end in order. It leaves with the terminal's settings: whoever writes to a terminal
-   * that does not read in the ordinary way waits for ever, and no signal is heard.
+   * Returns a line to print on the normal screen after a clean exit. It is written together with the restore sequence,
+   * because an ordinary write to a stalled terminal would block forever and prevent signal handling.
    */
   lastLine?(ending: Ending): string;
 }
 
-/** Alternate screen, no cursor, pastes in brackets. */
+/** Switches to the alternate screen, hides the cursor and enables bracketed paste. */
 const ENTER = '\u001b[?1049h\u001b[?25l\u001b[?2004h';
 const MOUSE_ON = '\u001b[?1000h\u001b[?1006h';
 const MOUSE_OFF = '\u001b[?1006l\u001b[?1000l';
 const LEAVE = `\u001b[?2026l${MOUSE_OFF}\u001b[?2004l\u001b[0m\u001b[?7h\u001b[?1049l\u001b[?25h\u001b[0m`;
-/** What a terminal that does not read gets to take our last words. */
+/** How long to wait for a stalled terminal to accept the restore sequence. */
 const LEAVE_DEADLINE_MS = 500;
-/** A process that nobody can continue (no shell with job control above it) is not stopped: it comes back by itself. */
+/** Delay before resuming if SIGTSTP did not stop the process, which happens without a job-control shell. */
 const RESUME_MS = 100;
 const ENDING_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 const STANDARD_STREAMS = [0, 1, 2];
@@ -54,8 +54,8 @@ const DEFAULT_COLUMNS = 80;
 const DEFAULT_ROWS = 24;
 
 /**
- * Takes the terminal, runs `run`, gives it back. Resolves with how it ended: `run` gets the terminal and calls `end`.
- * Rejects with what `run` threw, or with what nobody caught meanwhile.
+ * Sets up the terminal, calls `run`, and restores the terminal once `end` is called on it. Resolves to the exit reason.
+ * Rejects if `run` throws, or on an uncaught exception or unhandled rejection in the meantime.
  */
 export async function withTerminal(
   streams: TerminalStreams,
@@ -81,7 +81,7 @@ export class Terminal {
   readonly #schedule: Schedule;
   readonly #removers: (() => void)[] = [];
   #handlers: TerminalHandlers | undefined;
-  /** `lent`: to the shell that we were started from; `used`: by something of our own (`lend`). */
+  /** Ownership state. `lent` means suspended to the parent shell; `used` means handed to a `lend` callback. */
   #state: 'new' | 'ours' | 'lent' | 'used' | 'left' = 'new';
   #hasMouse = false;
   #end: ((ending: Ending) => void) | undefined;
@@ -96,7 +96,7 @@ export class Terminal {
     this.output = new TerminalOutput(streams.stdout.fd, schedule, () => this.#onGone());
   }
 
-  /** It has vanished: whatever is written to it is lost. */
+  /** Whether the terminal has disconnected. Further output is discarded. */
   get isGone(): boolean {
     return this.#isGone;
   }
@@ -109,12 +109,12 @@ export class Terminal {
     return this.#streams.stdout.rows || DEFAULT_ROWS;
   }
 
-  /** Ends what `withTerminal` waits for; only the first call counts. */
+  /** Makes `withTerminal` resolve with the given reason. Only the first call has an effect. */
   end(ending: Ending): void {
     this.#end?.(ending);
   }
 
-  /** Ends it with an error. */
+  /** Makes `withTerminal` reject with `error`. */
   fail(error: unknown): void {
     this.#fail?.(error);
   }
@@ -134,21 +134,21 @@ export class Terminal {
     });
   }
 
-  /** Ctrl-Z: the terminal goes back to the shell until somebody says SIGCONT. */
+  /** Handles Ctrl-Z: restores the terminal and stops the process group until SIGCONT. */
   suspend(): void {
-    // Windows stops no process, and knows no such signal.
+    // Windows has neither job control nor SIGTSTP.
     if (this.#state !== 'ours' || process.platform === 'win32') return;
     this.#handlers?.onSuspend();
     this.#giveBack();
     this.#state = 'lent';
-    // The default action of the signal stops us; while we listen to it there is none. Whoever started us (npx, a script)
-    // is in our process group and must stop as well, or the shell would not get its terminal.
+    // Remove the listener, so that the signal's default action stops the process. Signal the whole process group: a
+    // parent such as npx or a script must stop too, or the shell would not regain the terminal.
     process.off('SIGTSTP', this.#onStop);
     process.kill(0, 'SIGTSTP');
     this.#cancelResume = this.#schedule.after(RESUME_MS, () => this.#resume());
   }
 
-  /** What is typed waits for whoever has the terminal next, or until what is returned is called. */
+  /** Pauses input, leaving keys buffered for the terminal's next reader. Returns a function that resumes input. */
   holdKeys(): () => void {
     this.#streams.stdin.pause();
     return () => {
@@ -156,13 +156,13 @@ export class Terminal {
     };
   }
 
-  /** As long as `use` takes the terminal shows and reads what that likes, Ctrl-C included; then the screen comes back. */
+  /** Hands the terminal, including Ctrl-C, to `use` until its promise settles. Then restores the full-screen UI. */
   async lend<T>(use: () => Promise<T>): Promise<T> {
     if (this.#state !== 'ours') throw new MesoError('REFUSED', 'the terminal is in use');
     this.#handlers?.onSuspend();
     this.#giveBack();
     this.#state = 'used';
-    // What is typed before somebody reads is for them.
+    // Keep type-ahead buffered for the callback to read.
     this.#streams.stdin.pause();
     try {
       return await use();
@@ -174,7 +174,7 @@ export class Terminal {
     }
   }
 
-  /** `ending`: how it came to its end; without, in the middle of something. */
+  /** Restores the terminal and removes all listeners. `ending` is the reason for a clean exit, if it is one. */
   leave(ending?: Ending): void {
     if (this.#state === 'left') return;
     const wasOurs = this.#state === 'ours';
@@ -189,8 +189,8 @@ export class Terminal {
   }
 
   /**
-   * When Node exits it sets the terminals that it was started with back, and aborts where that fails, as it does with one that
-   * has vanished. Of what is closed it keeps its hands off.
+   * Closes the standard streams of a disconnected terminal. At exit, Node restores the modes of its TTYs and aborts if
+   * that fails, but it skips closed descriptors.
    */
   #closeStandardStreams(): void {
     for (const fd of this.#terminals) closeSync(fd);
@@ -216,7 +216,7 @@ export class Terminal {
     this.#on(process, 'unhandledRejection', fail);
   }
 
-  /** The first signal ends in order, the second at once (the exit handler gives the terminal back). */
+  /** The first signal starts a clean shutdown. A second exits at once, and the exit handler restores the terminal. */
   #onSignal(number: number): () => void {
     let hasCome = false;
     return () => {
@@ -234,7 +234,7 @@ export class Terminal {
   }
 
   #enter(): void {
-    // First: a process in the background is stopped here, before it writes over somebody else's screen.
+    // Enable raw mode first: that stops a background process before it can overwrite the foreground job's screen.
     this.#setRaw(true);
     this.#state = 'ours';
     this.#streams.stdin.resume();
@@ -246,7 +246,7 @@ export class Terminal {
     this.#setRaw(false);
   }
 
-  /** After Ctrl-Z, and after a SIGSTOP that nobody could see coming: the shell has had the terminal. */
+  /** Reacquires the terminal after Ctrl-Z or an uncatchable SIGSTOP, during which the shell may have changed it. */
   #resume(): void {
     if (this.#state === 'new' || this.#state === 'used' || this.#state === 'left') return;
     this.#cancelResume?.();

@@ -1,9 +1,9 @@
 /**
- * `top` on a terminal: keys to the screens, frames of the screens to the painter, at the pace of `repaintAt`. Works from the
- * first moment, before the screens and Ink are loaded: then it shows what is being connected to and keeps the keys.
+ * Connects the UI of `top` to a terminal: forwards keys to the screens and frames to the painter, paced by `repaintAt`.
+ * Until the screens and Ink are loaded, it shows a connecting message and buffers keys.
  *
- * Invariants: Ctrl-C and the end of the terminal work whatever the screens do; a frame is drawn at most once for all that
- * happened since the last; nothing is drawn while the terminal is lent to the shell.
+ * Invariants: Ctrl-C and terminal disconnects are handled regardless of the screens; all changes since the last frame
+ * are coalesced into one redraw; nothing is drawn while a shell has the terminal.
  */
 import type { OutsideWish } from '../control/wish.js';
 import type { ClusterModel } from '../model/cluster-model.js';
@@ -15,22 +15,22 @@ import type { Schedule } from './schedule.js';
 import type { Terminal, TerminalHandlers } from './terminal.js';
 import type { Key, Ui, Wish } from './ui.js';
 
-/** What is carried out elsewhere: everything but the terminal's own business. */
+/** Dependencies of `TopScreen`. Commands that do not concern the terminal itself are passed to `onWish`. */
 
 export interface TopScreenOptions {
   readonly terminal: Terminal;
   readonly schedule: Schedule;
   /** This machine's wall clock. */
   readonly unixMs: () => number;
-  /** What is shown until there are screens. */
+  /** Renders the placeholder frame that is shown until the screens are attached. */
   readonly firstFrame: (columns: number, rows: number) => readonly string[];
   readonly onWish: (wish: OutsideWish) => void;
 }
 
 const SIGINT = 2;
-/** Keys typed before there are screens; more is leaning on the keyboard. */
+/** Maximum number of keys buffered before the screens are attached. */
 const MAX_EARLY_KEYS = 64;
-/** More does not fit what terminals take (OSC 52). */
+/** Maximum length of the base64 payload that terminals accept in an OSC 52 clipboard sequence. */
 const MAX_COPY_CHARS = 74_000;
 
 export class TopScreen {
@@ -54,7 +54,7 @@ export class TopScreen {
     this.#input = new KeyInput(options.schedule, (press) => this.#onPress(press));
   }
 
-  /** Draws the first frame and begins to tick. */
+  /** Draws the first frame and starts the once-per-second tick. */
   start(): TerminalHandlers {
     this.#draw();
     this.#tickLater();
@@ -69,7 +69,7 @@ export class TopScreen {
     };
   }
 
-  /** From now on the screens draw and take keys, those typed before included. */
+  /** Hands drawing and key handling to `ui`, and replays the buffered keys. */
   attach(ui: Ui, model: ClusterModel): void {
     this.#ui = ui;
     this.#model = model;
@@ -77,14 +77,14 @@ export class TopScreen {
     this.repaint('key');
   }
 
-  /** From now on frames go through Ink. */
+  /** Routes all further frames through Ink. */
   attachCanvas(create: (onFrame: (lines: readonly string[]) => void) => InkCanvas): void {
     this.#canvas = create((lines) => this.#painter.show(lines));
     this.#drawn = undefined;
     this.#draw();
   }
 
-  /** The model took in so many events. */
+  /** Schedules a redraw after the model has applied `changes` events. */
   onChange(changes: number): void {
     this.#changes += changes;
     this.repaint('change');
@@ -172,7 +172,7 @@ export class TopScreen {
     this.#redraw();
   }
 
-  /** The terminal shows something that we do not know. */
+  /** Forces a full repaint, for when the terminal's contents are unknown. */
   #redraw(): void {
     this.#painter.forget();
     this.#drawn = undefined;
@@ -189,7 +189,7 @@ export class TopScreen {
     else this.#canvas.draw(lines);
   }
 
-  /** At the turn of each second, so that the clock does not skip one. */
+  /** Schedules the next tick on a second boundary, so that the displayed clock never skips a second. */
   #tickLater(): void {
     const waitMs = 1000 - (this.#options.unixMs() % 1000);
     this.#cancelTick = this.#options.schedule.after(waitMs, () => {

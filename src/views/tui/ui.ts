@@ -1,6 +1,6 @@
 /**
- * `top` between its terminal and its model: keys and time in, whole frames and wishes out. Pure: no terminal, no network, no
- * clock. The shell (tui/app) owns those, draws frames, and carries wishes out.
+ * The interface between the UI of `top` and its terminal. The UI takes keys and time, and returns frames and commands.
+ * It has no access to the terminal, network or clock; the caller draws the frames and executes the commands.
  */
 import type { OutsideWish, WishAnswers } from '../control/wish.js';
 import type { TableName } from '../facts/rows.js';
@@ -10,7 +10,7 @@ export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs';
 
 /** One key press, or one paste as a whole (a paste is text, never keys). */
 export type Key =
-  /** `isInRun`: it came in one read with other characters. */
+  /** Typed or pasted text. `isInRun` is set if it arrived in the same read as other characters. */
   | { readonly kind: 'text'; readonly text: string; readonly pasted: boolean; readonly isInRun?: true }
   | { readonly kind: 'ctrl'; readonly letter: string }
   | {
@@ -32,15 +32,15 @@ export type Key =
         | 'shift-tab';
     };
 
-/** What the user wants of the terminal, and of the world outside. */
+/** A side effect that the UI requests: either terminal control or other I/O. */
 export type Wish =
   | OutsideWish
   | { readonly kind: 'quit' }
-  /** The terminal's own suspension (Ctrl-Z). */
+  /** Suspends the process (Ctrl-Z). */
   | { readonly kind: 'suspend' }
-  /** Into the terminal's clipboard (OSC 52); the text is shown as well. */
+  /** Copies text to the terminal's clipboard with OSC 52. The UI also displays the text. */
   | { readonly kind: 'copy'; readonly text: string }
-  /** Mouse reports on or off. */
+  /** Enables or disables mouse reporting. */
   | { readonly kind: 'mouse'; readonly on: boolean };
 
 export interface UiOptions {
@@ -48,17 +48,17 @@ export interface UiOptions {
   readonly columns: number;
   readonly rows: number;
   readonly theme: Theme;
-  /** `m1:5050,m2:5050`: what is being connected to, as the user wrote it. */
+  /** The master addresses as the user entered them, such as `m1:5050,m2:5050`. */
   readonly masters?: string | undefined;
-  /** The value of --master where it was given: commands that are copied name it too, or they would ask another cluster. */
+  /** The value of `--master`, if given. Copied commands include it, so that they target the same cluster. */
   readonly masterFlag?: string | undefined;
-  /** The context that was named on the command line, for the same reason. */
+  /** The context named on the command line, if any. Copied commands include it too. */
   readonly contextFlag?: string | undefined;
-  /** The first line stands out in it. */
+  /** Background colour that highlights the header line. */
   readonly barColor?: BarColor | undefined;
-  /** What must be typed where others answer with y. */
+  /** If set, the user must type this name instead of `y` to confirm any change. */
   readonly confirmName?: string | undefined;
-  /** What may be done; a key whose action may not be done is not in the bar, and says why when pressed. */
+  /** If set, changes are disabled: their key hints are hidden, and pressing such a key shows this reason. */
   readonly readonlyReason?: string | undefined;
 }
 
@@ -66,20 +66,20 @@ export const BAR_COLORS = ['red', 'yellow', 'green', 'blue', 'magenta', 'cyan'] 
 export type BarColor = (typeof BAR_COLORS)[number];
 
 export interface Theme {
-  /** none: glyphs, words and reverse video tell all (NO_COLOR, TERM=dumb). */
+  /** The colour scheme. `none` (NO_COLOR, TERM=dumb) relies on glyphs, text and reverse video. */
   readonly colors: 'none' | '16' | 'dark' | 'light';
-  /** UTF-8 bars and sparklines; else `#`, `=`, `.` and `_.-=#`. */
+  /** Whether bars and sparklines use Unicode blocks instead of `#`, `=`, `.` and `_.-=#`. */
   readonly unicode: boolean;
 }
 
 export interface Ui extends WishAnswers {
-  /** With another screen than the overview. */
+  /** Sets the initial screen, which defaults to the overview. Returns the commands that load its data. */
   begin(screen: ScreenName): readonly OutsideWish[];
   handleKey(key: Key, nowUnixMs: number): readonly Wish[];
-  /** Selection stays in view. */
+  /** Sets the terminal size, keeping the selection visible. */
   resize(columns: number, rows: number): void;
-  /** Exactly `rows` lines, none wider than `columns`, with SGR sequences inside; no cursor movement, no line ends. */
+  /** Renders exactly `rows` lines of at most `columns` cells, with SGR sequences but no cursor movement or newlines. */
   frame(nowUnixMs: number): readonly string[];
-  /** Whether a frame now could differ from the last one by more than ages. */
+  /** Whether anything other than ages may have changed since the last frame. */
   readonly isDirty: boolean;
 }

@@ -1,51 +1,51 @@
 /**
- * What a tab is told of apps and jobs: the part of the protocol (`protocol.ts`) that services answer, in the name of whoever has the tab
- * open. Types for both sides, no code.
+ * The app and job subscriptions of the web UI protocol (`protocol.ts`). Their data comes from the services scheduler,
+ * requested with the browser user's credentials. Types only, shared by browser and master.
  */
 import type { AppDetail, AppRow, JobDetail, JobRow } from '../facts/service-rows.js';
 
 interface FromServices {
-  /** `none`: nothing runs apps in this cluster; the rest says nothing then. */
+  /** Whether the cluster has a services scheduler. If `none`, the other fields are meaningless. */
   readonly services: 'here' | 'none';
-  /** Why they could not be asked; '' if they were. */
+  /** Error message of the latest request to the scheduler. Empty if it succeeded. */
   readonly error: string;
 }
 
 export interface AppsRequest {
   readonly part: 'apps';
-  /** A part of an id or a state; '': all. */
+  /** Filter by a substring of the app ID or state. Empty matches all apps. */
   readonly text: string;
-  /** Rows wanted, at most `MOST_ROWS`. */
+  /** Number of rows requested, capped at `MOST_ROWS`. */
   readonly count: number;
 }
 
 export interface AppsPart extends FromServices {
-  /** All that may be seen. */
+  /** Number of apps that the user may see. */
   readonly total: number;
-  /** That have as many instances ready as are wanted. */
+  /** Number of apps whose desired instances are all ready. */
   readonly complete: number;
-  /** That `text` fits. */
+  /** Number of apps that match the request's `text` filter. */
   readonly fitting: number;
-  /** Problems first. */
+  /** The matching apps, problems first. */
   readonly rows: readonly AppRow[];
 }
 
 export interface AppRequest {
   readonly part: 'app';
-  /** `/shop/web` */
+  /** The app ID, such as `/shop/web`. */
   readonly app: string;
 }
 
 export interface AppPart extends FromServices, Omit<AppDetail, 'row'> {
-  /** null: there is none. */
+  /** The app's row. Null if the app does not exist. */
   readonly row: AppRow | null;
-  /** `rows` has at most `MOST_ROWS` of them. */
+  /** Total number of instances. `rows` contains at most `MOST_ROWS` of them. */
   readonly instanceCount: number;
 }
 
 export interface JobsPart extends FromServices {
   readonly total: number;
-  /** Those whose last run failed first; at most `MOST_ROWS`. */
+  /** Up to `MOST_ROWS` jobs, starting with those whose last run failed. */
   readonly rows: readonly JobRow[];
 }
 
@@ -55,6 +55,6 @@ export interface JobRequest {
 }
 
 export interface JobPart extends FromServices, Omit<JobDetail, 'row'> {
-  /** null: there is none. */
+  /** The job's row. Null if the job does not exist. */
   readonly row: JobRow | null;
 }

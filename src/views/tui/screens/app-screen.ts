@@ -1,4 +1,4 @@
-/** One app: how it stands and why, its instances, and its versions, of which any can be brought back. */
+/** Detail screen of an app: its status, its instances, and the versions to which it can be rolled back. */
 import type { ServicesNews } from '../../control/services-news.js';
 import { shortInstance } from '../../facts/app-words.js';
 import {

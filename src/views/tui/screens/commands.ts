@@ -1,10 +1,10 @@
-/** The plain commands that show what a screen shows: the screen teaches them. Pure. */
+/** Builds the CLI commands that are equivalent to a screen, so that users can copy and learn them. Pure. */
 
 import { shortId } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { TableName } from '../../facts/rows.js';
 
-/** Singular, as the command line names things. */
+/** The singular CLI noun for each table. */
 export const NOUNS: { readonly [Name in TableName]: string } = {
   agents: 'agent',
   frameworks: 'framework',
@@ -13,7 +13,7 @@ export const NOUNS: { readonly [Name in TableName]: string } = {
   roles: 'role',
 };
 
-/** The task's own id of a key of the model: `frameworkId/taskId`; framework ids hold no slash. */
+/** Extracts the task ID from a `frameworkId/taskId` row key. Framework IDs cannot contain a slash. */
 export function taskIdOf(key: string): string {
   return key.slice(key.indexOf('/') + 1);
 }
@@ -22,7 +22,7 @@ export function listCommand(table: TableName): string {
   return sh`mesoctl ${NOUNS[table]} list`;
 }
 
-/** Offers and roles have no page of their own on the command line: their list. */
+/** Returns the CLI command that shows an entity. Offers and roles have no `show` command, so they use `list`. */
 export function showCommand(table: TableName, key: string): string {
   switch (table) {
     case 'tasks':

@@ -1,6 +1,6 @@
 /**
- * `top` without a terminal: which screen is shown, what lies over it, and what each key leads to. Owns navigation only; screens own
- * what they show. Pure but for its own state: time comes with keys and frames, all else leaves as wishes.
+ * The terminal-independent UI of `top`: tracks the current screen and overlay, and routes keys. It owns only
+ * navigation; screens own their content. It does no I/O: time is passed in, and side effects are returned as commands.
  */
 
 import { shellWord } from '../../../base/text/shell-word.js';
@@ -40,10 +40,10 @@ import { ServiceDetail } from './service-detail.js';
 import { APPS, JOBS } from './service-kinds.js';
 import { ServicesScreen } from './services-screen.js';
 
-/** Header, tabs, status, keys. */
+/** Number of lines outside the body: header, tabs, status and key hints. */
 const FRAME_LINES = 4;
 const TOAST_MS = 8000;
-/** Deeper ways back than anybody remembers. */
+/** Maximum depth of the navigation stack. */
 const MOST_OPENED = 50;
 const NO_PASTE: Effect = { kind: 'say', text: 'A paste is text: press / or : first, then paste.' };
 
@@ -53,7 +53,7 @@ export function createUi(options: UiOptions): Ui {
 
 class TopUi implements Ui {
   private readonly world: ScreenWorld;
-  /** Kept with their sorted views: to follow a view costs little, to sort 100,000 rows again at each return would be felt. */
+  /** Screens stay cached with their sorted views. Updating a view is cheap; re-sorting 100,000 rows is noticeable. */
   private readonly screens = new Map<ScreenName, Screen>();
   private readonly opened: Screen[] = [];
   private tab: ScreenName = 'overview';
@@ -66,7 +66,7 @@ class TopUi implements Ui {
   private isChanged = true;
   private drawnVersion = -1;
   private leader = '';
-  /** What services are asked for: always that of the screen that is shown. */
+  /** The app or job topic that is currently subscribed. Always matches the visible screen. */
   private topic: ServicesTopic | undefined;
 
   constructor(private readonly options: UiOptions) {
@@ -157,7 +157,9 @@ class TopUi implements Ui {
     return this.screenKeys(key, nowUnixMs);
   }
 
-  /** Only a key of its own answers a question: a run of characters may be a paste that was not told as one. */
+  /**
+   * Dispatches keys. Confirmation prompts ignore characters that arrive in a run, which may be an unbracketed paste.
+   */
   private screenKeys(key: Key, nowMs: number): readonly Wish[] {
     const names = namesOf(key);
     const isRun = names.length > 1 || (key.kind === 'text' && key.isInRun === true);
@@ -206,7 +208,7 @@ class TopUi implements Ui {
     return { world: this.world, screen: this.screen, area: this.area(nowMs), close };
   }
 
-  /** Why nothing may be changed now; undefined: it may. */
+  /** Returns the reason why changes are currently disabled, or undefined if they are allowed. */
   private whyNotChange(): string | undefined {
     if (this.options.readonlyReason !== undefined) return this.options.readonlyReason;
     const { connection } = this.options.model;
@@ -224,7 +226,7 @@ class TopUi implements Ui {
     return effects.flatMap((effect) => this.carryOut(effect, nowMs));
   }
 
-  /** Keys that mean the same everywhere, where the screen has no other use for them. */
+  /** Handles the global keys that the current screen did not consume. */
   private commonKey(name: KeyName): readonly Effect[] {
     const screen = SCREENS[Number(name) - 1];
     if (/^\d$/.test(name) && screen !== undefined) return [{ kind: 'go', screen: screen.name }];
@@ -389,7 +391,7 @@ class TopUi implements Ui {
     return [...before, ...screen.open()];
   }
 
-  /** One that is open already only turns to the page. */
+  /** Opens an app or job detail screen. If one is already on top, only switches its page. */
   private openService({ id, kind }: OneService, page = ''): readonly Wish[] {
     const top = this.opened.at(-1);
     const screen = top instanceof ServiceDetail ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
@@ -405,7 +407,7 @@ class TopUi implements Ui {
     return true;
   }
 
-  /** A detail below another one follows no log; its lists are opened again when it is shown again. */
+  /** Closes the top detail screen's log tail and list views. They are reopened when the screen is shown again. */
   private leaveDetail(): readonly Wish[] {
     const top = this.opened.at(-1);
     return top === undefined ? [] : top.close();
@@ -445,7 +447,7 @@ class TopUi implements Ui {
   }
 }
 
-/** A key as screens know it; several characters in one go are as many keys. */
+/** Converts a key event to key names. A text event yields one name per character. */
 function namesOf(key: Key): readonly KeyName[] {
   switch (key.kind) {
     case 'named':

@@ -1,7 +1,7 @@
 /**
- * One thing opened: facts, and what belongs to it. A task: its log, resources, statuses and events; an agent or framework: its tasks
- * and offers. Facts come from the stream at once; what only the master or an agent can tell is asked for when it is opened.
- * The last picture stays when the thing is no more.
+ * Detail screen of one entity. A task shows its log, resources, statuses and events; an agent or framework shows its
+ * tasks and offers. Data from the model appears immediately, and the rest is fetched from the master or agent when the
+ * screen opens. If the entity is removed, its last known state stays visible.
  */
 
 import { shortId } from '../../../base/text/format.js';
@@ -42,10 +42,10 @@ const TABS: { readonly [Name in TableName]: readonly TabName[] } = {
   offers: ['Facts', 'Events'],
 };
 
-/** From here on a task's log stands beside its facts. */
+/** Minimum terminal width at which a task's log is shown next to its summary. */
 const SIDE_BY_SIDE_FROM = 100;
 const LEFT_PART = 0.47;
-/** Facts leave at least this much to the log or list below. */
+/** Minimum number of lines reserved for the log or list below the summary. */
 const LEAST_BELOW = 6;
 const RULE = '-';
 const SHELL: KeyHint = { key: 'e', label: 'shell' };
@@ -64,7 +64,7 @@ export class DetailScreen implements Screen {
   private last: RowOf[TableName] | undefined;
   private detail: DetailState | undefined;
   private offset = 0;
-  /** Lines of the text that is scrolled, and how many of them fit. */
+  /** Number of text lines that do not fit on the screen, which is the maximum scroll offset. */
   private overflow = 0;
 
   constructor(
@@ -77,7 +77,7 @@ export class DetailScreen implements Screen {
     if (row !== undefined && 'task' in row && row.severity === 'bad') this.file = 'stderr';
   }
 
-  /** What must be asked for now that it is shown. */
+  /** Returns the commands that load this screen's data. Call it whenever the screen becomes visible. */
   open(): readonly Wish[] {
     const { table, key } = this.about;
     const fetch: Wish = { kind: 'fetch-detail', table, key };
@@ -211,7 +211,7 @@ export class DetailScreen implements Screen {
     return this.about.table === 'tasks' ? [{ kind: 'stop-log' }] : [];
   }
 
-  /** As it is now, or as it was last seen. */
+  /** Returns the entity's current row, or its last known row if it was removed. */
   private row(): RowOf[TableName] | undefined {
     const { table, key } = this.about;
     this.last = this.world.model.tables[table].get(key) ?? this.last;
@@ -228,7 +228,7 @@ export class DetailScreen implements Screen {
     return '  There is no such thing any more. Esc goes back.';
   }
 
-  /** The list that the page `tab` shows: its tasks below the facts, or a list alone. */
+  /** Returns the list embedded in page `tab`, if any. The Facts page shows the task list below the summary. */
   private listOf(tab: TabName): Screen | undefined {
     const { table, key } = this.about;
     const shown = tab === 'Facts' && TABS[table].includes('Tasks') ? 'Tasks' : tab;
@@ -281,7 +281,7 @@ export class DetailScreen implements Screen {
     });
   }
 
-  /** A title, the log, and a footer at the end. */
+  /** Renders the log with its title and footer. */
   private logPane(columns: number, rows: number, isAlone: boolean): readonly Line[] {
     if (rows < 3) return this.log.draw(columns, rows);
     const title = this.log.title(this.file);
@@ -425,7 +425,7 @@ export class DetailScreen implements Screen {
   }
 }
 
-/** How far a key scrolls, by the height of a page. */
+/** Scroll distance for each key, as a function of the page height. */
 const SCROLL: { readonly [key: KeyName]: (page: number) => number } = {
   down: () => 1,
   j: () => 1,
@@ -441,7 +441,7 @@ const SCROLL: { readonly [key: KeyName]: (page: number) => number } = {
   end: () => Number.POSITIVE_INFINITY,
 };
 
-/** The filter that fits what belongs to a thing, and nothing else. */
+/** Returns the filter that selects exactly the tasks or offers of an agent, framework or role. */
 function scopeOf(table: TableName, key: string): string {
   switch (table) {
     case 'agents':

@@ -1,4 +1,4 @@
-/** What happened, newest first: the model's log of events, at most 1,000. */
+/** Screen for the model's event log: up to 1,000 events, newest first. */
 
 import { formatCount } from '../../../base/text/format.js';
 import { EVENT_COLUMNS } from '../../facts/event.js';
@@ -141,7 +141,7 @@ export class EventsScreen implements Screen, FilterPort {
   }
 }
 
-/** The log as a list; words of the filter must all be in a line. */
+/** Row source over the event log. An event matches the filter if it contains all of its words. */
 class EventSource implements RowSource<EventRow> {
   filter = '';
   private rows: readonly EventRow[] = [];
@@ -175,7 +175,7 @@ class EventSource implements RowSource<EventRow> {
     return this.rows.slice(Math.max(0, from), Math.max(0, from) + count);
   }
 
-  /** Newest first, so sequences fall. */
+  /** Finds an event by binary search. Rows are in descending order of sequence number. */
   indexOf(key: string): number {
     const sequence = Number(key);
     let low = 0;

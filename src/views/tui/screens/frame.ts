@@ -1,4 +1,4 @@
-/** A whole frame: header, body, status, keys; exactly as many lines as the terminal has, none wider than it. */
+/** Composes a frame from header, body, status and key hints. It has the terminal's exact height and fits its width. */
 import { sanitize, widthOf } from '../../text/width.js';
 import type { BarColor } from '../ui.js';
 import { breadcrumbLine, type Identity, identityLine, tabsLine, tinyLine } from './header.js';
@@ -6,14 +6,14 @@ import { confirmLines, type Overlay, overlayHints, promptLine, rule } from './ov
 import { type Line, type Palette, paintBar, paintLine, span, spread } from './paint.js';
 import type { Area, BodyLine, KeyHint, Screen, ScreenName } from './screen.js';
 
-/** Below, one line says all. */
+/** Minimum terminal size for the full layout. Smaller terminals get a one-line summary. */
 const MIN_COLUMNS = 40;
 const MIN_ROWS = 10;
 
 export interface Toast {
   readonly text: string;
   readonly isBad: boolean;
-  /** Undefined until it is first drawn. */
+  /** When the message expires. Undefined until it is first drawn. */
   readonly untilMs: number | undefined;
 }
 
@@ -24,7 +24,7 @@ export interface FrameOptions {
   readonly toast: Toast | undefined;
   readonly identity: Identity;
   readonly palette: Palette;
-  /** Of the ground of the first line; undefined: as all others. */
+  /** Background colour of the header line. Undefined means the default background. */
   readonly barColor: BarColor | undefined;
   readonly columns: number;
   readonly rows: number;
@@ -70,7 +70,7 @@ function bodyLines({ screen, overlay }: FrameOptions, area: Area): readonly Body
   return [...body.slice(0, area.rows - fitting.length), ...fitting];
 }
 
-/** They lie over the end of the body. */
+/** Renders the overlay lines that cover the bottom of the body. */
 function overlayLines(overlay: Overlay, area: Area): readonly Line[] {
   switch (overlay.kind) {
     case 'confirm':
@@ -107,7 +107,7 @@ const LAST_HINTS: readonly KeyHint[] = [
   { key: 'q', label: 'quit' },
 ];
 
-/** ` / filter  s sort  Enter open  ? help  q quit`; what does not fit goes, the last two stay. */
+/** Renders the key hints line. Drops hints that do not fit, but always keeps help and quit. */
 function keysLine({ screen, overlay, columns }: FrameOptions, area: Area): Line {
   if (overlay !== undefined) return ` ${hintText(overlayHints(overlay))}`;
   const hints = [...screen.hints(area)];

@@ -1,4 +1,4 @@
-/** `i`: the ids of a thing and of what it belongs to, whole. */
+/** Content of the `i` panel: the full IDs of an entity and its related entities. */
 import type { ClusterModel } from '../../model/cluster-model.js';
 import type { Subject } from './screen.js';
 

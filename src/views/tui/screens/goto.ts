@@ -1,7 +1,7 @@
 /**
- * `:` goes to a screen, or to a thing by what people call it: `:tasks`, `:task web.1`, `:agent 17`, `:web.1`. `:app shop` is the screen of apps, filtered: they are not
- * known before it is shown. What the last part of an
- * id, a name or a host fits best comes first; several that fit as well are never guessed between.
+ * Resolves input of the `:` (go to) prompt to a screen or an entity: `:tasks`, `:task web.1`, `:agent 17`, `:web.1`.
+ * `:app shop` opens the apps screen with a filter, because apps are not loaded until that screen is shown. Candidates
+ * are ranked by how well their short ID, name or host matches. A tie is never resolved by guessing.
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
 import type { RowOf, TableName } from '../../facts/rows.js';
@@ -11,26 +11,26 @@ import { NOUNS } from './commands.js';
 import { JOBS_PAGE, SCREENS, type ScreenName, type Subject } from './screen.js';
 
 export interface GotoChoice {
-  /** What the prompt becomes when it is chosen. */
+  /** The text that tab completion puts into the prompt. */
   readonly text: string;
-  /** What tells it from the others. */
+  /** A description that distinguishes this candidate from the others. */
   readonly note: string;
   readonly target:
     | { readonly kind: 'screen'; readonly screen: ScreenName; readonly filter?: string }
     | { readonly kind: 'thing'; readonly subject: Subject };
-  /** How well it fits; 0 best. */
+  /** Match quality, where 0 is the best. */
   readonly rank: number;
 }
 
 const SHOWN = 8;
-/** So many that fit are looked at. */
+/** Maximum number of matching rows that are ranked. */
 const LOOKED_AT = 200;
-/** Shorter words fit too much to be worth sorting. */
+/** Minimum query length for sorting matches by ID. Shorter queries match too many rows for that to help. */
 const SORTED_FROM = 3;
-/** Without a noun, a thing is looked for in this order. */
+/** The order in which tables are searched if the input names no entity type. */
 const TABLES: readonly TableName[] = ['tasks', 'agents', 'frameworks', 'roles', 'offers'];
 
-/** Best first; of things at most eight. */
+/** Returns the candidates for the input, best first, with at most eight entities. */
 export function gotoChoices(model: ClusterModel, text: string): readonly GotoChoice[] {
   const [first = '', ...others] = text.trimStart().split(/\s+/);
   const table = tableOf(first);
@@ -48,7 +48,7 @@ export function gotoChoices(model: ClusterModel, text: string): readonly GotoCho
     .slice(0, SHOWN);
 }
 
-/** What Enter means now: one choice, or why there is none. */
+/** Resolves the input to a single candidate. Returns an error message if there is none or it is ambiguous. */
 export function gotoTarget(model: ClusterModel, text: string): GotoChoice | string {
   const choices = gotoChoices(model, text);
   const [best, second] = choices;
@@ -105,7 +105,7 @@ const ID_COLUMN: { readonly [Name in TableName]: string } = {
   roles: 'role',
 };
 
-/** The first is how it is called. */
+/** Returns the names under which a row can be found, and a description. The first name is used for completion. */
 function namesOf(row: RowOf[TableName]): { readonly names: readonly string[]; readonly note: string } {
   if ('task' in row) {
     const { task_id, name, state } = row.task;
@@ -131,7 +131,7 @@ function namesOf(row: RowOf[TableName]): { readonly names: readonly string[]; re
   };
 }
 
-/** Whole; whole but for the letters before a number (`17` for `S17`); beginning; end; inside. */
+/** Ranks a match from best to worst: exact, exact without the ID letter (`17` for `S17`), prefix, suffix, substring. */
 function rankOf(name: string, word: string): number {
   if (name === word) return 0;
   if (name.replace(/^[so]/, '') === word) return 1;

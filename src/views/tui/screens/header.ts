@@ -1,4 +1,4 @@
-/** The first two lines of every screen: which cluster this is, who leads it, how fresh the picture is; then the tabs. */
+/** Renders the two header lines of every screen: cluster, leader and data freshness, then the tabs. */
 import { formatAge, formatClock, formatCount, formatCounted } from '../../../base/text/format.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { type Line, type Span, span, spread, widthOfLine } from './paint.js';
@@ -6,18 +6,18 @@ import { JOBS_PAGE, placeOfScreen, SCREENS, type ScreenName } from './screen.js'
 
 const WIDE_FROM = 100;
 const MS_PER_SECOND = 1000;
-/** As of here the age of the newest event has no tenths. */
+/** Ages below this many seconds are shown with tenths. */
 const TENTHS_BELOW_S = 10;
 
 export interface Identity {
   readonly model: ClusterModel;
   readonly masters: string | undefined;
-  /** Leader of the picture before the connection was lost; '' if there was none. */
+  /** The leader's address when the stream was last live. Empty if it never was. */
   readonly earlierLeader: string;
   readonly isPaused: boolean;
 }
 
-/** `prod  leader m2  term 14  up 12d              * live 0.4s  14:02:31` */
+/** Renders the first header line: `prod  leader m2  term 14  up 12d      * live 0.4s  14:02:31`. */
 export function identityLine(identity: Identity, columns: number, nowMs: number): Line {
   const clock = formatClock(nowMs / MS_PER_SECOND);
   const { connection } = identity.model;
@@ -27,15 +27,15 @@ export function identityLine(identity: Identity, columns: number, nowMs: number)
   return spread(facts(identity, name, columns - widthOfLine(chip) - 2, nowMs, columns >= WIDE_FROM), chip, columns);
 }
 
-/** `prod > shop > web.11d0                     * live 0.2s  14:02:31` */
+/** Renders the first line of a detail screen: `prod > shop > web.11d0      * live 0.2s  14:02:31`. */
 export function breadcrumbLine(identity: Identity, path: readonly string[], columns: number, nowMs: number): Line {
   const chip = [...pauseMark(identity), ...freshness(identity.model, nowMs), `  ${formatClock(nowMs / MS_PER_SECOND)}`];
   return spread([span([clusterName(identity), ...path].join(' > '), 'accent')], chip, columns);
 }
 
 /**
- * `[1]Overview 2 Agents ...      ? help`. The hint goes first, since the last line has it too; where the titles do not fit, only the current one
- * has its own: `1 2 3 4 [5]Tasks 6 7 8`.
+ * Renders the tab bar: `[1]Overview 2 Agents ... ? help`. On narrow terminals the help hint is dropped first, because
+ * the last line repeats it. Then all titles but the current one are dropped: `1 2 3 4 [5]Tasks 6 7 8`.
  */
 export function tabsLine(current: ScreenName, columns: number): Line {
   const gap = columns >= WIDE_FROM ? '  ' : ' ';
@@ -52,7 +52,7 @@ export function tabsLine(current: ScreenName, columns: number): Line {
 
 const HELP = '? help';
 
-/** `[Facts]  Log  Events` */
+/** Renders the page tabs of a screen, with the current one in brackets: `[Facts]  Log  Events`. */
 export function pagesLine(names: readonly string[], current: string): Line {
   return names.flatMap((name, index) => [
     span(index === 0 ? '' : '  '),
@@ -60,7 +60,7 @@ export function pagesLine(names: readonly string[], current: string): Line {
   ]);
 }
 
-/** One line that says all, where there is room for no more. */
+/** Renders a one-line cluster summary for terminals too small for the full layout. */
 export function tinyLine(identity: Identity, nowMs: number): Line {
   const { model } = identity;
   const { total } = model.problems(0);
@@ -81,7 +81,7 @@ function facts(identity: Identity, name: string, room: number, nowMs: number, is
   const started = cluster.info?.started_at;
   const pieces: Span[] = [span(name, 'accent')];
   const words = [
-    // First of all: numbers below are of that.
+    // The visibility label comes first, because it qualifies all numbers on the screen.
     ...(cluster.sight === '' ? [] : [cluster.sight]),
     `leader ${isWide ? cluster.leader : hostOnly(cluster.leader)}`,
     `term ${cluster.term}`,
@@ -95,7 +95,7 @@ function facts(identity: Identity, name: string, room: number, nowMs: number, is
   return pieces;
 }
 
-/** `m2` of `m2.example.com:5050`; addresses stay whole. */
+/** Shortens `m2.example.com:5050` to `m2`. An IP address only loses its port. */
 function hostOnly(leader: string): string {
   const host = leader.replace(/:\d+$/, '');
   return /^[\d.]+$|:/.test(host) ? host : (host.split('.')[0] ?? host);
@@ -121,7 +121,7 @@ function freshness(model: ClusterModel, nowMs: number): readonly Span[] {
   }
 }
 
-/** The whole first line while the picture is not live. */
+/** Renders the first header line while connecting, syncing or disconnected. */
 function troubleLine(identity: Identity, nowMs: number): Line {
   const { connection, cluster } = identity.model;
   const name = span(`${clusterName(identity)}  `, 'accent');
@@ -156,7 +156,7 @@ function syncText(
   return `syncing  ${count}`.trimEnd();
 }
 
-/** `0.4s`, `12s`, `4m` */
+/** Formats an age as `0.4s`, `12s` or `4m`. */
 function seconds(ms: number): string {
   const age = Math.max(0, ms / MS_PER_SECOND);
   return age < TENTHS_BELOW_S ? `${age.toFixed(1)}s` : formatAge(age);

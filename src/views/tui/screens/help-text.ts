@@ -1,4 +1,4 @@
-/** `?`: keys of this screen first, then those that work everywhere, then what the marks mean. */
+/** Content of the `?` help panel: the current screen's keys, the global keys, and a legend of the row markers. */
 import { padEndTo } from '../../text/width.js';
 import { type Line, span } from './paint.js';
 import type { KeyHint, Screen } from './screen.js';

@@ -1,4 +1,4 @@
-/** One job: when it is due, and its runs. */
+/** Detail screen of a job: its schedule and its runs. */
 import type { ServicesNews } from '../../control/services-news.js';
 import { type ListedJob, type ListedRun, RUN_FIELDS } from '../../facts/service-fields.js';
 import type { JobDetail } from '../../facts/service-rows.js';

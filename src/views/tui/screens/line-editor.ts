@@ -1,9 +1,9 @@
-/** One line of text under edit: by grapheme, so that what is seen as one character is one. A paste is text. Pure. */
+/** Single-line text editor. It works on graphemes, so each visible character is one unit. Pastes are inserted. Pure. */
 import { sanitize } from '../../text/width.js';
 import type { Key } from '../ui.js';
 import { type Span, span } from './paint.js';
 
-/** Nobody types more; a paste may be anything. */
+/** Maximum input length, which guards against large pastes. */
 const MOST_CHARACTERS = 500;
 
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });
@@ -25,7 +25,7 @@ export class LineEditor {
     this.at = this.characters.length;
   }
 
-  /** False: not a key of an editor. */
+  /** Applies an editing key. Returns false if the key is not one. */
   handleKey(key: Key): boolean {
     if (key.kind === 'text') return this.insert(key.text);
     if (key.kind === 'ctrl') return this.control(key.letter);
@@ -53,7 +53,7 @@ export class LineEditor {
     }
   }
 
-  /** The text with a block where the next character goes. */
+  /** Renders the text with a block cursor at the insertion point. */
   spans(): readonly Span[] {
     return [
       span(this.characters.slice(0, this.at).join('')),

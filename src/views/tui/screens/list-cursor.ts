@@ -1,17 +1,18 @@
 /**
- * Which rows of a long list are on the screen, and which of them is selected: nothing moves under the hand. Selection follows
- * identity: the selected row keeps its line while the list changes around it. While the user moves, and for two seconds
- * after, the order on the screen stands still; their contents go on. A row that is no more stays, marked, until the user
- * leaves it. Before the first move, and after `g`, the list shows its beginning, whatever that is.
+ * Tracks the visible range and the selection of a long list, and keeps both stable while the list changes.
+ *
+ * The selection follows the row's key, and the selected row stays on its screen line. The visible order is frozen while
+ * the user navigates and for two seconds afterwards, but row contents still update. A removed row stays visible,
+ * marked, until the user moves off it. Before the first move, and after `g`, the list stays at the top.
  */
 
-/** Where rows come from, in order. */
+/** An ordered collection of rows for a `ListCursor`. */
 export interface RowSource<R> {
   readonly size: number;
   window(from: number, count: number): readonly R[];
-  /** -1: not in the list. */
+  /** Returns the row's index, or -1 if it is not in the list. */
   indexOf(key: string): number;
-  /** Also of rows that the list does not show. */
+  /** Looks up a row by key, even if it is filtered out of the list. */
   get(key: string): R | undefined;
   keyOf(row: R): string;
 }
@@ -19,20 +20,20 @@ export interface RowSource<R> {
 export interface Listed<R> {
   readonly key: string;
   readonly row: R;
-  /** It is not in the list any more; `row` is how it was last seen. */
+  /** Whether the row has left the list. If so, `row` is its last known state. */
   readonly isGone: boolean;
 }
 
 export interface Page<R> {
   readonly items: readonly Listed<R>[];
-  /** Index in `items`; -1 for an empty list. */
+  /** Index of the selected row in `items`, or -1 if the list is empty. */
   readonly selected: number;
 }
 
 const HOLD_MS = 2000;
 
 export class ListCursor<R> {
-  /** How the selected row was last seen, and where. Undefined: the first row, whatever it is. */
+  /** The selected row's last known state and index. Undefined selects whichever row is first. */
   private anchor: { readonly key: string; readonly row: R; readonly index: number } | undefined;
   /** Line of the anchor on the screen. */
   private line = 0;
@@ -43,7 +44,7 @@ export class ListCursor<R> {
 
   constructor(public source: RowSource<R>) {}
 
-  /** What to draw in `height` lines. */
+  /** Returns the rows to draw in a viewport of `height` lines. */
   page(height: number, nowMs: number): Page<R> {
     if (this.held !== undefined && (nowMs >= this.held.until || this.held.items.length > height)) this.held = undefined;
     const items = this.held === undefined ? this.live(height) : this.refreshed(this.held.items);
@@ -54,13 +55,13 @@ export class ListCursor<R> {
     return { items, selected: items.length === 0 ? -1 : Math.max(0, selected) };
   }
 
-  /** The row that actions are about: what was drawn as selected. */
+  /** The row last drawn as selected, which is the target of actions. */
   get selected(): Listed<R> | undefined {
     const key = this.anchor?.key;
     return key === undefined ? this.shown[0] : (this.shown.find((item) => item.key === key) ?? this.shown[0]);
   }
 
-  /** Place of the selected row in the whole list, from 0. */
+  /** 0-based index of the selected row in the whole list. */
   get index(): number {
     if (this.anchor === undefined) return 0;
     const index = this.source.indexOf(this.anchor.key);
@@ -99,7 +100,7 @@ export class ListCursor<R> {
     this.hold(items, nowMs);
   }
 
-  /** Selects a row by its identity and shows it in the middle. False: it is not in the list. */
+  /** Selects a row by key and scrolls it to the middle. Returns false if it is not in the list. */
   selectKey(key: string, height: number): boolean {
     const index = this.source.indexOf(key);
     const row = this.source.get(key);
@@ -111,12 +112,12 @@ export class ListCursor<R> {
     return true;
   }
 
-  /** The order was set anew by the user: show it at once. */
+  /** Unfreezes the visible order, so that a new sort order or filter appears immediately. */
   release(): void {
     this.held = undefined;
   }
 
-  /** Order and contents stand still until `resume`. */
+  /** Freezes both order and contents until `resume`. */
   pause(): void {
     this.isPaused = true;
     if (this.shown.length > 0) this.held = { items: this.shown, until: Number.POSITIVE_INFINITY };
@@ -162,7 +163,7 @@ export class ListCursor<R> {
     return this.listed(source.window(from, height));
   }
 
-  /** The anchor is not in the list: its last picture keeps its place among those that are. */
+  /** Returns the visible rows after the selected row has left the list, with that row kept at its old position. */
   private aroundGone(anchor: { readonly key: string; readonly row: R; readonly index: number }, height: number) {
     const index = Math.min(anchor.index, this.source.size);
     const line = Math.min(this.line, height - 1, index);
@@ -173,7 +174,7 @@ export class ListCursor<R> {
     return items;
   }
 
-  /** `items` moved so far that index `target` of it is inside, with neighbours from the list as it is now. */
+  /** Scrolls `items` until the relative index `target` is visible, filling in rows from the current list. */
   private extended(items: readonly Listed<R>[], target: number, height: number): readonly Listed<R>[] {
     const known = new Set(items.map((item) => item.key));
     const fresh = (rows: readonly R[]) => this.listed(rows).filter((item) => !known.has(item.key));

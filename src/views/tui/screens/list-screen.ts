@@ -1,4 +1,4 @@
-/** One table of the model, full screen or as a page of something's detail: its first line, marks, and the keys that act on the selected row. */
+/** Screen for one model table, standalone or inside a detail screen. Adds the summary line, marks and row actions. */
 
 import { formatCount } from '../../../base/text/format.js';
 import { fieldsOf } from '../../facts/index.js';
@@ -26,13 +26,13 @@ import { openShell } from './task-shell.js';
 
 export class ListScreen<Name extends TableName> implements Screen {
   private readonly list: RowList<RowOf[Name]>;
-  /** Of offers only: who holds most of them. */
+  /** Frameworks sorted by their number of outstanding offers. Used only by the offers screen. */
   private holders: SortedView<FrameworkRow> | undefined;
 
   constructor(
     private readonly world: ScreenWorld,
     private readonly spec: TableSpec<Name>,
-    /** A filter that is always applied: what this list is about. */
+    /** A fixed filter that restricts the list, for example to one agent's tasks. */
     private readonly scope: string,
   ) {
     const { nameOf, table } = spec;
@@ -177,5 +177,5 @@ export class ListScreen<Name extends TableName> implements Screen {
 }
 
 const ROW_KEYS: ReadonlySet<KeyName> = new Set(['enter', 'l', 't', 'o', 'f', 'a', 'space', 'x', 'e']);
-/** Not in the bar where nothing may be done. */
+/** Keys whose hints are hidden while changes are disabled. */
 const ACTING_KEYS: ReadonlySet<KeyName> = new Set(['x', 'e']);

@@ -1,10 +1,10 @@
-/** The list screens by table. */
+/** Factory for the list screen of each table. */
 import type { TableName } from '../../facts/rows.js';
 import { ListScreen } from './list-screen.js';
 import type { Screen, ScreenWorld } from './screen.js';
 import { AGENT_SPEC, FRAMEWORK_SPEC, OFFER_SPEC, ROLE_SPEC, TASK_SPEC } from './table-specs.js';
 
-/** `scope`: a filter that is always applied. */
+/** Creates the list screen for `table`. `scope` is a fixed filter that applies in addition to the user's. */
 export function openList(world: ScreenWorld, table: TableName, scope = ''): Screen {
   switch (table) {
     case 'agents':

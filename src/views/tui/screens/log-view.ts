@@ -1,7 +1,7 @@
 /**
- * The end of a growing file, as somebody reads it: follows until the reader scrolls up, then stands still and counts what came;
- * new lines never move the picture, wrapping and cutting are done for visible lines only. Places are line numbers of the file,
- * so they survive what the ring forgets.
+ * Scrollable viewer for a log tail. It follows the end until the user scrolls up, then holds its position and counts
+ * new lines. Only visible lines are wrapped or truncated. Positions are line numbers, so they stay valid when the ring
+ * buffer evicts old lines.
  */
 import { formatBytes, formatCount } from '../../../base/text/format.js';
 import type { LogState } from '../../control/wish.js';
@@ -9,7 +9,7 @@ import { cutEnd, sanitize, widthOf } from '../../text/width.js';
 import { type Line, type Span, span } from './paint.js';
 import type { KeyName } from './screen.js';
 
-/** Longer lines are cut, with a mark: nobody reads them here, and wrapping them costs. */
+/** Longer lines are truncated with a marker, because they are unreadable here and expensive to wrap. */
 const MAX_LINE = 4096;
 
 interface NumberedLine {
@@ -19,7 +19,7 @@ interface NumberedLine {
 
 export class LogView {
   private state: LogState | undefined;
-  /** Number of the last line shown; undefined: follows the end. */
+  /** Line number of the last visible line. Undefined while following the end. */
   private bottom: number | undefined;
   /** Number of the newest line when the reader stopped following. */
   private seen = 0;
@@ -39,7 +39,7 @@ export class LogView {
     this.state = state;
   }
 
-  /** Nothing is known of the file (another one was asked for). */
+  /** Discards the log state, for switching to another file. */
   clear(): void {
     this.state = undefined;
     this.fitting = undefined;
@@ -62,7 +62,7 @@ export class LogView {
     return this.bottom === undefined;
   }
 
-  /** `stderr, following` and what else there is to know. */
+  /** Returns the pane title, such as `stderr, following`, including skipped lines, filter and wrap mode. */
   title(file: 'stdout' | 'stderr'): string {
     const { state } = this;
     const words: string[] = [file];
@@ -76,7 +76,7 @@ export class LogView {
     return words.join(', ');
   }
 
-  /** `line 8,812 of 8,812  1.4 MB  +0 new` */
+  /** Returns the pane footer, such as `line 8,812 of 8,812  1.4 MB  +0 new`. */
   footer(): string {
     const { state } = this;
     if (state === undefined) return '';
@@ -86,7 +86,7 @@ export class LogView {
     return `line ${formatCount(Math.min(at, last))} of ${formatCount(last)}  ${formatBytes(state.totalBytes)}${held}`;
   }
 
-  /** Exactly `height` lines of at most `width` cells. */
+  /** Renders exactly `height` lines of at most `width` cells. */
   draw(width: number, height: number): readonly Line[] {
     this.width = Math.max(1, width);
     this.height = Math.max(1, height);
@@ -102,7 +102,7 @@ export class LogView {
     return filled([...drawn.slice(-room), ...note], height);
   }
 
-  /** Undefined: not a key of the log. */
+  /** Handles a log navigation key. Returns false if the key is not one. */
   handleKey(key: KeyName): boolean {
     const page = Math.max(1, this.height - 1);
     switch (key) {
@@ -164,7 +164,7 @@ export class LogView {
     this.bottom = this.seen;
   }
 
-  /** By lines of the file; down to the end is following again. */
+  /** Scrolls by `delta` log lines. Reaching the end resumes following. */
   private scroll(delta: number): true {
     const lines = this.fittingLines();
     if (lines.length === 0) return true;
@@ -191,7 +191,7 @@ export class LogView {
     return true;
   }
 
-  /** Lines that are to be seen, with their numbers. */
+  /** Returns the lines that match the filter, with their line numbers. */
   private fittingLines(): readonly NumberedLine[] {
     const { state, fitting } = this;
     if (state === undefined) return [];
@@ -211,7 +211,7 @@ export class LogView {
     return Math.max(this.firstFullBottom(lines), lastAtMost(lines, bottom));
   }
 
-  /** The line at the bottom when the first one is at the top. */
+  /** Returns the index of the last visible line when the log is scrolled to the top. */
   private firstFullBottom(lines: readonly NumberedLine[]): number {
     if (!this.isWrapped) return Math.min(lines.length, this.height) - 1;
     let used = 0;
@@ -235,7 +235,7 @@ export class LogView {
     const needle = this.needle.toLowerCase();
     if (needle === '') return text;
     const lower = text.toLowerCase();
-    // Lower case of some letters has another length: then places in it mean nothing in the text.
+    // Lowercasing changes the length of some letters, and match offsets would then be wrong in the original text.
     if (lower.length !== text.length) return text;
     const pieces: Span[] = [];
     let from = 0;
@@ -257,7 +257,7 @@ function lastNumber(state: LogState): number {
   return Math.max(0, state.firstLine + state.lines.length - 1);
 }
 
-/** Index of the last line whose number is at most `number`; -1 if there is none. Numbers grow. */
+/** Returns the index of the last line numbered `number` or less, or -1. `lines` must be in ascending order. */
 function lastAtMost(lines: readonly NumberedLine[], number: number): number {
   let low = 0;
   let high = lines.length;
@@ -274,7 +274,7 @@ function filled(lines: readonly Line[], height: number): readonly Line[] {
   return [...kept, ...Array.from({ length: Math.max(0, height - kept.length) }, () => '')];
 }
 
-/** Pieces of at most `width` cells; at least one. */
+/** Splits text into chunks of at most `width` cells. Always returns at least one chunk. */
 export function chunks(text: string, width: number): readonly string[] {
   if (widthOf(text) <= width) return [text];
   const pieces: string[] = [];

@@ -1,8 +1,8 @@
-/** Keys that move in any list: the same everywhere. */
+/** Cursor movement keys shared by all lists. */
 import type { ListCursor } from './list-cursor.js';
 import type { KeyName } from './screen.js';
 
-/** False: not a key of movement. */
+/** Applies a movement key to `cursor`. Returns false if the key is not one. */
 export function movement<R>(cursor: ListCursor<R>, key: KeyName, height: number, nowMs: number): boolean {
   const page = Math.max(1, height - 1);
   switch (key) {

@@ -1,4 +1,4 @@
-/** What keys mean while something lies over the screen. */
+/** Key handling while an overlay is open. */
 import type { Key, Wish } from '../ui.js';
 import { gotoTarget } from './goto.js';
 import type { GotoPrompt, Overlay, SortMenu, TypedName } from './overlays.js';
@@ -8,7 +8,7 @@ export interface Below {
   readonly world: ScreenWorld;
   readonly screen: Screen;
   readonly area: Area;
-  /** Takes the overlay away. */
+  /** Closes the overlay. */
   readonly close: () => void;
 }
 
@@ -16,10 +16,10 @@ type OverlayOf<Kind> = Overlay & { readonly kind: Kind };
 
 const LEAVE: ReadonlySet<KeyName> = new Set(['escape', 'backspace', 'h', 'enter', '?']);
 const NO: ReadonlySet<KeyName> = new Set(['n', 'N', 'enter', 'escape', 'backspace']);
-/** Keys that move the list while its filter is typed. */
+/** Keys that are forwarded to the list while the user edits its filter. */
 const MOVES_THROUGH: ReadonlySet<KeyName> = new Set(['up', 'down', 'page-up', 'page-down']);
 
-/** Of overlays in which text is typed; undefined: this is none. */
+/** Handles a key for an overlay with a text input. Returns undefined if the overlay has none. */
 export function typingKey(overlay: Overlay, key: Key, below: Below): readonly Effect[] | undefined {
   switch (overlay.kind) {
     case 'filter':
@@ -35,7 +35,7 @@ export function typingKey(overlay: Overlay, key: Key, below: Below): readonly Ef
   }
 }
 
-/** Of the others. */
+/** Handles a key for an overlay without a text input: a yes/no prompt, a menu or a text panel. */
 export function choosingKey(overlay: Overlay, name: KeyName, below: Below): readonly Effect[] {
   switch (overlay.kind) {
     case 'confirm':
@@ -61,7 +61,7 @@ function nameOf(key: Key): KeyName {
   return key.kind === 'named' ? key.name : '';
 }
 
-/** Enter is the answer: yes if it is the name. */
+/** Handles a key in a type-to-confirm prompt. Enter confirms only if the input matches the required name. */
 function typedNameKey(wishes: readonly Wish[], { editor, name }: TypedName, key: Key, below: Below): readonly Effect[] {
   if (nameOf(key) === 'enter') return answer(wishes, editor.text.trim() === name ? 'y' : 'n', below);
   if (nameOf(key) === 'escape') return answer(wishes, 'n', below);

@@ -1,6 +1,6 @@
 /**
- * What lies over a screen for a while: a question, the order of a list, help, an answer, a prompt. Each takes all keys but those
- * that leave from anywhere. No boxes: a rule, lines, and the keys in the last line.
+ * Overlays that temporarily cover a screen: confirmations, menus, text panels and prompts. An overlay captures all keys
+ * except quit and suspend. It is drawn as a horizontal rule and plain lines, with key hints in the last line.
  */
 import type { Field } from '../../facts/field.js';
 import type { Order } from '../../model/cluster-model.js';
@@ -21,7 +21,7 @@ export type Overlay =
   | { readonly kind: 'filter'; readonly editor: LineEditor; readonly port: FilterPort }
   | { readonly kind: 'goto'; readonly prompt: GotoPrompt };
 
-/** What is typed instead of y, and what it must be. */
+/** State of a type-to-confirm prompt: the name that the user must enter instead of `y`, and the input so far. */
 export interface TypedName {
   readonly name: string;
   readonly editor: LineEditor;
@@ -46,14 +46,14 @@ export function confirmLines(
   ];
 }
 
-/** What is typed has a line of its own where the name would not fit twice. */
+/** Renders a type-to-confirm prompt. The input moves to its own line if it would not fit after the label. */
 function typedLines({ editor, name }: TypedName, columns: number): readonly Line[] {
   const label = `type ${sanitize(name)} to do it: `;
   if (2 + widthOf(label) + widthOf(name) < columns) return [[span(`  ${label}`, 'bad'), ...editor.spans()]];
   return [...indented(label, columns).map((line) => [span(line, 'bad')]), ['  ', ...editor.spans()]];
 }
 
-/** Columns a list can be sorted by; choosing the one it is sorted by turns it round. */
+/** Menu of the fields by which a list can be sorted. Choosing the current field reverses the order. */
 export class SortMenu {
   private readonly columns: readonly Field<never>[];
   private index: number;
@@ -103,7 +103,7 @@ export class SortMenu {
   }
 }
 
-/** What stands first when a column is chosen. */
+/** Label for the initial sort direction of each field kind. */
 const FIRST_OF: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: string } = {
   text: 'A to Z',
   number: 'largest first',
@@ -113,21 +113,21 @@ const FIRST_OF: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: stri
   left: 'soonest first',
 };
 
-/** Of amounts people want the largest first, of names the first letter. */
+/** Field kinds that initially sort in descending order. */
 const LARGEST_FIRST: ReadonlySet<Field<never>['kind']> = new Set(['number', 'size', 'share']);
 
 function directionWord({ descending }: Order): string {
   return descending ? '  (now: down; again: up)' : '  (now: up; again: down)';
 }
 
-/** Text that is read and left: help, ids, an answer to `why`. */
+/** A scrollable, read-only text overlay, used for help, full IDs and explanations. */
 export class TextPanel {
   private offset = 0;
   private overflow = 0;
 
   constructor(
     private readonly title: string,
-    /** Undefined: still asked for. */
+    /** The panel's lines. Undefined while they are being fetched. */
     private content: readonly Line[] | undefined,
     readonly subject?: Subject,
   ) {}
@@ -174,7 +174,7 @@ export class TextPanel {
   }
 }
 
-/** `:` with what fits, best first. */
+/** The `:` (go to) prompt with its completion candidates, best match first. */
 export class GotoPrompt {
   readonly editor = new LineEditor();
   error = '';
@@ -184,7 +184,7 @@ export class GotoPrompt {
 
   constructor(private readonly world: ScreenWorld) {}
 
-  /** What Tab went to; undefined: nothing yet. */
+  /** The candidate selected with Tab. Undefined if none is selected. */
   get choice(): GotoChoice | undefined {
     return this.choices[this.chosen];
   }
@@ -206,7 +206,7 @@ export class GotoPrompt {
     ];
   }
 
-  /** Tab, Shift-Tab. */
+  /** Cycles to the next (Tab) or previous (Shift-Tab) candidate and copies it into the input. */
   complete(step: number): void {
     this.refresh();
     if (this.choices.length === 0) return;
@@ -230,7 +230,7 @@ export class GotoPrompt {
   }
 }
 
-/** The status row while something is typed. */
+/** Renders a text prompt and its validation error for the status line. */
 export function promptLine(label: string, editor: LineEditor, error: string): Line {
   const pieces: Span[] = [span(label, 'accent'), ...editor.spans()];
   return error === '' ? pieces : [...pieces, span(`  ${error}`, 'bad')];

@@ -1,6 +1,6 @@
 /**
- * The first screen: is it healthy, if not what and why, what next. Problems, the four resources by what holds them, counts,
- * rates, the largest roles and frameworks, newest events where there is room. Up and down go through what can be opened.
+ * The overview screen, which summarizes cluster health: problems, resource allocation, counts, rates, the largest roles
+ * and frameworks, and recent events if they fit. Up and Down move between the items that can be opened.
  */
 
 import {
@@ -27,12 +27,12 @@ import { allAgentStates, fitStates, taskStates } from './table-specs.js';
 
 const LISTED_FROM_COLUMNS = 60;
 const WIDE_FROM = 100;
-/** With less, only lines that tell of all. */
+/** Minimum terminal height for the role and framework tables. Shorter terminals show only cluster-wide lines. */
 const TABLES_FROM_ROWS = 16;
 const SPARK_CELLS = 8;
-/** In points of the history. */
+/** Five minutes, as a number of history points. */
 const FIVE_MINUTES = 60;
-/** Lines of header, status and keys that are not the body's. */
+/** Number of lines outside the body: header, tabs, status and key hints. */
 const FRAME_LINES = 4;
 const LEFT_WIDTH = 46;
 const EVENT_LINES_FROM = 4;
@@ -44,7 +44,7 @@ export class OverviewScreen implements Screen {
   private roles: SortedView<RoleRow> | undefined;
   private frameworks: SortedView<FrameworkRow> | undefined;
   private focus: Focus = 'problems';
-  /** What can be focused, as it was drawn: problems, then roles, then frameworks. */
+  /** The rows as last drawn. Focus moves from the problems line through the roles to the frameworks. */
   private roleRows: readonly RoleRow[] = [];
   private frameworkRows: readonly FrameworkRow[] = [];
   private paused: { readonly lines: readonly BodyLine[]; readonly columns: number; readonly rows: number } | undefined;
@@ -199,7 +199,7 @@ export class OverviewScreen implements Screen {
     return [...oldest, span(`  sent/s ${formatRate(history.now.offersPerSecond)}`), ...answers];
   }
 
-  /** Roles and frameworks side by side, then events; `room` lines with the heading. */
+  /** Renders roles and frameworks side by side, then events, in `room` lines including the heading. */
   private tables(room: number, area: Area): readonly BodyLine[] {
     const withEvents = room - 1 - Math.floor(room / 2) >= EVENT_LINES_FROM + 2;
     const most = withEvents ? Math.floor(room / 2) : room - 1;
@@ -290,7 +290,7 @@ export class OverviewScreen implements Screen {
     ];
   }
 
-  /** A narrow terminal: one fact a line. */
+  /** Renders the layout for narrow terminals, with one `key: value` pair per line. */
   private listed(area: Area): readonly Line[] {
     const { model } = this.world;
     const { totals, history } = model;

@@ -1,7 +1,7 @@
 /**
- * Lines as screens make them, and how they become what a terminal shows: pieces of text with a role, not a colour. Everything
- * passes `paintLine`, so here, and only here, two things are certain: no line is wider than the screen, and no foreign control
- * character reaches it.
+ * Styled lines and their conversion to terminal output. Screens produce spans with a semantic style, not a colour. All
+ * output passes through `paintLine`, the one place that guarantees that no line exceeds the screen width and that no
+ * untrusted control character reaches the terminal.
  */
 import type { Severity } from '../../facts/rows.js';
 import { cutEnd, sanitize, widthOf } from '../../text/width.js';
@@ -14,13 +14,13 @@ export interface Span {
   readonly style: Style;
 }
 
-/** A string alone is plain text. */
+/** One screen line. A bare string is unstyled text. */
 export type Line = string | readonly (Span | string)[];
 
 export interface Palette {
-  /** The text between what turns its style on and off. */
+  /** Wraps `text` in the SGR sequences for `style`. */
   paint(text: string, style: Style): string;
-  /** The text on that ground; in reverse video where there are no colours. */
+  /** Renders `text` on a coloured background, or in reverse video if colours are disabled. */
   paintBar(text: string, color: BarColor): string;
 }
 
@@ -54,7 +54,7 @@ const CODES: { readonly [C in Theme['colors']]: Codes } = {
   },
 };
 
-/** Bright letters on dark grounds, black ones on bright grounds. */
+/** SGR codes for the header bar: white text on dark backgrounds and black text on bright ones. */
 const BAR_CODES: { readonly [C in BarColor]: string } = {
   red: '1;97;41',
   yellow: '30;43',
@@ -81,7 +81,7 @@ export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
 }
 
-/** At most `columns` cells; what is too much is cut from the end, with a mark. */
+/** Sanitizes and styles a line, truncating it with an ellipsis to `columns` cells. */
 export function paintLine(line: Line, columns: number, palette: Palette): string {
   if (typeof line === 'string') return palette.paint(cutEnd(sanitize(line), columns), 'plain');
   let left = columns;
@@ -101,13 +101,13 @@ export function paintLine(line: Line, columns: number, palette: Palette): string
   return painted;
 }
 
-/** The whole line in reverse video, as wide as the screen. */
+/** Renders a full-width line in reverse video. */
 export function paintReverse(text: string, columns: number, palette: Palette): string {
   const cut = cutEnd(sanitize(text), columns);
   return palette.paint(cut + ' '.repeat(Math.max(0, columns - widthOf(cut))), 'reverse');
 }
 
-/** The whole line on a coloured ground, as wide as the screen; what stands in it has no colour of its own. */
+/** Renders a full-width line on a coloured background, ignoring the styles of its spans. */
 export function paintBar(line: Line, columns: number, palette: Palette, color: BarColor): string {
   const text = padLine(line, columns).map((piece) => piece.text);
   return palette.paintBar(sanitize(text.join('')), color);
@@ -118,7 +118,7 @@ export function widthOfLine(line: Line): number {
   return line.reduce((sum, piece) => sum + widthOf(sanitize(typeof piece === 'string' ? piece : piece.text)), 0);
 }
 
-/** `left` and `right` at the two ends of a line; `right` stays whole as long as it can. */
+/** Aligns `left` and `right` to the two ends of a line. If they do not fit, `left` is truncated first. */
 export function spread(left: Line, right: Line, columns: number): Line {
   const rightWidth = widthOfLine(right);
   const room = Math.max(0, columns - rightWidth - 1);
@@ -127,7 +127,7 @@ export function spread(left: Line, right: Line, columns: number): Line {
   return [...piecesOf(cut), ' '.repeat(gap), ...piecesOf(right)];
 }
 
-/** At most `width` cells of a line. */
+/** Truncates a line to `width` cells. */
 export function cutLine(line: Line, width: number): Line {
   let left = width;
   const kept: Span[] = [];
@@ -140,7 +140,7 @@ export function cutLine(line: Line, width: number): Line {
   return kept;
 }
 
-/** The line with blanks up to `width` cells, or cut to it. */
+/** Pads or truncates a line to exactly `width` cells. */
 export function padLine(line: Line, width: number): readonly Span[] {
   const cut = piecesOf(cutLine(line, width));
   return [...cut, span(' '.repeat(Math.max(0, width - widthOfLine(cut))))];

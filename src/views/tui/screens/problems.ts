@@ -1,4 +1,4 @@
-/** What needs attention: one line on the overview, and the list of all behind it. */
+/** The problem summary line on the overview, and the screen that lists all problems. */
 
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
@@ -17,7 +17,7 @@ const SEPARATOR = ' - ';
 const IN_LINE = 8;
 const LISTED = 500;
 
-/** `!  2 problems: node-09 unreachable (31 tasks) 4m - role web starved 6m  [Enter]` */
+/** Renders the summary: `!  2 problems: node-09 unreachable (31 tasks) 4m - role web starved 6m  [Enter]`. */
 export function problemLine(model: ClusterModel, isFocused: boolean, columns: number, nowMs: number): Line {
   const { total, first } = model.problems(IN_LINE);
   const worst = first[0];
@@ -38,7 +38,7 @@ function problemText(problem: Problem, now: number): string {
   return sanitize(`${problem.text} ${formatAgeOf(problem.since, now)}`);
 }
 
-/** Undefined for an app or a job, which is not a row of the model. */
+/** Returns the entity that has the problem. Undefined for an app or a job, which is not a row of the model. */
 export function subjectOfProblem(problem: Problem | undefined): Subject | undefined {
   if (problem === undefined || problem.table === 'apps' || problem.table === 'jobs') return undefined;
   return { table: problem.table, key: problem.key };
@@ -50,13 +50,13 @@ export function openProblem({ key, table }: Problem): Effect {
   return { kind: 'open-service', topic: { kind: table === 'apps' ? 'app' : 'job', id: key } };
 }
 
-/** The answer to `w` for a problem that carries its own explanation. Undefined for other problems, which the master explains. */
+/** Handles `w` for a problem that carries its own explanation. Undefined for others, which the master explains. */
 export function explainProblem(problem: Problem | undefined): readonly Effect[] | undefined {
   if (problem?.details === undefined) return undefined;
   return [{ kind: 'show', title: 'Why', lines: [problem.text, ...problem.details] }];
 }
 
-/** All of them, worst first. */
+/** Screen that lists all problems, most severe first. */
 export class ProblemsScreen implements Screen {
   private readonly cursor: ListCursor<Problem>;
   private readonly source: ProblemSource;

@@ -1,6 +1,6 @@
 /**
- * Questions before anything ends: they name the cluster and each thing, and say why not where it cannot be. Nothing is asked
- * while the picture is stale: what would be hit is not known.
+ * Confirmation prompts for killing tasks and tearing down frameworks. Each names the cluster and the targets, or
+ * explains why the action is unavailable. Actions are disabled while data is stale, because the targets are uncertain.
  */
 
 import { formatCount, formatCounted, shortId } from '../../../base/text/format.js';
@@ -12,10 +12,10 @@ import type { Effect, ScreenWorld } from './screen.js';
 
 export type ActionRow = TaskRow;
 
-/** As many are named, the others counted. */
+/** Maximum number of tasks listed in a prompt. The rest are summarized as a count. */
 const NAMED = 10;
 
-/** Kills what of `rows` still runs. */
+/** Returns the confirmation prompt for killing those of `rows` that are still active. */
 export function killQuestion(rows: readonly TaskRow[], world: ScreenWorld): readonly Effect[] {
   const why = world.whyNotChange();
   if (why !== undefined) return [{ kind: 'say', text: why, isBad: true }];

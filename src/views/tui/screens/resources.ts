@@ -1,4 +1,4 @@
-/** What the cluster has, by what holds it: allocated, offered, of others that are not shown, free; always named, and always adding up. */
+/** Renders cluster resources as allocated, offered, used by hidden frameworks, and free, which add up to the total. */
 import { formatPercent } from '../../../base/text/format.js';
 import { type Amounts, RESOURCE_KINDS } from '../../facts/amounts.js';
 import type { ClusterModel, Totals } from '../../model/cluster-model.js';
@@ -11,10 +11,10 @@ const RIGHT_MARGIN = 3;
 const WIDE_FROM = 100;
 const SPARK_CELLS = 12;
 const MOST_BAR_CELLS = 60;
-/** Shorter bars say nothing. */
+/** Minimum bar width. A narrower bar would be unreadable and is omitted. */
 const LEAST_BAR_CELLS = 8;
 
-/** The heading, then a line for each resource that the cluster has. */
+/** Renders a heading and one line for each resource that the cluster has. */
 export function resourceTable(model: ClusterModel, theme: Theme, columns: number): readonly Line[] {
   const shown = shownResources(model.totals);
   const isPart = model.cluster.sight !== '';
@@ -38,7 +38,7 @@ export function resourceTable(model: ClusterModel, theme: Theme, columns: number
   ];
 }
 
-/** One line for each resource, for narrow terminals. */
+/** Renders a compact line for each resource, for narrow terminals. */
 export function resourceFacts({ cluster, totals }: ClusterModel): readonly Line[] {
   return shownResources(totals).map(({ name, heading, format }): Line => {
     const total = totals.total[name];
@@ -48,7 +48,7 @@ export function resourceFacts({ cluster, totals }: ClusterModel): readonly Line[
   });
 }
 
-/** GPUs are shown where there are some. */
+/** Returns the resource kinds to display. GPUs are omitted if the cluster has none. */
 function shownResources(totals: Totals) {
   return RESOURCE_KINDS.filter(({ name }) => name !== 'gpus' || totals.total.gpus > 0);
 }
@@ -68,7 +68,7 @@ const SHARES_OF_PART: readonly Share[] = [ALLOCATED, OFFERED, { share: 'others',
 const TOTAL_WIDTH = 8;
 const PERCENT_WIDTH = 5;
 
-/** The heading and a line for each resource, all as wide: `CPU   4,812  75%   890  14%   698  11%   6,400   ` */
+/** Renders the numeric columns as lines of equal width, heading first: `CPU   4,812  75%   890  14% ...`. */
 function numberColumns(
   totals: Totals,
   resources: ReturnType<typeof shownResources>,

@@ -1,6 +1,6 @@
 /**
- * Rows of any table on a screen: movement, filter, order, and the line that tells of them. They come from a view that is open only while
- * they are shown; filter, order and selection outlive it.
+ * Table widget with cursor movement, filtering, sorting and a status line. Its sorted view is open only while the list
+ * is displayed. Filter, order and selection are preserved when the view closes.
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
 import { type Field, isColumn, type RowContext } from '../../facts/field.js';
@@ -13,12 +13,12 @@ import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, ScreenWorld,
 import { TablePainter } from './table-painter.js';
 import { indented } from './wrap.js';
 
-/** The order of a list until the user sorts, and what the status calls it. */
+/** A list's default sort order, with its status line labels for both directions (`words` and `reversed`). */
 export interface FirstOrder {
   readonly column: string;
   readonly words: string;
   readonly reversed: string;
-  /** Among rows that are equally bad, for the menu; default: newest. */
+  /** Sort menu label for the order among rows of equal severity. Defaults to `newest`. */
   readonly thenBy?: string;
 }
 
@@ -29,7 +29,7 @@ export function newestFirst(column: string): FirstOrder {
   return { column, words: 'newest first', reversed: 'oldest first' };
 }
 
-/** Below, lines that are only there to breathe are left out. */
+/** Minimum body height at which blank spacer lines are shown. */
 export const ROOMY_FROM = 12;
 
 export const FILTER: KeyHint = { key: '/', label: 'filter' };
@@ -39,18 +39,18 @@ export const REVERSE: KeyHint = { key: 'S', label: 'reverse the order' };
 export interface RowListOptions<R> {
   readonly table: Table<R>;
   readonly fields: readonly Field<R>[];
-  /** How the status names a row. */
+  /** Returns a row's name for the status line. */
   readonly nameOf: (row: R) => string;
-  /** Always applied, and not shown as the user's: what this list is about. */
+  /** A fixed filter that is combined with the user's filter but is not displayed. */
   readonly scope?: string | undefined;
   readonly order: FirstOrder;
 }
 
-/** What a screen says around its rows. */
+/** The texts that a screen supplies for its list. */
 export interface ListWords {
-  /** The line above them, in `room` cells. */
+  /** Renders the summary line above the rows, within `room` cells. */
   readonly summary: (room: number) => Line;
-  /** Where there is no row, and no filter to blame. */
+  /** Message shown if the list is empty and no filter is set. */
   readonly empty: string;
 }
 
@@ -77,7 +77,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return this.opened().view;
   }
 
-  /** What was drawn as selected. */
+  /** The row last drawn as selected. */
   get selected(): Listed<R> | undefined {
     return this.shown?.cursor.selected;
   }
@@ -114,7 +114,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     this.showAnew();
   }
 
-  /** Summary, heading and rows. */
+  /** Renders the summary line, the column headings and the visible rows. */
   body(area: Area, { empty, summary }: ListWords): readonly BodyLine[] {
     this.height = Math.max(1, area.rows - 2);
     const rows = this.tableLines(area);
@@ -144,7 +144,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return [span(`? ${nameOf(selected.row)} ${fate}`, 'unknown'), span('   '), ...pieces];
   }
 
-  /** Undefined: not a key of every list. */
+  /** Handles the movement, filter and sort keys common to all lists. Returns undefined for other keys. */
   handleKey(key: KeyName, nowMs: number): readonly Effect[] | undefined {
     const { cursor } = this.opened();
     if (movement(cursor, key, this.height, nowMs)) return [];
@@ -207,7 +207,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return [this.options.scope ?? '', this.userFilter].filter((part) => part !== '').join(' ');
   }
 
-  /** `problem first`, `cpu down` */
+  /** Describes the current sort order, such as `problem first` or `cpu down`. */
   private orderText(): string {
     const { column, descending } = this.userOrder;
     const first = this.options.order;
@@ -215,7 +215,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return descending ? first.reversed : first.words;
   }
 
-  /** Empty: there is no row to show. */
+  /** Renders the heading and the visible rows. Returns no lines if there are no rows. */
   private tableLines(area: Area): readonly BodyLine[] {
     const page = this.opened().cursor.page(this.height, area.nowMs);
     if (page.items.length === 0) return [];

@@ -1,6 +1,6 @@
 /**
- * What a screen of `top` is to the rest of it: lines for its body, keys that work here and now, and what a key does. Screens
- * are told the time and the size, they know neither terminal nor network.
+ * The interface that each screen of `top` implements: body lines, key hints and key handling. Screens receive the time
+ * and size as arguments, and have no access to the terminal or the network.
  */
 import type { OneService, ServicesNews, ServicesTopic } from '../../control/services-news.js';
 import type { Field } from '../../facts/field.js';
@@ -11,7 +11,7 @@ import type { Line, Palette } from './paint.js';
 
 export type { ScreenName };
 
-/** By their keys, from 1. */
+/** The top-level screens, in the order of their number keys, starting at 1. */
 export const SCREENS: readonly { readonly name: ScreenName; readonly title: string }[] = [
   { name: 'overview', title: 'Overview' },
   { name: 'agents', title: 'Agents' },
@@ -23,43 +23,43 @@ export const SCREENS: readonly { readonly name: ScreenName; readonly title: stri
   { name: 'apps', title: 'Apps' },
 ];
 
-/** The second page of the last screen. */
+/** The jobs list, which is the second page of the Apps screen. */
 export const JOBS_PAGE = { name: 'jobs', title: 'Jobs' } as const;
 
-/** Index in `SCREENS`. */
+/** Returns a screen's index in `SCREENS`. Jobs share the index of apps. */
 export function placeOfScreen(screen: ScreenName): number {
   return SCREENS.findIndex(({ name }) => name === (screen === 'jobs' ? 'apps' : screen));
 }
 
-/** What screens share: where facts come from and how they are painted. */
+/** Dependencies shared by all screens: the model, the theme and the read-only check. */
 export interface ScreenWorld {
   readonly model: ClusterModel;
   readonly theme: Theme;
   readonly palette: Palette;
-  /** Why nothing may be changed now; undefined: it may. */
+  /** Returns the reason why changes are currently disabled, or undefined if they are allowed. */
   readonly whyNotChange: () => string | undefined;
 }
 
-/** Where a screen draws its body, and when. */
+/** The size available for a screen's body, and the current time. */
 export interface Area {
   readonly columns: number;
   readonly rows: number;
   readonly nowMs: number;
 }
 
-/** One entry of the last line. */
+/** A key and its description, for the key hints line and the help panel. */
 export interface KeyHint {
   readonly key: string;
   readonly label: string;
 }
 
-/** One thing of the cluster, as keys and wishes name it. */
+/** Identifies an agent, framework, task, offer or role by its table and row key. */
 export interface Subject {
   readonly table: TableName;
   readonly key: string;
 }
 
-/** What a key leads to. */
+/** An action that a screen requests from the UI in response to a key. */
 export type Effect =
   | { readonly kind: 'wish'; readonly wish: Wish }
   | { readonly kind: 'open'; readonly subject: Subject; readonly tab?: string }
@@ -67,11 +67,11 @@ export type Effect =
   | { readonly kind: 'open-problems' }
   | { readonly kind: 'go'; readonly screen: ScreenName; readonly filter?: string | undefined }
   | { readonly kind: 'back' }
-  /** One line in the status row. */
+  /** Shows a temporary message in the status line. */
   | { readonly kind: 'say'; readonly text: string; readonly isBad?: boolean }
   | { readonly kind: 'why'; readonly subject: Subject }
   | { readonly kind: 'ids'; readonly subject: Subject }
-  /** Text that is read and left. */
+  /** Opens a read-only text panel. */
   | { readonly kind: 'show'; readonly title: string; readonly lines: readonly string[] }
   | { readonly kind: 'actions'; readonly title: string; readonly actions: readonly Action[] }
   | { readonly kind: 'input'; readonly input: Input }
@@ -79,19 +79,19 @@ export type Effect =
   | { readonly kind: 'sort' }
   | { readonly kind: 'edit-filter' };
 
-/** Asked before anything is changed; the default is No. */
+/** A confirmation prompt for a change. The default answer is No. `wishes` are the commands to run on Yes. */
 export interface Question {
-  /** `Kill 3 tasks` */
+  /** The heading, such as `Kill 3 tasks`. */
   readonly title: string;
   readonly lines: readonly string[];
-  /** `Kill 3 tasks on prod?` */
+  /** The question, including the cluster name: `Kill 3 tasks on prod?` */
   readonly question: string;
-  /** What must be typed in the place of y. */
+  /** If set, the user must type this text instead of `y` to confirm. */
   readonly typed?: string | undefined;
   readonly wishes: readonly Wish[];
 }
 
-/** One line of the menu of what may be done to a thing. */
+/** One item of the action menu. */
 export interface Action {
   readonly key: string;
   readonly name: string;
@@ -99,10 +99,10 @@ export interface Action {
   readonly effect: Effect;
 }
 
-/** A value that is typed in the status row. */
+/** A prompt for a value, shown in the status line. */
 export interface Input {
   readonly label: string;
-  /** What follows from it, or as a text what is wrong with it. */
+  /** Parses the input. Returns the resulting effect, or a validation error message. */
   readonly read: (text: string) => Effect | string;
 }
 
@@ -111,47 +111,47 @@ export type KeyName = string;
 
 export interface FilterPort {
   readonly filter: string;
-  /** '' if it is understood. */
+  /** The filter's parse error. Empty if the filter is valid. */
   readonly filterError: string;
   setFilter(filter: string): void;
 }
 
 export interface SortPort {
   readonly fields: readonly Field<never>[];
-  /** The order among rows that are equally bad, in words. */
+  /** Label for the order among rows of equal severity. */
   readonly thenBy: string;
   readonly order: Order;
   setOrder(order: Order): void;
 }
 
 export interface Screen {
-  /** What services are asked for while it is shown; the same object for as long as it lives. */
+  /** The app or job topic to subscribe to while the screen is visible. Compared by identity, so it must not change. */
   readonly topic?: ServicesTopic;
   onServices?(news: ServicesNews): void;
-  /** The lines between tabs and status, at most `area.rows`. */
+  /** Renders at most `area.rows` lines between the tabs and the status line. */
   body(area: Area): readonly BodyLine[];
-  /** The line above the keys. */
+  /** Renders the status line, above the key hints. */
   status(area: Area): Line;
   hints(area: Area): readonly KeyHint[];
-  /** Undefined: the key means nothing to this screen. */
+  /** Returns the effects of a key, or undefined if this screen does not handle it. */
   handleKey(key: KeyName, area: Area): readonly Effect[] | undefined;
-  /** What is selected or shown; what `w`, `i` and `y` are about. */
+  /** Returns the selected or displayed entity, which is the target of the `w`, `i` and `y` keys. */
   subject(): Subject | undefined;
-  /** The plain command that shows the same. */
+  /** Returns the CLI command that shows the same data. */
   command(): string;
-  /** Lines of `?` that only concern this screen. */
+  /** Returns this screen's own entries for the help panel. */
   help(): readonly KeyHint[];
-  /** What `/` edits here. */
+  /** Returns the object whose filter the `/` key edits. */
   filterPort?(): FilterPort | undefined;
-  /** What `s` sorts here. */
+  /** Returns the list that the `s` key sorts. */
   sortPort?(): SortPort | undefined;
-  /** Where this is, for the first line, and its own tabs for the second; without: the cluster's lines. */
+  /** Returns the breadcrumb path. If defined, the path and `tabs` replace the two cluster header lines. */
   crumbs?(): readonly string[];
   tabs?(): Line;
   pause(isPaused: boolean): void;
-  /** It is not shown any more. */
+  /** Releases the screen's resources when it is hidden. Returns cleanup commands. */
   close(): readonly Wish[];
 }
 
-/** A line, or one that is painted already and fits. */
+/** A line to be painted, or one that is already styled and fitted to the width. */
 export type BodyLine = Line | { readonly painted: string };

@@ -1,4 +1,4 @@
-/** What may be done to an app, a job and a run now, each with its question. The words are those of the web UI. */
+/** Builds the available actions for an app, job or run, with confirmation prompts that match the web UI's wording. */
 
 import { formatCount } from '../../../base/text/format.js';
 import { appChangeWords, type ChangeWords, jobChangeWords, MOST_INSTANCES } from '../../facts/change-words.js';
@@ -11,7 +11,7 @@ import type { Action, Effect, ScreenWorld } from './screen.js';
 
 const STEP_KEYS: Readonly<Record<RolloutStep, string>> = { promote: 'g', pause: 'p', resume: 'u', abort: 'a' };
 
-/** `toVersions`: leads to where one of them is chosen. */
+/** Returns the actions available for an app. `toVersions` opens the page for choosing a rollback version. */
 export function appActions(app: ListedApp, world: ScreenWorld, toVersions: Effect): readonly Action[] {
   if (app.state === 'deleting') return [];
   const asking = (key: string, change: AppChange): Action => {
@@ -51,7 +51,7 @@ export function appQuestion(app: ListedApp, change: AppChange, world: ScreenWorl
   });
 }
 
-/** `run`: the one that is selected, or the last. */
+/** Returns the actions available for a job. `run` is the selected run, or the latest one. */
 export function jobActions(job: JobRow, run: RunRow | undefined, world: ScreenWorld): readonly Action[] {
   const asking = (key: string, change: JobChange): Action => {
     const { about, name } = jobChangeWords(job.key, change);
@@ -90,7 +90,7 @@ function question(
   };
 }
 
-/** The menu, or why there is none. */
+/** Returns the effect that opens the action menu, or an explanatory message if there are no actions. */
 export function actionMenu(name: string, actions: readonly Action[]): Effect {
   if (actions.length === 0) return { kind: 'say', text: `${name} is being deleted.` };
   return { kind: 'actions', title: sanitize(name), actions };

@@ -1,6 +1,6 @@
 /**
- * One app or job opened: facts, and below them its instances or runs, each of which leads to its task. The last picture stays when the thing
- * is no more. What the two have of their own is in `app-screen.ts` and `job-screen.ts`.
+ * Base class of the app and job detail screens: a summary above a list of instances or runs that link to their tasks.
+ * After a deletion, the last known state stays visible. See `app-screen.ts` and `job-screen.ts` for the subclasses.
  */
 
 import { formatCount } from '../../../base/text/format.js';
@@ -31,13 +31,13 @@ import { openShell } from './task-shell.js';
 import type { FactContext } from './thing-facts.js';
 import type { ToldList } from './told-list.js';
 
-/** Facts leave at least this much to the list below. */
+/** Minimum number of lines reserved for the list below the summary. */
 const LEAST_BELOW = 6;
 export const NO_TASK = 'What is selected has no task.';
 
 export interface DetailPage {
   readonly name: string;
-  /** Of its list. */
+  /** Heading of the page's list. */
   readonly title: string;
   readonly empty: string;
   readonly list: FilterPort &
@@ -47,7 +47,7 @@ export interface DetailPage {
 
 export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly row: R }> implements Screen {
   readonly topic: ServicesTopic;
-  /** The first has the facts above its list. */
+  /** The screen's pages. The first one shows the summary above its list. */
   protected abstract readonly pages: readonly [DetailPage, ...DetailPage[]];
   protected abstract readonly rowsHelp: readonly KeyHint[];
   private readonly standing = new ServicesStanding();
@@ -67,13 +67,13 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
   protected abstract fillLists(found: Found): void;
   protected abstract factLines(found: Found, context: FactContext): readonly Line[];
   protected abstract idLines(found: Found): readonly string[];
-  /** Key of the task of the selected row; '': it has none. */
+  /** Returns the task key of the selected row, or an empty string if it has no task. */
   protected abstract selectedTask(): string;
   protected abstract actions(found: Found): readonly Action[];
-  /** What `x` does to the selected row; it is known that something may be changed. */
+  /** Returns the prompt for stopping the selected row (`x`). Called only if changes are allowed. */
   protected abstract askToEnd(found: Found): readonly Effect[];
 
-  /** Without effect if it has no such page. */
+  /** Switches to the named page. An unknown name selects the first page. */
   turnTo(page: string): void {
     this.pageName = page;
   }
@@ -185,7 +185,7 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
     return this.world.whyNotChange() ?? this.standing.whyNotChange();
   }
 
-  /** `act`, or why nothing may be changed. */
+  /** Returns the effects of `act` if changes are allowed, and otherwise a message with the reason. */
   protected ifAllowed(act: () => readonly Effect[]): readonly Effect[] {
     const why = this.whyNotChange();
     return why === undefined ? act() : [{ kind: 'say', text: why, isBad: true }];

@@ -1,4 +1,4 @@
-/** What is known of one app or job, as lines: how it stands and why first, since the end is cut where there is little room. */
+/** Renders the summary lines of an app or job. Status and cause come first, because small terminals cut off the end. */
 import {
   formatAge,
   formatAgeOf,
@@ -54,7 +54,7 @@ function headline(text: string, name: string, severity: Severity, { isGone }: Fa
   return [span(`${glyphOf(severity)} ${text}`, styleOf(severity))];
 }
 
-/** '': there was none. */
+/** Describes the app's last failure. Empty if there was none. */
 function failureText({ failure }: AppRow, now: number): string {
   return failure === null ? '' : `Last failure ${formatAgeOf(failure.at, now)} ago: ${failure.text}`;
 }
@@ -63,12 +63,12 @@ function nextText(row: JobRow, now: number): string {
   return row.nextAt === null ? whenAskedText(row) : `It runs again in ${formatAge(row.nextAt - now)}.`;
 }
 
-/** What is under way or why it waits, and what went wrong last; '': nothing. */
+/** Returns the app's status note followed by its last failure. Empty if there is neither. */
 export function appNote(row: AppRow, now: number): string {
   return `${row.note} ${failureText(row, now)}`.trim();
 }
 
-/** The answer to `w`. */
+/** Returns the lines that explain an app's state, for the `w` key. */
 export function whyApp(row: AppRow, now: number, more: readonly string[] = []): readonly string[] {
   const lines = [`${headOfApp(row).title}: ${readyText(row)}.`, row.note, failureText(row, now), ...more];
   return [

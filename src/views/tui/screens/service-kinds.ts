@@ -1,4 +1,4 @@
-/** What apps and jobs have of their own in a list, and wherever keys are about one of them. */
+/** The app-specific and job-specific behaviour that the shared list and detail screens use. */
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { RowNews, ServicesNews } from '../../control/services-news.js';
 import { completeText, FIRST_APP, FIRST_JOB } from '../../facts/app-words.js';
@@ -11,25 +11,25 @@ import { appNote, whyApp, whyJob } from './service-facts.js';
 
 export interface ServiceKind<R extends AnyRow> {
   readonly list: 'apps' | 'jobs';
-  /** As the command line calls one. */
+  /** The singular CLI noun. */
   readonly noun: 'app' | 'job';
   readonly title: string;
   readonly fields: readonly Field<R>[];
-  /** What to do when there is nothing. */
+  /** Message for an empty list, with a suggested first command. */
   readonly empty: string;
-  /** What `l` shows. */
+  /** Help entry for the `l` (log) key. */
   readonly log: KeyHint;
-  /** Undefined: they tell of something else. */
+  /** Extracts this kind's rows from an update. Returns undefined if the update is of another kind. */
   readonly rowsIn: (news: ServicesNews) => RowNews<R> | undefined;
-  /** By which they are counted; undefined: not at all. */
+  /** Returns the state under which a row is counted in the summary, or undefined to leave it out. */
   readonly stateOf: (row: R) => string | undefined;
-  /** A sentence about all of them. */
+  /** Returns a sentence that summarizes all rows. */
   readonly lead?: (rows: readonly R[]) => string;
-  /** As commands take it. */
+  /** Returns the row's ID as a CLI argument. */
   readonly argumentOf: (row: R) => string;
-  /** In full, below the list. */
+  /** Returns the row's full note, which is shown below the list. */
   readonly noteOf: (row: R, now: number) => string;
-  /** `more`: lines that stand before the command which tells all. */
+  /** Returns the explanation for the `w` key. `more` is inserted before the final `mesoctl why` hint. */
   readonly why: (row: R, now: number, more?: readonly string[]) => readonly string[];
   readonly actions: (row: R, world: ScreenWorld) => readonly Action[];
   readonly openLog: (row: R, world: ScreenWorld) => Effect;
@@ -76,7 +76,7 @@ export function showCommandOf<R extends AnyRow>({ argumentOf, noun }: ServiceKin
   return shellCommand(['mesoctl', noun, 'show', argumentOf(row)]);
 }
 
-/** `key`: of a task's row; '': there is none, and `otherwise` is said. */
+/** Returns the effect that opens the task with row key `key`. If `key` is empty, shows the message `otherwise`. */
 export function openTask({ model }: ScreenWorld, key: string, tab: 'Facts' | 'Log', otherwise: string): Effect {
   if (key === '') return { kind: 'say', text: otherwise };
   if (model.tables.tasks.get(key) === undefined) {

@@ -1,4 +1,4 @@
-/** All apps, or all jobs: the two pages of the eighth screen. Below the rows stands in full what the selected one has to say. */
+/** The app list and the job list, the two pages of screen 8. The selected row's full note appears below the table. */
 
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
@@ -27,7 +27,7 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
   readonly topic: ServicesTopic;
   private readonly list: ToldList<R>;
   private readonly standing = new ServicesStanding();
-  /** Of all rows: made when news come, not for each frame. */
+  /** Summary of all rows. Computed once per update instead of once per frame. */
   private totals: { readonly lead: string; readonly states: readonly Span[] } = { lead: '', states: [] };
 
   constructor(
@@ -158,7 +158,7 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
   }
 }
 
-/** `  running 12  waiting 1  ! failing 2`: the worst last, as on the other screens. */
+/** Renders counts per state, most severe last as on the other screens: `  running 12  waiting 1  ! failing 2`. */
 function stateCounts<R extends AnyRow>(rows: readonly R[], stateOf: (row: R) => string | undefined): readonly Span[] {
   const counts = new Map<string, { readonly severity: Severity; count: number }>();
   for (const row of rows) {

@@ -1,4 +1,7 @@
-/** Whether services answer, as a screen of apps or jobs says it. What they said before stays on the screen, and nothing is changed meanwhile. */
+/**
+ * Tracks and renders whether the services scheduler is responding. While it is not, app and job screens keep the last
+ * data and disable changes.
+ */
 
 import type { ServicesNews } from '../../control/services-news.js';
 import { NO_SERVICES, START_SERVICES } from '../../facts/app-words.js';
@@ -13,12 +16,12 @@ export class ServicesStanding {
   private isSlow = false;
   private hasAnswer = false;
 
-  /** They have told what there is, at some time. */
+  /** Whether the scheduler has returned data at least once. */
   get isKnown(): boolean {
     return this.hasAnswer;
   }
 
-  /** What stands in the place of rows until they have. */
+  /** Placeholder text that is shown until the first data arrives. */
   get unknownText(): string {
     return this.trouble === '' && !this.isSlow ? 'Asking the services.' : '';
   }
@@ -35,12 +38,12 @@ export class ServicesStanding {
     }
   }
 
-  /** Why nothing may be changed now; undefined: it may. */
+  /** Returns the reason why changes are currently disabled, or undefined if they are allowed. */
   whyNotChange(): string | undefined {
     return this.trouble === '' ? undefined : 'Not while the services do not answer. r asks them now.';
   }
 
-  /** None while all is well. */
+  /** Renders the warning banner. Returns no lines while the scheduler responds normally. */
   lines(columns: number): readonly Line[] {
     if (this.trouble === '') return this.isSlow ? [[span('~ The services take long to answer.', 'waiting')]] : [];
     const lines = this.trouble

@@ -1,6 +1,6 @@
 /**
- * Rows of a table as painted lines. Widths of columns only grow, until the user resizes, sorts or filters: columns do not
- * dance. A line is made anew only when its row, the widths, its marks or the ages in it changed.
+ * Renders table rows as styled lines. To keep the layout stable, columns only grow until the user resizes, sorts or
+ * filters. A line is cached until its row, its markers, its ages or the column widths change.
  */
 import type { Column, RowContext } from '../../facts/field.js';
 import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../facts/fit.js';
@@ -9,7 +9,7 @@ import type { Severity } from '../../facts/rows.js';
 import { cutEnd, cutMiddle, padEndTo, padStartTo, widthOf } from '../../text/width.js';
 import { type Palette, paintReverse, type Style, styleOf } from './paint.js';
 
-/** Glyph, then `>` or `*`. */
+/** Width of the left margin, which holds the severity glyph and the selection marker. */
 export const GUTTER = 2;
 const WIDE_FROM = 100;
 
@@ -18,7 +18,7 @@ export interface PaintedRow<R> {
   readonly severity: Severity;
   readonly isSelected: boolean;
   readonly isMarked: boolean;
-  /** Not in the list any more. */
+  /** Whether the row has left the list. */
   readonly isGone: boolean;
 }
 
@@ -42,13 +42,13 @@ export class TablePainter<R extends object> {
     private readonly palette: Palette,
   ) {}
 
-  /** Widths may shrink again: the user sorted or filtered. */
+  /** Resets the column widths so that they can shrink. Call it after the order or filter changes. */
   reset(): void {
     this.natural.clear();
     this.columnsCount = -1;
   }
 
-  /** The heading, then a line for each row; none wider than `width`. */
+  /** Renders the heading and one line per row, each at most `width` cells wide. */
   paint(rows: readonly PaintedRow<R>[], width: number, context: RowContext): readonly string[] {
     if (context.asTree !== this.lastContext?.asTree || context.shortId !== this.lastContext.shortId) {
       this.cells = new WeakMap();
@@ -64,7 +64,7 @@ export class TablePainter<R extends object> {
     ];
   }
 
-  /** Texts of all columns; those that time does not change are made once for a row. */
+  /** Returns a row's cell texts. Those that do not depend on the time are cached. */
   private textsOf(row: R, context: RowContext): readonly string[] {
     const known = this.cells.get(row);
     const texts = this.columns.map((column, index) =>
@@ -125,7 +125,7 @@ export class TablePainter<R extends object> {
   }
 }
 
-/** `>` selected, `*` marked, `+` both. */
+/** Returns the row marker: `>` if selected, `*` if marked, `+` if both. */
 function markOf(painted: { readonly isSelected: boolean; readonly isMarked: boolean }): string {
   if (painted.isMarked) return painted.isSelected ? '+' : '*';
   return painted.isSelected ? '>' : ' ';

@@ -1,4 +1,4 @@
-/** What the screens of the five tables have of their own: their first line, what they say when empty, names of their rows. */
+/** Per-table settings of the five list screens: summary line, empty message, key hints and row names. */
 
 import { formatCount, formatPercent, shortId } from '../../../base/text/format.js';
 import type { FrameworkRow, RoleRow, RowOf, TableName } from '../../facts/rows.js';
@@ -9,7 +9,7 @@ import { type Line, type Span, span, widthOfLine } from './paint.js';
 import { FILTER, SORT } from './row-list.js';
 import type { KeyHint, ScreenWorld } from './screen.js';
 
-/** What a first line may look at besides totals: rows as they are sorted and filtered, and who holds most offers. */
+/** Inputs of a summary line: the list's own view, and (`holders`) frameworks sorted by outstanding offers. */
 export interface SummaryViews<R> {
   readonly rows: SortedView<R>;
   readonly holders: SortedView<FrameworkRow> | undefined;
@@ -18,12 +18,12 @@ export interface SummaryViews<R> {
 export interface TableSpec<Name extends TableName> {
   readonly table: Name;
   readonly title: string;
-  /** What to do when there is nothing. */
+  /** Message for an empty table, with a suggested next step. */
   readonly empty: string;
   readonly hints: readonly KeyHint[];
-  /** What follows title and count in the first line. */
+  /** Renders the part of the summary line that follows the title and the row count. */
   readonly summary: (world: ScreenWorld, views: SummaryViews<RowOf[Name]>) => readonly Span[];
-  /** How messages and questions name a row. */
+  /** Returns a row's name for messages and confirmation prompts. */
   readonly nameOf: (row: RowOf[Name]) => string;
 }
 
@@ -89,7 +89,7 @@ export const ROLE_SPEC: TableSpec<'roles'> = {
 
 const ODD_AGENT_STATES = ['DRAINING', 'DRAINED', 'DEACTIVATED', 'DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const;
 
-/** `  active 994  draining 3  ! unreachable 1`; states that no agent is in are left out. */
+/** Renders agent counts per state: `  active 994  draining 3  ! unreachable 1`. Omits zeros, except for active. */
 export function agentStates(totals: Totals, states: readonly ('ACTIVE' | (typeof ODD_AGENT_STATES)[number])[]) {
   return states.flatMap((state): Span[] => {
     const count = totals.agents.get(state) ?? 0;
@@ -103,7 +103,7 @@ export function allAgentStates(totals: Totals): readonly Span[] {
   return agentStates(totals, ['ACTIVE', ...ODD_AGENT_STATES]);
 }
 
-/** `  running 97,882  staging 377  ! unreachable 31`: those named, then any others there are. */
+/** Renders task counts, starting with the states in `first`: `  running 97,882  staging 377  ! unreachable 31`. */
 export function taskStates(totals: Totals, first: readonly string[]): readonly Span[] {
   const others = [...totals.tasks.keys()].filter((state) => state !== 'TASK_UNREACHABLE' && !first.includes(state));
   const inOrder = [...first, ...others, 'TASK_UNREACHABLE'];
@@ -114,13 +114,13 @@ export function taskStates(totals: Totals, first: readonly string[]): readonly S
   });
 }
 
-/** Tasks that are over but still told of: in the list, not in the count. */
+/** Renders the number of completed tasks, which are listed but excluded from the task count. */
 function ended({ tables, totals }: ClusterModel): readonly Span[] {
   const count = tables.tasks.size - totals.taskCount;
   return count <= 0 ? [] : [span(`  and ${formatCount(count)} ended`)];
 }
 
-/** `   held: spark 140  jobs 60` */
+/** Renders the frameworks with the most outstanding offers: `   held: spark 140  jobs 60`. */
 function heldBy(holders: SortedView<FrameworkRow> | undefined): readonly Span[] {
   const most = (holders?.window(0, NAMED_HOLDERS) ?? []).filter(({ usage }) => (usage.offers ?? 0) > 0);
   const words = most.map((row) => `${FRAMEWORK_SPEC.nameOf(row)} ${formatCount(row.usage.offers ?? 0)}`);
@@ -132,7 +132,7 @@ function acceptedPart({ last5Minutes: { accepted, declined } }: History): readon
   return answered === 0 ? [] : [span(`   accepted ${formatPercent(accepted, answered)}`)];
 }
 
-/** `   quota use: web 83% of cpu limit, dev 87%`: the roles nearest to their limits. */
+/** Renders the roles closest to their CPU limits: `   quota use: web 83% of cpu limit, dev 87%`. */
 function quotaUse(rows: SortedView<RoleRow>): readonly Span[] {
   const parts = rows
     .window(0, LOOKED_AT_ROLES)
@@ -151,7 +151,7 @@ function quotaUse(rows: SortedView<RoleRow>): readonly Span[] {
 
 const NAMED_HOLDERS = 3;
 const NAMED_QUOTAS = 2;
-/** Roles beyond these are not looked through for each frame. */
+/** Maximum number of roles scanned per frame. */
 const LOOKED_AT_ROLES = 200;
 
 function frameworkStates(totals: Totals): readonly Span[] {
@@ -165,7 +165,7 @@ export function stateCount(word: string, count: number, isBad: boolean): Span[] 
   return [isBad ? span(`  ! ${word} ${formatCount(count)}`, 'bad') : span(`  ${word} ${formatCount(count)}`)];
 }
 
-/** What fits into `room` cells: the bad ones are the last to go. */
+/** Drops state counts from the end until the rest fit in `room` cells. Problem states are kept. */
 export function fitStates(states: readonly Span[], room: number): readonly Span[] {
   const kept = [...states];
   while (widthOfLine(kept) > room) {
@@ -176,7 +176,7 @@ export function fitStates(states: readonly Span[], room: number): readonly Span[
   return kept;
 }
 
-/** `Agents 1,000  active 994 ...` in `room` cells. */
+/** Renders a table's summary line, such as `Agents 1,000  active 994 ...`, within `room` cells. */
 export function summaryLine<Name extends TableName>(
   spec: TableSpec<Name>,
   world: ScreenWorld,

@@ -1,4 +1,4 @@
-/** What is known of one task, as lines: the stream's picture at once, the master's and its agent's answers when they come. */
+/** Renders a task's details. Uses the model's row immediately, and adds master and agent responses as they arrive. */
 import {
   formatAge,
   formatAgeOf,
@@ -23,7 +23,7 @@ import { indented, wrapWords } from './wrap.js';
 
 export interface TaskFacts {
   readonly row: TaskRow;
-  /** Forgotten by the master: this is how it was last seen. */
+  /** Whether the master has removed the task. If so, `row` is its last known state. */
   readonly isGone: boolean;
   readonly detail: mesos.Task | undefined;
   readonly usage: ContainerUsage | undefined;
@@ -33,7 +33,7 @@ export interface TaskFacts {
 
 const MESSAGE_LINES = 3;
 
-/** `! FAILED 12s ago: out of memory, limit 512M`, then what else somebody asks first. */
+/** Renders a task's summary: a headline (`! FAILED 12s ago: out of memory`), then placement, timing and resources. */
 export function taskFactLines(facts: TaskFacts, width: number): readonly Line[] {
   const { row } = facts;
   const { task } = row;
@@ -82,7 +82,7 @@ function ranText({ row, now }: TaskFacts): string {
 
 const CLOSE_S = 60;
 
-/** `STAGING 10:50:07 > STARTING +1.1s > RUNNING +0.3s > FAILED 14:02:19` */
+/** Formats the state transitions: `STAGING 10:50:07 > STARTING +1.1s > RUNNING +0.3s > FAILED 14:02:19`. */
 function timeline({ row, detail }: TaskFacts): string {
   const statuses = inOrder(detail?.statuses);
   if (statuses.length === 0) return '';
@@ -123,11 +123,11 @@ function limitWord(limit: number | undefined, format: (value: number) => string)
 }
 
 const BAR_CELLS = 20;
-/** Of the numbers before a bar. */
+/** Width of the numeric columns to the left of a usage bar. */
 const NUMBERS_WIDTH = 38;
 const LEAST_BAR_CELLS = 5;
 
-/** Given, limit and, where the agent tells it, measured use. */
+/** Renders a table of each resource's allocation, limit and, if the agent reports it, measured usage. */
 export function taskResourceLines({ row, usage, unicode }: TaskFacts, width: number): readonly Line[] {
   const { resources, limits } = row.task;
   const barCells = Math.min(BAR_CELLS, width - NUMBERS_WIDTH);
@@ -162,7 +162,7 @@ export function taskResourceLines({ row, usage, unicode }: TaskFacts, width: num
   ];
 }
 
-/** Newest first. */
+/** Renders the task's status updates, newest first. */
 export function taskStatusLines({ detail }: TaskFacts): readonly Line[] {
   const statuses = [...inOrder(detail?.statuses)].reverse();
   if (statuses.length === 0) return [];
@@ -182,7 +182,7 @@ export function taskStatusLines({ detail }: TaskFacts): readonly Line[] {
   ];
 }
 
-/** Events of the stream about one thing, newest first. */
+/** Renders the logged events of the entity with row key `key`, newest first. */
 export function eventLines(events: readonly EventRow[], key: string): readonly Line[] {
   const about = events.filter((event) => event.key === key);
   if (about.length === 0) return ['No event about it since this view was opened.'];

@@ -1,4 +1,4 @@
-/** `e`: a shell in a running task, or why there is none. */
+/** Handles the `e` key: opens a shell in a running task, or explains why that is not possible. */
 import { isTerminal } from '../../../wire/task-state.js';
 import type { TaskRow } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';

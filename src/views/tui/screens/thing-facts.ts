@@ -1,4 +1,4 @@
-/** What is known of one agent, framework, role or offer, as lines. All of it comes from the stream. */
+/** Renders the summary lines of an agent, framework, role or offer, using only data from the model. */
 
 import {
   formatAge,
@@ -25,7 +25,7 @@ export interface FactContext {
   readonly now: number;
   readonly unicode: boolean;
   readonly width: number;
-  /** It is no more: this is how it was last seen. */
+  /** Whether the entity was removed, so that its last known state is being shown. */
   readonly isGone: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Rows that services tell of, as a list: sorted, filtered and moved in as those of the model. */
+/** A list of rows from the services scheduler, with the same sorting, filtering and navigation as model tables. */
 import type { RowNews } from '../../control/services-news.js';
 import { sameValue } from '../../model/same-value.js';
 import { type AnyRow, RowTable } from '../../model/table.js';
@@ -19,7 +19,7 @@ export class ToldList<R extends AnyRow> extends RowList<R> {
     this.table = table;
   }
 
-  /** Whatever the filter is. */
+  /** All rows, ignoring the filter. */
   get rows(): Iterable<R> {
     return this.all.values();
   }
@@ -32,7 +32,7 @@ export class ToldList<R extends AnyRow> extends RowList<R> {
     return this.all.has(key);
   }
 
-  /** A row that says what it said before stays the same object: it is neither sorted nor painted again. */
+  /** Applies an update. Unchanged rows keep their object identity, so they are neither re-sorted nor repainted. */
   take({ gone, rows }: RowNews<R>): void {
     const { all, table } = this;
     this.generation += 1;

@@ -1,8 +1,8 @@
-/** Prose into lines: broken between words, a longer word where it must be. Pure. */
+/** Word wrapping. A word is split only if it is longer than a line. Pure. */
 import { cutEnd, sanitize, widthOf } from '../../text/width.js';
 import { chunks } from './log-view.js';
 
-/** Lines of at most `width` cells; runs of two blanks between facts stay together with what follows. */
+/** Wraps text into lines of at most `width` cells. Preserves runs of spaces within a line. */
 export function wrapWords(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = '';
@@ -19,12 +19,12 @@ export function wrapWords(text: string, width: number): readonly string[] {
   return line.trim() === '' && lines.length > 0 ? lines : [...lines, line.trimEnd()];
 }
 
-/** The text two cells in; nothing for no text. */
+/** Sanitizes and wraps text with a two-cell indent. Empty text yields no lines. */
 export function indented(text: string, width: number): readonly string[] {
   return text === '' ? [] : wrapWords(sanitize(text), Math.max(1, width - 2)).map((line) => `  ${line}`);
 }
 
-/** `indented`, in at most `count` lines: the last one is cut. */
+/** Like `indented`, but returns at most `count` lines and truncates the last one. */
 export function firstLines(text: string, width: number, count: number): readonly string[] {
   const lines = indented(text, width);
   if (lines.length <= count) return lines;

@@ -1,4 +1,7 @@
-/** Ages count here, by the master's clock, and go on when the connection is lost. Only a text that changes is drawn again. */
+/**
+ * Components for times and ages. Ages are computed in the browser from master time and keep advancing while
+ * disconnected. A component re-renders only when its text changes.
+ */
 import { useSyncExternalStore } from 'react';
 import { formatAge, formatAgeOf, formatClock, formatTime } from '../../../base/text/format.js';
 import { masterNow } from './hooks.js';
@@ -19,24 +22,24 @@ function subscribe(listener: () => void): () => void {
   };
 }
 
-/** Anything that is made of the time, as text. */
+/** Re-evaluates a time-dependent text every second and returns it. */
 export function useTicking(text: () => string): string {
   return useSyncExternalStore(subscribe, text);
 }
 
-/** `12m`; the whole time is shown to the pointer. */
+/** Shows the time elapsed since `at`, such as `12m`, with the full timestamp as a tooltip. */
 export function Age({ at }: { readonly at: number | null | undefined }) {
   const text = useTicking(() => formatAgeOf(at ?? undefined, masterNow()));
   return <Time at={at} text={text} />;
 }
 
-/** How long until then: `40s`. */
+/** Shows the time remaining until `at`, such as `40s`. */
 export function Left({ at }: { readonly at: number | null | undefined }) {
   const text = useTicking(() => formatAge(at == null ? undefined : at - masterNow()));
   return <Time at={at} text={text} />;
 }
 
-/** The time of day. */
+/** Shows `at` as a time of day. */
 export function Clock({ at }: { readonly at: number | null | undefined }) {
   return <Time at={at} text={formatClock(at ?? 0)} />;
 }

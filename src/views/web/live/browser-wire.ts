@@ -1,16 +1,16 @@
-/** How a browser reaches its master: by a WebSocket, or, where something in between lets none through, by fetch. */
+/** Connects the browser to its master over a WebSocket, falling back to streaming fetch if a proxy blocks that. */
 import { SOCKET_PATH } from '../protocol.js';
 import type { Wire, WireEvents } from './link.js';
 import { askForPass, currentDoor, currentSession, keyHeaders } from './session.js';
 import { connectByFetch } from './stream-wire.js';
 
-/** Of public/first.js, until it is taken. */
+/** The socket that public/first.js opens during page load. Cleared once this module adopts it. */
 declare global {
   var firstConnection: { readonly socket: WebSocket; readonly texts: readonly string[] } | undefined;
 }
 
 const MOST_FAILURES = 2;
-/** Sockets in a row that never opened. */
+/** Number of consecutive WebSockets that failed to open. */
 let failures = 0;
 
 export function connectBrowser(events: WireEvents): Wire {
@@ -24,7 +24,7 @@ function connectSocket(events: WireEvents): Wire {
   if (first !== undefined && first.socket.readyState <= WebSocket.OPEN)
     return follow(first.socket, events, first.texts);
   if (currentSession() === undefined) return follow(openSocket(''), events);
-  // Whoever is signed in gets a pass first.
+  // A signed-in user first needs a one-time token for the socket URL.
   let wire: Wire | undefined;
   let isClosed = false;
   askForPass().then(
@@ -48,7 +48,7 @@ function openSocket(query: string): WebSocket {
   return new WebSocket(location.origin.replace('http', 'ws') + SOCKET_PATH + query);
 }
 
-/** `texts`: that came already. */
+/** Wraps a socket as a transport. `texts` are messages received earlier, which are replayed on open. */
 function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, texts: readonly string[] = []): Wire {
   let hasOpened = false;
   const begin = () => {
@@ -61,7 +61,7 @@ function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, text
   else socket.onopen = begin;
   socket.onmessage = ({ data }) => onText(String(data));
   socket.onclose = () => {
-    // A socket does not say why it was refused: perhaps somebody has to sign in.
+    // The WebSocket API hides the reason for a failed handshake, so check whether sign-in is required.
     if (hasOpened || currentSession() !== undefined) onClose();
     else
       askForPass()
@@ -74,7 +74,7 @@ function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, text
   };
 }
 
-/** If it does not open either, the master is away: begin again with sockets. */
+/** Connects with streaming fetch. If that fails too, the master is down, so the next attempt uses a WebSocket again. */
 function connectStream({ onOpen, onText, onClose }: WireEvents): Wire {
   const known = failures;
   failures = 0;

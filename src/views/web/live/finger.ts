@@ -1,12 +1,12 @@
 /**
- * Whether a finger is on the page. It points at nothing before it lands, so there is no time to have the master hold rows; and a tap on
- * what moves before its click has come is lost, or opens something else.
+ * Tracks whether a touch is in progress, so that rendering can pause. Touch has no hover phase in which the master
+ * could freeze rows, and a tap on an element that moves before the click event is lost or hits another element.
  */
 
-/** The click follows the lifting of the finger by a moment, if there is one. */
+/** How long to wait for a click event after the finger lifts. */
 const CLICK_MS = 500;
 
-/** Calls back with true when a finger lands; with false when its tap is over, or has become scrolling. */
+/** Calls `onChange` with true when a touch starts, and with false when the tap completes or turns into scrolling. */
 export function watchFinger(onChange: (isDown: boolean) => void): void {
   let isDown = false;
   let timer: ReturnType<typeof setTimeout> | undefined;

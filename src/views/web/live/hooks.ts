@@ -1,11 +1,14 @@
-/** What pages know of the cluster: parts that stay up to date, answers to questions, the master's clock. */
+/** React hooks and helpers through which pages access the cluster: subscriptions, requests and master time. */
 import { useEffect, useState, useSyncExternalStore } from 'react';
 import type { AnswerTo, PartFor, PartRequest, Question } from '../protocol.js';
 import { Refused } from './link.js';
 import { holdUpdates, isHeldByUser, isLinkLost, isPageOld, link, watchLink } from './page-link.js';
 import { PartStore } from './part-store.js';
 
-/** undefined: it has not come yet, or nothing is requested. What was known stays until something new comes, also without a connection. */
+/**
+ * Subscribes to live data and returns its latest value, which is retained while disconnected. Returns undefined until
+ * data arrives, or if `request` is undefined.
+ */
 export function usePart<Request extends PartRequest>(request: Request | undefined): PartFor<Request> | undefined {
   const [store] = useState(() => new PartStore<Request>());
   useEffect(() => store.follow(request));
@@ -20,7 +23,7 @@ export type Answer<Value> =
 
 const ASKING = { state: 'asking' } as const;
 
-/** Asks once, and anew when the question or `version` is another. */
+/** Sends a request and returns its state. Resends it when the request or `version` changes, and after a reconnect. */
 export function useAnswer<Asked extends Question>(question: Asked | undefined, version = 0): Answer<AnswerTo<Asked>> {
   const [answer, setAnswer] = useState<Answer<AnswerTo<Asked>>>(ASKING);
   const text = question === undefined ? '' : JSON.stringify(question);
@@ -40,7 +43,7 @@ export function useAnswer<Asked extends Question>(question: Asked | undefined, v
   return answer;
 }
 
-/** For actions; rejects with `Refused`. */
+/** Sends a one-off request to the master, for user actions. Rejects with `Refused`. */
 export function ask<Asked extends Question>(question: Asked): Promise<AnswerTo<Asked>> {
   return link.ask(question);
 }
@@ -50,7 +53,7 @@ function refusalOf(error: unknown): Refused {
   return new Refused({ code: 'FAILED', message: String(error), suggestions: [] });
 }
 
-/** What went wrong, and what to try. */
+/** Formats a request error, followed by its suggestions. */
 export function messageOfRefusal(error: unknown): string {
   const { message, suggestions } = refusalOf(error);
   return suggestions.length === 0 ? message : `${message} Try: ${suggestions.join(', or ')}`;
@@ -69,12 +72,12 @@ export function turnPause(isPaused: boolean): void {
   holdUpdates(isPaused);
 }
 
-/** This page's master has not answered for a while. */
+/** Returns whether the master that serves this page has been unresponsive for a while. */
 export function useIsLost(): boolean {
   return useSyncExternalStore(watchLink, isLinkLost);
 }
 
-/** The master was upgraded: the page of its version may know more. */
+/** Returns whether the master was upgraded after this page was loaded, so that a reload would get a newer UI. */
 export function useIsPageOld(): boolean {
   return useSyncExternalStore(watchLink, isPageOld);
 }
