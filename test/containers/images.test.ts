@@ -98,10 +98,12 @@ describe('images', () => {
     const own = await launch();
     expect(own, own.stderr).toMatchObject({ stdout: 'hello from srv\n', status: 0 });
     const command = 'cat /etc/release; ls /etc; echo $COLOR $HOME; echo kept > $MESOS_SANDBOX/file; cat $HOME/file';
-    const given = await launch('--', command);
+    const given = await launch('--image-semantics', 'mesos', '--', command);
     expect(given.stdout).toMatch(/^web 1.0\n(?:.*\n)*release\n/);
     expect(given.stdout).not.toContain('gone');
     expect(given.stdout).toMatch(/green \/mnt\/mesos\/sandbox\nkept\n$/);
+    // With Docker semantics HOME comes from the image's passwd, and this image has none.
+    expect((await launch('--', 'echo $COLOR $HOME')).stdout).toBe('green /\n');
   });
 
   it('may be what a volume shows, of a task that sees the machine', async () => {

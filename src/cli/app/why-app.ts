@@ -140,7 +140,7 @@ function explainFailure(report: AppReport, summary: string): WhyAnswer | undefin
   if (hasPersistentVolumes(spec))
     return toAnswer(
       summary,
-      `${remedy} With persistent volumes that takes a new app and a copy of the data.${cause === 'memory-limit' ? ' "resourceLimits.mem" raises the limit in place.' : ''}`,
+      `${remedy} With persistent volumes that takes a new app and a copy of the data.${cause === 'memory-limit' ? ' "resourceLimits.mem" raises the limit without that.' : ''}`,
     );
   const key = cause === 'memory-limit' ? 'mem' : 'disk';
   if (spec.pod !== undefined) return toAnswer(summary, `Raise "resources.${key}" of that container in the pod's file.`);
