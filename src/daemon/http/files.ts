@@ -1,6 +1,6 @@
 /**
- * Files that a daemon shows by virtual path: LIST_FILES and READ_FILE of the v1 API, and the endpoints below `/files`.
- * See docs/protocol.md#older-endpoints.
+ * Serves files by virtual path, for LIST_FILES and READ_FILE of the v1 API and for the `/files` endpoints. See
+ * docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -20,7 +20,10 @@ import type * as agent from '../../wire/gen/agent.js';
 import type * as master from '../../wire/gen/master.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 
-/** Files, and what whoever sends an exchange may see of them; undefined: all. */
+/**
+ * The files that a daemon serves. `judge` returns the access check for a request, or undefined if all files are
+ * visible.
+ */
 export interface ShownFiles {
   readonly files: SandboxFiles;
   judge?(exchange: Exchange): FileJudge | undefined;
@@ -30,7 +33,7 @@ type FileHandler = (shown: ShownFiles, exchange: Exchange, path: string) => void
 
 const HANDLERS: Readonly<Record<string, FileHandler>> = { browse, read, download };
 
-/** Lets clients read the log that something else writes to a file, if the flags name one. */
+/** Serves the file of --external-log-file, if set, at `virtualPath`. */
 export async function showLog(
   virtualPath: string,
   {
@@ -54,7 +57,7 @@ export function wantsPhysicalFiles(exchange: Pick<Exchange, 'header'>): boolean 
   return isBare && exchange.header('accept') === exchange.header('content-type');
 }
 
-/** undefined: the call is about something else. */
+/** Handles LIST_FILES and READ_FILE. Returns undefined for any other call. */
 export function answerAboutFiles(
   files: SandboxFiles,
   { type, list_files, read_file }: master.Call | agent.Call,
@@ -76,7 +79,9 @@ async function readFile(files: SandboxFiles, { path, offset, length }: master.Ca
   return { type: 'READ_FILE' as const, read_file: { size: part.sizeBytes, data: part.data } };
 }
 
-/** `access`: of what can be read; which files there are at all is known to who debugs. */
+/**
+ * Registers the `/files` routes. `access` applies to browse, read and download; `/files/debug` has its own permission.
+ */
 export function addFileRoutes(router: Router, shown: ShownFiles, access: Access): void {
   for (const [name, handler] of Object.entries(HANDLERS))
     router.add(`/files/${name}`, {
@@ -114,7 +119,7 @@ async function read({ files, judge }: ShownFiles, exchange: Exchange, path: stri
   else exchange.sendJson(legacyReadJson(offset, part));
 }
 
-/** One whole file, streamed, however large, cut off when its reader stalls. */
+/** Streams a whole file of any size. The connection is closed if the client stalls. */
 async function download({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
   const file = await files.download(path, judge?.(exchange));
   if (isRejection(file)) return file.code === 'not-found' ? exchange.refusePath(file.message) : exchange.reject(file);

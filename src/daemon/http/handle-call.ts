@@ -1,6 +1,7 @@
 /**
- * The way of a call from its POST to its answer, the same for every API of both daemons; an API says only what is its own. The order of
- * the checks is what clients see when several things are wrong at once, so it is fixed. See docs/protocol.md#requests-and-answers.
+ * The request pipeline shared by all call APIs of both daemons; each API supplies its own steps as a `CallApi`. The
+ * order of the checks is fixed, because it decides which error a client sees when several apply. See
+ * docs/protocol.md#requests-and-answers.
  */
 import { present } from '../../base/assert.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
@@ -15,21 +16,24 @@ import { sendMessage } from './send-message.js';
 export interface CallApi<Call extends TypedCall, Response extends object = never> {
   readonly realm: Realm;
   readonly needs: CallNeeds<NonNullable<Call['type']>>;
-  /** Must be known to the thread that decodes large ones, too (large/decode-worker.ts). */
+  /** The call's message type. It must also be registered in large/decode-worker.ts, which decodes large bodies. */
   readonly call: MessageType<Call>;
-  /** Left out: no answer has a message. */
+  /** The response's message type. Omit it if no response has a body. */
   readonly response?: MessageType<Response>;
-  /** What a call can do at most, where that is less than the server takes. */
+  /** Maximum body size, if lower than the server's limit. */
   readonly mostBytes?: number;
-  /** Whether it takes calls now; if not, the exchange is answered. Asked again when the body is there: that takes its time. */
+  /**
+   * Whether the API accepts calls now. If not, this method sends the response. Called again after the body has been
+   * read.
+   */
   admits?(exchange: Exchange): boolean;
-  /** How the call is written, by the headers alone; left out: as its Content-Type says. */
+  /** Determines the body's format from the headers. Defaults to parsing Content-Type. */
   bodyFormat?(exchange: Exchange): MessageFormat | Rejection;
-  /** The call as it is carried out, or what is wrong with it. */
+  /** Validates the call and returns it in the form to execute. */
   check(call: Call): Call | Rejection;
-  /** How the answer is to be written; left out: as the client accepts it. */
+  /** Chooses the response format. Defaults to negotiation by the Accept header. */
   answerFormat?(exchange: Exchange, call: Call): MessageFormat | Rejection;
-  /** Undefined: the exchange is answered, or will be. */
+  /** Executes the call. Returns undefined if the implementation sends the response itself. */
   answer(received: ReceivedCall<Call>): Answer<Response> | Promise<Answer<Response>>;
 }
 
@@ -42,7 +46,7 @@ export type Answer<Response> = Response | Rejection | undefined;
 export interface ReceivedCall<Call> {
   readonly exchange: Exchange;
   readonly call: Call;
-  /** Of the answer. */
+  /** Format of the response. */
   readonly format: MessageFormat;
 }
 
@@ -76,7 +80,10 @@ async function handleCall<Call extends TypedCall, Response extends object>(
   }
 }
 
-/** 400 without Content-Type or for what cannot be parsed, 415, 408 or 413; then what the API says; then 406, and 403. */
+/**
+ * Reads, validates and authorizes a call. Errors come in this order: Content-Type and body (400, 415, 408, 413), the
+ * API's validation, 406, 403.
+ */
 async function receive<Call extends TypedCall>(
   api: CallApi<Call, object>,
   exchange: Exchange,

@@ -9,7 +9,10 @@ import { formatItems, formatRanges } from '../../offers/resources/value-text.js'
 import * as mesos from '../../wire/gen/mesos.js';
 import { embedMessage, type JsonObject } from './legacy-json.js';
 
-/** cpus, gpus, mem and disk always, other scalars as numbers, ranges and sets as text, revocable ones under their own names. */
+/**
+ * Returns totals by name, always including cpus, gpus, mem and disk. Scalars are numbers; ranges and sets are strings.
+ * Revocable resources get the suffix `_revocable`.
+ */
 export function describeResources(resources: Resources): JsonObject {
   const document: Record<string, unknown> = { cpus: 0, gpus: 0, mem: 0, disk: 0 };
   for (const [name, value] of resources.nonRevocable().scalars()) document[name] = value;
@@ -26,19 +29,19 @@ export function describeResources(resources: Resources): JsonObject {
   return document;
 }
 
-/** The same by the role that each part is reserved to. */
+/** Like `describeResources`, grouped by reservation role. */
 export function describeReservations(resources: Resources): JsonObject {
   return Object.fromEntries(
     reservationRoles(resources).map((role) => [role, describeResources(resources.reservedTo(role))]),
   );
 }
 
-/** Full messages: reservations that are not refined are written in the new and in the old form at once. */
+/** Returns full Resource messages. Unrefined reservations appear in both the old and the new format. */
 export function describeResourcesInFull(resources: Resources): readonly unknown[] {
   return resources.toEndpointFormat().map((resource) => embedMessage(mesos.Resource, resource));
 }
 
-/** As `describeResourcesInFull`, by reservation role. */
+/** Like `describeResourcesInFull`, grouped by reservation role. */
 export function describeReservationsInFull(resources: Resources): JsonObject {
   return Object.fromEntries(
     reservationRoles(resources).map((role) => [role, describeResourcesInFull(resources.reservedTo(role))]),

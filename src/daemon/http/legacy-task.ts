@@ -5,7 +5,10 @@ import { hideInCommand } from '../../wire/hide-secrets.js';
 import { embedMessage, integer, type JsonObject } from './legacy-json.js';
 import { describeResources } from './legacy-resources.js';
 
-/** `role`: what to show when the task's resources carry none. `resources`: those of the task, for who has read them already. */
+/**
+ * Returns a task's legacy JSON. `role` is the fallback if its resources have none. Pass `resources` to avoid parsing
+ * them again.
+ */
 export function describeTask(
   task: mesos.Task,
   role: string,
@@ -15,7 +18,7 @@ export function describeTask(
     id: task.task_id.value,
     name: task.name,
     framework_id: task.framework_id.value,
-    // Clients take its length: command tasks have an empty one, never none.
+    // Clients expect a string, so command tasks have an empty executor id.
     executor_id: task.executor_id?.value ?? '',
     slave_id: task.agent_id.value,
     state: task.state,

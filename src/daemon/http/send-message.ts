@@ -7,7 +7,7 @@ import { encodeMessage } from '../../wire/message-body.js';
 import { encodeRecord } from '../../wire/recordio.js';
 import type { MessageType } from '../../wire/schema.js';
 
-/** 200 with one message. */
+/** Responds with status 200 and one encoded message. */
 export function sendMessage<T extends object>(
   exchange: Exchange,
   format: MessageFormat,
@@ -19,7 +19,7 @@ export function sendMessage<T extends object>(
   exchange.send({ status: 200, contentType: CONTENT_TYPE_OF[format], body });
 }
 
-/** One event, ready for `StreamWriter.write`. */
+/** Encodes one event as a RecordIO record for `StreamWriter.write`. */
 export function encodeEvent<T extends object>(format: MessageFormat, type: MessageType<T>, event: T): Buffer {
   return format === 'json' ? encodeRecord(encodeJson(type, event)) : encodeProtobufRecord(type, event);
 }

@@ -1,6 +1,7 @@
 /**
- * How much a daemon logs, as clients of Mesos ask for it: GET_LOGGING_LEVEL, SET_LOGGING_LEVEL and `/logging/toggle`. Level 0 is what
- * `--logging_level` says, any other is everything, each request included. See docs/protocol.md#older-endpoints.
+ * Runtime control of the log level through GET_LOGGING_LEVEL, SET_LOGGING_LEVEL and `/logging/toggle`. Level 0 is the
+ * configured `--logging_level`. Any other level enables debug logging, which includes every request. See
+ * docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type { Logger, LogLevel } from '../../base/system/logger.js';
@@ -14,7 +15,7 @@ import type * as master from '../../wire/gen/master.js';
 import type { Answer, ReceivedCall } from './handle-call.js';
 
 const NS_PER_MS = 1_000_000;
-/** Of the v1 API, where levels are unsigned numbers of 32 bits. */
+/** Levels are unsigned 32-bit integers in the v1 API. */
 const MAX_LEVEL = 2 ** 32 - 1;
 
 export class Verbosity {
@@ -32,7 +33,7 @@ export class Verbosity {
     return this.#level;
   }
 
-  /** For that long; then it is 0 again. */
+  /** Sets the level for `durationMs`, after which it reverts to 0. */
   set(level: number, durationMs: number): void {
     clearTimeout(this.#revert);
     this.#level = level;
@@ -41,7 +42,7 @@ export class Verbosity {
   }
 }
 
-/** GET_LOGGING_LEVEL and SET_LOGGING_LEVEL. */
+/** Handles GET_LOGGING_LEVEL and SET_LOGGING_LEVEL. */
 export function answerAboutVerbosity(
   verbosity: Verbosity,
   { call, exchange }: ReceivedCall<master.Call | agent.Call>,
@@ -57,7 +58,7 @@ export function answerAboutVerbosity(
 }
 
 export function addVerbosityRoute(router: Router, verbosity: Verbosity): void {
-  // A GET with a query sets it.
+  // A GET with a query changes the level.
   router.add('/logging/toggle', {
     methods: ['GET', 'POST'],
     methodCheck: 'none',

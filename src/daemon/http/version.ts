@@ -1,17 +1,17 @@
 /**
- * What this software says it is. Clients read the dotted integers of `version` to find out what they may use, so it names
- * the Mesos release whose API this is; our own version travels in `git_tag`, the only free text of VersionInfo, and in an
- * extra key of the legacy endpoint, whose readers accept extra keys. See docs/protocol.md#json.
+ * Version information for clients. They parse `version` to detect features, so it holds the Mesos release whose API is
+ * implemented. The mesoctl version goes in `git_tag`, the only free text in VersionInfo, and in an extra key of the
+ * legacy endpoint, which its clients tolerate. See docs/protocol.md#json.
  */
 import { readFileSync, statSync } from 'node:fs';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { stringifyLegacy } from './legacy-json.js';
 
-// dist/daemon/http and src/daemon/http lie equally deep.
+// These relative paths work from both dist/daemon/http and src/daemon/http.
 const PACKAGE_FILE = new URL('../../../package.json', import.meta.url);
 const COMMIT_FILE = new URL('../../../dist/commit', import.meta.url);
 
-/** The Mesos release whose API is spoken. */
+/** The Mesos release whose API mesoctl implements. */
 export const MESOS_API_VERSION = '1.12.0';
 
 /** Our own version, from package.json, with the commit that it was built from: `0.1.0+650408f`. */
@@ -30,7 +30,7 @@ function readCommit(): string {
   }
 }
 
-/** The build's time is that of the file that it begins with; sources have none, and take that of package.json. */
+/** The build time is the mtime of dist/commit, or of package.json if there is no build. */
 const BUILT_AT = (statSync(COMMIT_FILE, { throwIfNoEntry: false }) ?? statSync(PACKAGE_FILE)).mtime;
 
 /** `build_user` is empty, as in a Mesos build that does not know its user. */

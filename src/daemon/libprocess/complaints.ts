@@ -1,4 +1,7 @@
-/** Drivers read no answers and try again for ever: the log alone says why one does not get in, each reason once a minute. */
+/**
+ * Logs each reason for rejecting a driver at most once a minute. Drivers ignore responses and retry forever, so only
+ * the log shows the reason.
+ */
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { Reminder } from '../link/reminder.js';
@@ -13,7 +16,7 @@ export class Complaints {
     this.#clock = clock;
   }
 
-  /** `message`: a fixed text. */
+  /** Logs a warning, or at debug level while rate-limited. `message` is the rate limit key and must be a constant. */
   tell(fields: object, message: string): void {
     const reminder = this.#reminders.get(message) ?? new Reminder(this.#clock);
     this.#reminders.set(message, reminder);

@@ -1,21 +1,21 @@
-/** How a message stands in an HTTP request, and what its answer looks like. Pure. */
+/** HTTP framing of libprocess messages and their responses. Pure. */
 import { STATUS_CODES } from '../../net/listen.js';
 import type { Request } from './request-reader.js';
 import type { Upid } from './upid.js';
 
-/** What the first line of a connection is if a driver wrote it. */
+/** Matches the request line that identifies a connection from a v0 driver. */
 export const FIRST_LINE = /^POST \/[^/\s]+\/mesos\.(?:internal|scheduler)\.\w+ /;
 
 const AGENT_PREFIX = 'libprocess/';
 
 export interface Envelope {
-  /** As the sender has written it. */
+  /** The sender's claimed UPID, not yet validated. */
   readonly from: string;
   readonly to: string;
   readonly name: string;
 }
 
-/** undefined: the request is no message. */
+/** Extracts sender, receiver and message name. Returns undefined if the request is not a libprocess message. */
 export function envelopeOf({ method, target, headers }: Request): Envelope | undefined {
   const agent = headers.get('user-agent');
   const from =
@@ -29,17 +29,26 @@ export function envelopeOf({ method, target, headers }: Request): Envelope | und
   }
 }
 
-/** libmesos before 0.19 takes an answer for a request. Those that wait for one send this header. */
+/**
+ * Whether to respond to this sender. libmesos before 0.19 mistakes a response for a request; drivers that expect one
+ * send Libprocess-From.
+ */
 export function takesAnswers({ headers }: Request): boolean {
   return headers.has('libprocess-from') || headers.get('user-agent')?.startsWith(AGENT_PREFIX) !== true;
 }
 
-/** Always with a length: a client of HTTP/1.0 would wait for the end of the connection. `text` is ASCII. */
+/**
+ * Formats a response. `text` must be ASCII. Without Content-Length, an HTTP/1.0 client would wait for the connection to
+ * close.
+ */
 export function answerText(status: number, text = ''): string {
   return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
 }
 
-/** As libmesos 0.22 writes it, with the headers in this order: pymesos takes the sender from the second line. */
+/**
+ * Serializes a message as libmesos 0.22 does. The header order matters, because pymesos reads the sender from the
+ * second line.
+ */
 export function messageBytes(from: string, to: Upid, name: string, body: Uint8Array): Buffer {
   const head =
     `POST /${to.id}/${name} HTTP/1.1\r\nUser-Agent: ${AGENT_PREFIX}${from}\r\nLibprocess-From: ${from}\r\n` +

@@ -1,4 +1,4 @@
-/** One connection on which messages come. It stays until the other side ends it, however long it is silent. */
+/** Reads messages from one inbound libprocess connection. There is no idle timeout. */
 import type { Socket } from 'node:net';
 import { answerText, takesAnswers } from './framing.js';
 import type { LibprocessLimits } from './limits.js';
@@ -11,11 +11,11 @@ export interface Answer {
 
 export interface InboundOptions {
   readonly limits: LibprocessLimits;
-  /** Shared by all connections. */
+  /** Total size of partially received messages, shared by all connections. */
   readonly inFlight: { bytes: number };
-  /** `answer` comes first: mesos-go sends nothing more until it has it. */
+  /** Must call `answer` before processing the request, because mesos-go waits for the response before it sends more. */
   readonly onRequest: (request: Request, answer: (answer: Answer) => void) => void;
-  /** The connection is being ended for this reason. */
+  /** Called with the reason when the connection is closed because of an error. */
   readonly onRefused: (why: string) => void;
 }
 
@@ -34,7 +34,8 @@ export function readMessages(socket: Socket, { limits, inFlight, onRequest, onRe
     clearTimeout(deadline);
     deadline = undefined;
   };
-  // What follows is read and dropped for a while: closing with unread input would destroy the answer on its way.
+  // Keep draining input for a while, because closing with unread input would reset the connection and lose the
+  // response.
   const refuse = (status: number, message: string) => {
     socket.off('data', onData).end(answerText(status, message));
     forgetDeadline();

@@ -1,29 +1,35 @@
-/** Every bound and deadline of libprocess connections. None is about idleness: an executor ends itself when its link closes. */
+/**
+ * Limits and timeouts of libprocess connections. There is no idle timeout, because an executor exits when its link
+ * closes.
+ */
 import { DEFAULT_HTTP_LIMITS } from '../../http/http-limits.js';
 
 export interface LibprocessLimits {
-  /** Of the request line and the headers of a message, bytes. */
+  /** Maximum size of a message's request line and headers. */
   readonly maxHeadBytes: number;
   readonly maxBodyBytes: number;
-  /** Sum over all messages that have begun and are not whole, bytes. */
+  /** Maximum total size of all partially received messages. */
   readonly maxBytesInFlight: number;
-  /** From the first byte of a message to its last, ms. */
+  /** Maximum time from the first byte of a message to its last. */
   readonly messageTimeoutMs: number;
-  /** Answers that a sender has not read, bytes. It gets no more then: some never read any. */
+  /** Once this many response bytes are unread, the sender gets no more responses. Some drivers never read any. */
   readonly maxUnreadAnswerBytes: number;
-  /** Until a peer that is dialled has taken the connection, ms. */
+  /** Timeout for outbound connections. */
   readonly dialTimeoutMs: number;
-  /** A second connection that ends sooner than this was no sign of life, ms. */
+  /** Minimum lifetime of a reconnection. If it closes sooner, the peer is treated as exited. */
   readonly shortestLifeMs: number;
-  /** What may wait for a peer, bytes. */
+  /** Maximum size of a peer's send queue. */
   readonly maxQueuedBytes: number;
-  /** How long a peer may take nothing of what waits for it, ms. */
+  /** How long a peer may read nothing while data is queued for it. */
   readonly stallMs: number;
-  /** How long a link that was closed may take to write its last messages, ms. */
+  /** How long a closed link may take to flush its last messages. */
   readonly lingerMs: number;
-  /** Silence after which the kernel asks whether the other machine is still there, ms. */
+  /** Idle time before TCP keep-alive probes start. */
   readonly keepAliveMs: number;
-  /** Each holds a file. Strangers can have some dialled to their own machine, which must not use up those of others. */
+  /**
+   * Each link uses a file descriptor. Unauthenticated clients can trigger links to their own host, so there is also a
+   * per-host limit.
+   */
   readonly maxLinks: number;
   readonly maxLinksToHost: number;
 }

@@ -1,7 +1,9 @@
 /**
- * Our connection to a process of a driver: messages go out back to back, and the socket is the only sign of its life.
+ * An outbound connection to a driver's libprocess process. Messages are pipelined, and the socket's state is the only
+ * liveness signal.
  *
- * Invariants: messages leave in the order of `send`; no callback comes within a call of the owner, after `onExited`, or after `close`.
+ * Invariants: messages are written in `send` order. Callbacks never run synchronously within a method call, nor after
+ * `onExited` or `close`.
  */
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
@@ -11,17 +13,17 @@ import type { LibprocessLimits } from './limits.js';
 import { parseUpid, type Upid } from './upid.js';
 
 export interface LinkOptions {
-  /** UPIDs. */
+  /** UPIDs of the sender and the receiver. */
   readonly from: string;
   readonly to: string;
   readonly isEncrypted: boolean;
-  /** The process cannot be reached, is another one, or does not read. The link is over. */
+  /** Called when the link has failed: the peer is unreachable, was replaced by another process, or stopped reading. */
   readonly onExited: (why: string) => void;
-  /** Somebody listens there. Once. */
+  /** Called once, when the first connection is established. */
   readonly onReached?: (() => void) | undefined;
-  /** The connection broke and is there again: messages may have been lost. */
+  /** Called after a reconnection during which messages may have been lost. */
   readonly onGap?: (() => void) | undefined;
-  /** Much had been waiting, and has left. */
+  /** Called when a large send backlog has drained. */
   readonly onDrained?: (() => void) | undefined;
 }
 
@@ -29,26 +31,26 @@ export interface Link {
   /** `name`: the full name of the protobuf message. */
   send(name: string, body: Uint8Array): void;
   readonly queuedBytes: number;
-  /** What waits is still written, if the peer takes it soon. */
+  /** Closes the link, allowing a short time to flush queued messages. */
   close(): void;
 }
 
 export interface LinkSurroundings {
   readonly limits: LibprocessLimits;
   readonly dial: (address: Address, isEncrypted: boolean) => Socket;
-  /** Nothing of it is open any more. */
+  /** Called when the link has released its socket. */
   readonly onGone: (link: SocketLink) => void;
 }
 
-/** Drivers before Mesos 0.27 have no route for it, and some say 404 to that. */
+/** Drivers before Mesos 0.27 have no handler for this message, and some respond with 404. */
 const UNKNOWN_TO_SOME = 'mesos.internal.ExitedExecutorMessage';
 const NOT_FOUND = /^HTTP\/1\.[01] 404/;
 const STATUS_BYTES = 'HTTP/1.1 404'.length;
 
-/** What is known of the connection of the moment. */
+/** State of the link's current TCP connection. */
 interface Connection {
   readonly socket: Socket;
-  /** When it was made; undefined: not yet. */
+  /** When the connection was established. Undefined while connecting. */
   sinceMs?: number;
   firstName?: string;
   firstAnswer: string;
@@ -65,7 +67,7 @@ export class SocketLink implements Link {
   #hasGap = false;
   #isOver = false;
 
-  /** `refusal`: why it is not even dialled. */
+  /** If `refusal` is given, the link does not connect and fails with that reason. */
   constructor(options: LinkOptions, around: LinkSurroundings, refusal?: string) {
     this.#options = options;
     this.#around = around;
@@ -108,7 +110,7 @@ export class SocketLink implements Link {
     this.#startTimer(this.#around.limits.lingerMs, () => socket.destroy());
   }
 
-  /** At once, without a callback. */
+  /** Closes the link immediately, without flushing or calling `onExited`. */
   cut(): void {
     this.close();
     this.#connection?.socket.destroy();
@@ -147,7 +149,7 @@ export class SocketLink implements Link {
     }
   }
 
-  /** Answers mean nothing, but for the first: a 404 is of another process that has the port now. */
+  /** Only the first response matters: a 404 means that another process now owns the port. */
   #onAnswer(connection: Connection, bytes: Buffer): void {
     if (connection.firstAnswer.length >= STATUS_BYTES) return;
     connection.firstAnswer += bytes.toString('latin1', 0, STATUS_BYTES);
@@ -160,7 +162,7 @@ export class SocketLink implements Link {
     connection.socket.destroy();
   }
 
-  /** The HTTP library of a driver may close a connection that is idle, so one more is dialled. */
+  /** Reconnects after a plain close, because a driver's HTTP library may close idle connections. */
   #onClosed({ firstName, sinceMs, why }: Connection, to: Upid): void {
     clearTimeout(this.#timer);
     this.#connection = undefined;

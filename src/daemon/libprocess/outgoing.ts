@@ -1,9 +1,9 @@
-/** A message as links take it. Pure. */
+/** An encoded libprocess message, ready for `Link.send`. Pure. */
 import { encodeProtobuf } from '../../wire/codec.js';
 import type { MessageType } from '../../wire/schema.js';
 
 export interface Outgoing {
-  /** `mesos.internal.KillTaskMessage` */
+  /** Full protobuf name, such as `mesos.internal.KillTaskMessage`. */
   readonly name: string;
   readonly body: Uint8Array;
 }

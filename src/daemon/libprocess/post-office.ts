@@ -1,6 +1,6 @@
 /**
- * libprocess for one daemon: takes the connections on which drivers send, hands their messages to the processes that are open, and dials links.
- * It knows no message of Mesos.
+ * The libprocess transport of one daemon. It accepts driver connections, dispatches their messages to registered
+ * processes and opens outbound links. It does not interpret messages.
  */
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
@@ -22,40 +22,40 @@ import { claimedPid } from './senders.js';
 import { parseUpid } from './upid.js';
 
 export interface Incoming {
-  /** The id of our process. */
+  /** Id of the receiving local process. */
   readonly to: string;
-  /** A UPID that may be dialled. */
+  /** The sender's UPID, validated as safe to connect to. */
   readonly from: string;
-  /** `mesos.internal.KillTaskMessage` */
+  /** Full protobuf name, such as `mesos.internal.KillTaskMessage`. */
   readonly name: string;
   readonly body: Uint8Array;
   readonly userAgent?: string | undefined;
   readonly remoteIp: string;
   readonly isEncrypted: boolean;
-  /** The same for all messages of a connection. */
+  /** Identifies the connection: all of its messages have the same object. */
   readonly connection: { readonly destroyed: boolean };
-  /** A UPID in the body, spelled as `from` is; undefined if the sender may not name it. */
+  /** Normalizes a UPID from the message body like `from`. Returns undefined if the sender may not claim it. */
   pidOf(text: string): string | undefined;
 }
 
 export interface PostOfficeOptions {
   readonly logger: Logger;
   readonly hostGuard: HostGuard;
-  /** false: a UPID must be of the machine that the message comes from. */
+  /** If false, a UPID's host must match the message's source address. */
   readonly takesAnyAddress: boolean;
-  /** What an operator can do about a UPID that is not. */
+  /** Hint for the operator, logged when a UPID does not match the source address. */
   readonly addressRemedy?: string | undefined;
-  /** For links that are encrypted. undefined: no certificate is shown, and none is looked at. */
+  /** Opens TLS links. By default, no certificate is presented or verified. */
   readonly dialSecurely?: ((address: Address) => Socket) | undefined;
   readonly limits?: Partial<LibprocessLimits> | undefined;
 }
 
-/** A function: the process has every id that it says yes to. */
+/** A process id, or a predicate that matches several ids. */
 type ProcessId = string | ((id: string) => boolean);
 
-/** What is known of a connection on which messages come. */
+/** State of an inbound connection. */
 interface Origin extends Pick<Incoming, 'connection' | 'isEncrypted' | 'pidOf' | 'remoteIp'> {
-  /** As written and as taken: a connection has few senders, most often one. */
+  /** Cache of the last validated sender. Most connections have only one. */
   lastSender?: { readonly text: string; readonly pid: string };
 }
 
@@ -67,7 +67,7 @@ export class PostOffice implements Diversion {
   readonly #around: LinkSurroundings;
   readonly #processes = new Map<ProcessId, (message: Incoming) => void>();
   readonly #sockets = new Set<Socket>();
-  /** With the host of each. */
+  /** Maps each link to its target host. */
   readonly #links = new Map<SocketLink, string>();
   readonly #linksToHost = new Map<string, number>();
   readonly #inFlight = { bytes: 0 };
@@ -86,12 +86,15 @@ export class PostOffice implements Diversion {
     };
   }
 
-  /** Links that hold a socket. */
+  /** Number of links with an open socket. */
   get linkCount(): number {
     return this.#links.size;
   }
 
-  /** Messages to `id` go to `receive` until the function that is returned is called. They have been answered by then. */
+  /**
+   * Registers a handler for messages to `id` and returns a function that unregisters it. The HTTP response is sent
+   * before the handler runs.
+   */
   open(id: ProcessId, receive: (message: Incoming) => void): () => void {
     this.#processes.set(id, receive);
     return () => {
@@ -99,7 +102,7 @@ export class PostOffice implements Diversion {
     };
   }
 
-  /** Each has a connection of its own. */
+  /** Opens an outbound link with its own connection. */
   link(options: LinkOptions): Link {
     const host = parseUpid(options.to)?.host ?? '';
     const toHost = this.#linksToHost.get(host) ?? 0;
@@ -137,7 +140,7 @@ export class PostOffice implements Diversion {
     });
   }
 
-  /** Ends every connection at once; before the HTTP server is closed, which would wait for them. */
+  /** Closes all connections immediately. Call it before closing the HTTP server, which would wait for them. */
   close(): void {
     this.#isClosed = true;
     this.#processes.clear();
@@ -209,7 +212,7 @@ export class PostOffice implements Diversion {
     };
   }
 
-  /** libmesos reads no answer, so the log is the only place where anybody learns of it. */
+  /** Logs a rejected message. libmesos ignores responses, so only the log shows the rejection. */
   #tellOfRefusal(fields: object): void {
     this.#complaints.tell(fields, 'a message of a driver was refused');
   }

@@ -1,18 +1,18 @@
 /**
- * Cuts the bytes of a connection into requests. Drivers write what no HTTP parser takes: chunks in HTTP/1.0, an empty Host, no header at all
- * for an empty body. Pure; time and memory are linear in the input, however it is cut.
+ * Incremental HTTP request parser for libprocess. Drivers send input that standard parsers reject: chunked HTTP/1.0, an
+ * empty Host, and no length for an empty body. Pure; time and memory are linear in the input, however it is split.
  */
 import type { LibprocessLimits } from './limits.js';
 
 export interface Request {
   readonly method: string;
   readonly target: string;
-  /** By their names in lower case. */
+  /** Keyed by lowercase header name. */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Uint8Array;
 }
 
-/** Why the connection cannot be read any further. */
+/** A fatal parse error, with the HTTP status to send. */
 export interface Unreadable {
   readonly status: 400 | 413 | 431;
   readonly message: string;
@@ -27,26 +27,26 @@ export class RequestReader {
   readonly #limits: Pick<LibprocessLimits, 'maxBodyBytes' | 'maxHeadBytes'>;
   #awaited: Awaited = 'request line';
   #line = '';
-  /** Of lines since the request began, or since its last chunk. */
+  /** Bytes of non-body lines since the start of the request or its last chunk. */
   #lineBytes = 0;
   #method = '';
   #target = '';
   #headers = new Map<string, string>();
   #body = NOTHING;
   #bodyBytes = 0;
-  /** Of the body, or of its chunk. */
+  /** Bytes still expected for the body or the current chunk. */
   #missingBytes = 0;
 
   constructor(limits: Pick<LibprocessLimits, 'maxBodyBytes' | 'maxHeadBytes'>) {
     this.#limits = limits;
   }
 
-  /** Memory that a request takes which is not whole; 0 between requests. */
+  /** Memory used by the partially received request, or 0 between requests. */
   get heldBytes(): number {
     return this.#awaited === 'request line' ? this.#line.length : this.#body.length + this.#lineBytes + 1;
   }
 
-  /** Hands over each request that `bytes` completes. After an `Unreadable` it must get no more. */
+  /** Calls `onRequest` for each request that `bytes` completes. Do not call it again after it returns an error. */
   read(bytes: Buffer, onRequest: (request: Request) => void): Unreadable | undefined {
     let at = 0;
     while (at < bytes.length) {
@@ -135,7 +135,10 @@ export class RequestReader {
     return undefined;
   }
 
-  /** The first piece is kept as it is, since most often it is all. Room grows with what has come, not with what was announced. */
+  /**
+   * Appends to the body. The first buffer is not copied, since it is usually the whole body. Capacity grows with the
+   * received size, not the announced size.
+   */
   #append(piece: Buffer): void {
     const needed = this.#bodyBytes + piece.length;
     if (this.#bodyBytes === 0) this.#body = piece as typeof NOTHING;

@@ -1,10 +1,14 @@
-/** Which UPIDs a connection may name. A UPID is a claim, and we dial it: unchecked, anybody could have us connect anywhere. */
+/**
+ * Validates the UPIDs that a connection claims. The daemon connects back to them, so without this check a client could
+ * make it connect anywhere.
+ */
 import { isIpAddress, isOwnIp, isWildcard } from '../../net/ip.js';
 import { parseUpid, upidText } from './upid.js';
 
 /**
- * The UPID as we spell and dial it; undefined if it is none, or not of the machine at `remoteIp`. A name stands for that machine, so nothing is
- * looked up. A process on our own machine may name any of its addresses: which one it comes from is the kernel's choice.
+ * Returns the normalized UPID, or undefined if it is malformed or does not belong to the machine at `remoteIp`. A host
+ * name is replaced by `remoteIp` without a DNS lookup. A local process may claim any local address, because the kernel
+ * chooses its source address.
  */
 export function claimedPid(text: string, remoteIp: string, takesAnyAddress: boolean): string | undefined {
   const upid = parseUpid(text);

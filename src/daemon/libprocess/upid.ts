@@ -5,10 +5,10 @@ export interface Upid extends Address {
   readonly id: string;
 }
 
-/** Visible ASCII, so that it can stand in a header; IPv4 or a name, as libprocess has no other. */
+/** The id is printable ASCII, so it is safe in a header. libprocess supports only IPv4 addresses and host names. */
 const UPID = /^([!-?A-~]{1,200})@([\w.-]{1,253}):(\d{1,5})$/;
 
-/** undefined: it is none, or one that nobody can be reached by. */
+/** Returns undefined if the text is malformed or the port is out of range. */
 export function parseUpid(text: string): Upid | undefined {
   const [, id, host, digits] = UPID.exec(text) ?? [];
   const port = Number(digits);

@@ -1,4 +1,7 @@
-/** Whether this machine has the addresses of a daemon, before that writes anything. At boot they may come later than it does. */
+/**
+ * Checks that this machine has the daemon's addresses before any state is written. At boot, they may be assigned after
+ * the daemon starts.
+ */
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -24,8 +27,8 @@ interface Surroundings {
 }
 
 /**
- * Rejects with ADDRESS_MISSING after `ipWaitMs`, which may pass by itself; without that at once, with BAD_INPUT or ADDRESS_NOT_ALLOWED; or with
- * the reason of `signal`.
+ * Waits up to `ipWaitMs` for the addresses, then rejects with the retryable ADDRESS_MISSING. Without `ipWaitMs`, a
+ * missing address rejects immediately with BAD_INPUT or ADDRESS_NOT_ALLOWED. An abort rejects with the signal's reason.
  */
 export async function awaitAddresses(config: AddressConfig, { clock, logger, signal }: Surroundings): Promise<void> {
   const { ipWaitMs } = config;
@@ -48,7 +51,7 @@ async function findLack(config: AddressConfig): Promise<MesoError | undefined> {
   const { advertiseIp, hostname, ip, ipWaitMs, raftIp = ip } = config;
   if (await isForeign(ip)) return foreign('BAD_INPUT', '--ip', ip);
   if (raftIp !== ip && (await isForeign(raftIp))) return foreign('ADDRESS_NOT_ALLOWED', '--raft-ip', raftIp);
-  // Who does not wait may have no network at all, and is announced as 127.0.0.1. Who has a name may have IPv6 alone.
+  // Without --ip-wait, a machine with no network advertises 127.0.0.1. With a host name, it may be IPv6-only.
   const isNamed = advertiseIp !== undefined || (ip === '::' && hostname !== undefined);
   if (ipWaitMs === undefined || !isWildcard(ip) || isNamed || !isLoopback(externalIp())) return undefined;
   return new MesoError('BAD_INPUT', 'this machine has no IPv4 address that others could be told', {

@@ -1,10 +1,10 @@
 /**
- * How a daemon ends: closers run in the reverse order of their registration, each with a deadline, so that what was
- * opened last (and depends on the rest) closes first. Signals are caught before anything is opened; a second one ends
- * the process at once.
+ * Graceful shutdown of a daemon. Cleanup functions run in reverse order of registration, each with a deadline, so
+ * dependents close before their dependencies. Signal handlers are installed before anything is opened, and a second
+ * signal exits immediately.
  *
- * Invariants: closers run once; a closer that fails or hangs is logged and does not keep the others from running;
- * `signal` aborts before the first closer runs.
+ * Invariants: each cleanup function runs once. One that fails or hangs is logged and does not block the others.
+ * `signal` aborts before the first one runs.
  */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -36,7 +36,7 @@ export class Lifecycle {
     return this.#stopping !== undefined;
   }
 
-  /** Registers what to undo. Called after stopping began, it is undone at once. */
+  /** Registers a cleanup function. If shutdown has already begun, it runs right after the pending ones. */
   defer(name: string, close: () => Promise<void> | void, deadlineMs: number = DEFAULT_DEADLINE_MS): void {
     const closer = { name, close, deadlineMs };
     if (this.#stopping === undefined) this.#closers.push(closer);

@@ -1,10 +1,10 @@
-/** By which address and names others reach a daemon. */
+/** Determines the address and host names that a daemon advertises. */
 import { hostname } from 'node:os';
 import type { Endpoint } from '../../net/address.js';
 import { externalIp, isWildcard } from '../../net/ip.js';
 
 export interface AdvertisedAddress extends Endpoint {
-  /** The IP unless --hostname says otherwise, so that it always resolves: redirects and offers carry it. */
+  /** Used in redirects and offers. Defaults to the IP address, which always resolves. */
   readonly hostname: string;
 }
 
@@ -15,15 +15,15 @@ interface AddressConfig {
 }
 
 /**
- * `bound`: where the server listens. A wildcard address is advertised as the first external one; `before`, the one of the last time, stays
- * for as long as the machine has it.
+ * Returns the address to advertise for a server that listens on `bound`. A wildcard becomes `before`, the previously
+ * advertised IP, if the machine still has it, and otherwise the first external address.
  */
 export function advertisedAddress(config: AddressConfig, bound: Endpoint, before?: string): AdvertisedAddress {
   const ip = config.advertiseIp ?? (isWildcard(bound.ip) ? externalIp(before) : bound.ip);
   return { ip, port: config.advertisePort ?? bound.port, hostname: config.hostname ?? ip };
 }
 
-/** Names under which requests may arrive, besides IP literals and localhost (http/host-guard.ts). */
+/** Returns the names accepted in the Host header, in addition to IP literals and localhost (http/host-guard.ts). */
 export function ownNames(config: {
   readonly hostname?: string | undefined;
   readonly allowedHosts?: readonly string[] | undefined;

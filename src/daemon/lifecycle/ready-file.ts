@@ -1,6 +1,6 @@
 /**
- * Tells whoever started a daemon where it listens, which matters with `--port 0`: one JSON object, complete or absent,
- * never half written.
+ * The --ready-file: an atomically written JSON object from which a parent process learns the daemon's address, as
+ * needed with `--port 0`.
  */
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -11,9 +11,9 @@ export interface ReadyFile {
   readonly port: number;
   /** `http://ip:port` */
   readonly url: string;
-  /** Of the agent, or of the master as a member of its cluster; an agent that was never admitted has none yet. */
+  /** The agent id, or the master's member id. Undefined for an agent that has never registered. */
   readonly id?: string | undefined;
-  /** Of a master: HOST:PORT that other masters dial. */
+  /** HOST:PORT of the Raft listener. Masters only. */
   readonly raftAddress?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export function writeReadyFile(path: string, ready: ReadyFile): void {
   }
 }
 
-/** At shutdown, so that nobody takes the address of a dead daemon for a living one. */
+/** Called at shutdown, so that no stale address is left behind. */
 export function removeReadyFile(path: string): void {
   rmSync(path, { force: true });
 }

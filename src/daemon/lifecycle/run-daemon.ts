@@ -1,25 +1,26 @@
 /**
- * Runs a daemon as the whole process: signals first, then the start, then until it ends. The one place of a daemon's
- * command that is more than parsing.
+ * Runs a daemon as the main program: installs signal handlers, starts it and waits for it to stop. Daemon commands
+ * otherwise only parse flags.
  */
 import { onTerminationSignal } from './signals.js';
 
 interface RunningDaemon {
-  /** Resolves when it was stopped, rejects when it failed. */
+  /** Resolves when the daemon has stopped, and rejects if it failed. */
   readonly ended: Promise<void>;
   stop(): Promise<void>;
 }
 
 /**
- * `start` gets a signal that aborts with the first SIGINT or SIGTERM, during the start as well. Resolves after a graceful
- * stop; rejects with what the start or the daemon failed with. A second signal ends the process at once.
+ * Runs a daemon until it stops. The signal passed to `start` aborts on the first SIGINT or SIGTERM, even during
+ * startup; a second one exits immediately. Resolves after a graceful stop, and rejects with any startup or runtime
+ * error.
  */
 export async function runDaemon(start: (signal: AbortSignal) => Promise<RunningDaemon>): Promise<void> {
   const abort = new AbortController();
   const removeHandlers = onTerminationSignal((name) => abort.abort(new Error(`received ${name}`)));
   try {
     const daemon = await start(abort.signal).catch((error: unknown) => {
-      // It waited for others, and was told not to.
+      // A signal interrupted the startup, which is not an error.
       if (abort.signal.aborted && error === abort.signal.reason) return undefined;
       throw error;
     });

@@ -1,10 +1,10 @@
-/** Termination signals of a daemon process: the first asks, the second ends at once. */
+/** Handles SIGINT and SIGTERM. The first requests a graceful stop, and the second exits immediately. */
 
 const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 /**
- * Calls `onFirst` once; a further signal exits with 128 plus its number. Install it before anything is opened. Returns a
- * function that takes the handlers away again.
+ * Calls `onFirst` on the first signal. A second signal exits with 128 plus its number. Install it before opening
+ * anything. Returns a function that removes the handlers.
  */
 export function onTerminationSignal(onFirst: (signal: string) => void): () => void {
   let received = 0;

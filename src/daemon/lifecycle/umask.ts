@@ -1,12 +1,13 @@
 /**
- * The umask of a process with agents. Tasks of other users pass through what an agent makes, on the way to sandboxes, volumes and images; so it
- * is not left to whoever started the process. What is secret has a mode of its own, or lies in a directory that has.
+ * Sets a fixed umask for processes that run agents. Tasks of other users must traverse the agent's directories to reach
+ * sandboxes, volumes and images, so the umask cannot be inherited. Secrets have an explicit mode or a protected parent
+ * directory.
  */
 
-/** Also that of tasks, which their supervisor sets. */
+/** The supervisor sets the same umask for tasks. */
 const AGENT_UMASK = 0o022;
 
-/** Before anything is made, and in the main thread. Returns the one that the process had. */
+/** Sets the agent's umask and returns the previous one. Call it on the main thread before creating any file. */
 export function takeAgentUmask(): number {
   return process.umask(AGENT_UMASK);
 }

@@ -1,9 +1,9 @@
-/** The directory of everything that must survive a restart, made at the first start. */
+/** Creates the work directory, which holds a daemon's persistent state. */
 import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 
-/** Throws BAD_INPUT when it cannot be. */
+/** Throws BAD_INPUT if the directory cannot be created. */
 export function createWorkDir(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o755 });
@@ -15,7 +15,7 @@ export function createWorkDir(path: string): void {
   }
 }
 
-/** Where nothing may be written, a recursive mkdir of Node says that there is no such directory. */
+/** Finds the real cause, because Node's recursive mkdir can report ENOENT when the parent is not writable. */
 function causeOf(error: unknown, path: string): unknown {
   let above = dirname(path);
   while (!existsSync(above)) above = dirname(above);

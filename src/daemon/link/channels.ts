@@ -1,7 +1,7 @@
 /**
- * Sequence numbers of the channels of one connection: what makes it impossible that a status update overtakes a
- * registration or that a frame is lost without notice. Per channel and direction they start at 1 and have no gaps.
- * A channel opens with its first frame and never opens again once closed: numbers are not reused (link.proto).
+ * Tracks sequence numbers for the channels of one connection, to detect lost or reordered frames. They start at 1 and
+ * have no gaps, per channel and direction. A channel opens with its first frame, and its number is never reused after
+ * it closes (link.proto).
  */
 interface Channel {
   received: number;
@@ -12,8 +12,8 @@ interface Channel {
 /** What to do with a received frame. */
 export type FrameVerdict =
   | 'deliver'
-  | 'drop' // of a channel we closed: it was under way
-  | 'gap'; // not the next one: the peer is broken
+  | 'drop' // was in flight when this side closed the channel
+  | 'gap'; // out of sequence, which is a protocol error
 
 export class Channels {
   readonly #channels = new Map<number, Channel>();
@@ -23,7 +23,7 @@ export class Channels {
     return this.#openCount;
   }
 
-  /** Checks and counts one received frame. */
+  /** Validates and records the sequence number of a received frame. */
   receive(number: number, sequence: number): FrameVerdict {
     const channel = this.#channel(number);
     if (sequence !== channel.received + 1) return 'gap';

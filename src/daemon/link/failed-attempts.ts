@@ -1,4 +1,4 @@
-/** Which masters an agent tried, and why none of them took it in. Told while that goes on: silence would look like success. */
+/** Records why each master did not accept this agent, and logs it periodically so that the failure is visible. */
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { Reminder } from './reminder.js';
@@ -6,9 +6,9 @@ import { Reminder } from './reminder.js';
 export class FailedAttempts {
   readonly #logger: Logger;
   readonly #reminder: Reminder;
-  /** By address; the last word of each. */
+  /** The latest failure reason by master address. */
   readonly #tried = new Map<string, string>();
-  /** Since one took it in. */
+  /** Failed attempts since the last successful connection. */
   #count = 0;
 
   constructor(clock: Clock, logger: Logger) {
@@ -21,14 +21,16 @@ export class FailedAttempts {
     this.#tried.set(address, why);
   }
 
-  /** `masters`: how many are configured. Half of the truth is not told: a later one may be the one that says why. */
+  /**
+   * Logs the failures after at least `masters` attempts, because the last master tried may give the informative reason.
+   */
   tell(masters: number): void {
     if (this.#tried.size === 0 || this.#count < masters || !this.#reminder.isDue()) return;
     this.#logger.warn({ tried: Object.fromEntries(this.#tried) }, 'no master takes this agent in, trying on');
     this.#tried.clear();
   }
 
-  /** One did. */
+  /** Resets the state after a master has accepted the agent. */
   forget(): void {
     this.#count = 0;
     this.#tried.clear();

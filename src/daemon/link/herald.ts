@@ -1,16 +1,16 @@
 /**
- * The pace at which agents dial a new leader. Each does as soon as it hears of it, so those that watch are told a few at a time: all at once would fill the
- * queue of the leader's port, and schedulers would stand behind them.
+ * Notifies agents of a new leader in batches. Agents reconnect immediately, so notifying all together would fill the
+ * leader's accept queue and delay schedulers.
  */
 import { ACCEPT_QUEUE } from '../../http/http-limits.js';
 
-/** 3,200 a second: two masters together send about as many as the leader can accept. */
+/** 3,200 notifications per second. Two standbys at this rate roughly match what the leader can accept. */
 export const ROUND = { count: 32, intervalMs: 10 };
 
 export class Herald {
   #timer: NodeJS.Timeout | undefined;
 
-  /** The first at once. Ends what it was telling before. */
+  /** Notifies the listeners in batches, the first one synchronously. Cancels any notification in progress. */
   tell<Listener>(listeners: readonly Listener[], tellOne: (listener: Listener) => void): void {
     const round = (from: number) => {
       const to = from + ROUND.count;
@@ -26,10 +26,13 @@ export class Herald {
   }
 }
 
-/** To accept and welcome an agent without TLS, and some time for others. Ms. */
+/** Time budget for accepting one agent without TLS, including headroom for other work. */
 const DIAL_SHARE_MS = 0.5;
 
-/** Over how long an agent spreads its next dial that comes to a master with so many links. undefined: they all fit in the queue. */
+/**
+ * Returns the reconnect jitter window for plaintext agents of a master with `links` connections. Returns undefined if
+ * they all fit in the accept queue.
+ */
 export function plainSpreadMs(links: number): number | undefined {
   return links > ACCEPT_QUEUE ? Math.round((links - ACCEPT_QUEUE) * DIAL_SHARE_MS) : undefined;
 }

@@ -1,9 +1,10 @@
 /**
- * Hears of new leaders from a master that does not lead: a leader that was stopped or cut off cannot say goodbye, and waiting
- * for its silence to become too long takes over a minute. One idle connection; which master it is with changes when it breaks.
- * Where there is only one master there is nothing to hear. A master that holds it takes the agent's next link on it, without a handshake.
+ * Keeps one idle connection to a standby master to learn of new leaders. A frozen or partitioned leader does not close
+ * its connections, and the ping timeout takes over a minute. The watch moves to another master when the connection
+ * breaks, and is off if there is only one master. With the relay, the agent's next link can reuse this connection and
+ * skip the TLS handshake.
  *
- * Invariants: at most one connection or attempt at a time; nothing is called after `stop`.
+ * Invariants: there is at most one connection or attempt at a time. No callback runs after `stop`.
  */
 import type { Clock } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
@@ -18,13 +19,13 @@ export interface LeaderWatchOptions {
   readonly configured: readonly string[];
   /** The configured and the learned masters. */
   masters(): readonly string[];
-  /** Where the link to the leader goes; this watch goes elsewhere. */
+  /** Returns the master that the agent's link is connected to, which the watch avoids. */
   leader(): Pick<Reached, 'address' | 'socket'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: LinkLimits;
   readonly trust: Trust | undefined;
-  /** As for the link: the master that was watched may have been everybody's. */
+  /** Returns the reconnect jitter window. Jitter is needed because all agents may have watched the same master. */
   spreadMs(): number;
   onLeader(notice: link.LeaderNotice): void;
 }
@@ -35,9 +36,9 @@ export interface Reached extends Omit<Dialed, 'head'> {
   readonly connection: LinkConnection;
 }
 
-/** Of one attempt: another master is tried rather than waited for. Ms. */
+/** Kept short, because trying another master is faster than waiting. */
 const CONNECT_TIMEOUT_MS = 2_000;
-/** Between two attempts; masters that restart must not be met by everybody at once. Ms. */
+/** Minimum delay and jitter between attempts, so that agents do not all hit a restarting master together. */
 const RETRY_MIN_MS = 500;
 const RETRY_SPREAD_MS = 2_000;
 
@@ -53,17 +54,17 @@ export class LeaderWatch {
     this.#options = options;
   }
 
-  /** A master is there that will tell of the next leader. */
+  /** True while connected to a master that will announce the next leader. */
   get isListening(): boolean {
     return this.#watched !== undefined;
   }
 
-  /** `handOver` has something to give. */
+  /** True if the watched master relays links, so that `handOver` returns a connection. */
   get isHeld(): boolean {
     return this.#watched?.isHeld === true;
   }
 
-  /** Unless it is on. */
+  /** Starts the watch unless it is already running. */
   start(): void {
     if (this.#isOn || this.#options.masters().length < 2) return;
     this.#isOn = true;
@@ -71,7 +72,7 @@ export class LeaderWatch {
     this.#retryLater();
   }
 
-  /** Its connection, if a link may begin on that; the watch is stopped then. */
+  /** Stops the watch and returns its connection if a link can reuse it. Otherwise returns undefined. */
   handOver(): Reached | undefined {
     const watched = this.#watched;
     if (watched?.isHeld !== true) return undefined;

@@ -1,10 +1,12 @@
 /**
- * The master's side of all agent links: takes the Upgrade, answers Hello with Welcome or Refused, checks the envelope of
- * every frame (sequence, term) and hands the rest on. It decides nothing about agents; the core does.
+ * The master's side of all agent links. It accepts the Upgrade, responds to Hello with Welcome or Refused, validates
+ * each frame's sequence number and term, and passes frames to the core, which makes all decisions about agents.
  *
- * Holds tens of thousands of idle connections: one object per connection, no timer of its own each (one sweep looks at
- * all of them), nothing buffered but registrations (registration-line.ts). Invariants: a frame is delivered in its channel's order and at most once; after
- * `onClosed` of a connection nothing of it is delivered; frames of another term than the Welcome's are dropped.
+ * To scale to tens of thousands of idle connections, it keeps one object per connection, uses one sweep timer for all,
+ * and buffers only registrations (registration-line.ts).
+ *
+ * Invariants: frames are delivered at most once and in channel order. Nothing is delivered after a connection's
+ * `onClosed`. Frames whose term differs from that of Welcome are not delivered.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -39,28 +41,33 @@ import { type Passage, PassedLine } from './passed-line.js';
 import { RefusedAgents } from './refused-agents.js';
 import { RegistrationLine } from './registration-line.js';
 
-/** Who this master is at the moment of a Hello. */
+/** This master's leadership state, which determines the response to a Hello. */
 export type LinkLeadership =
   | {
       readonly leading: true;
       readonly term: number;
       readonly clusterId: string;
-      /** The cluster was restored from that one. Only agents that show a certificate come along. */
+      /**
+       * Whether this secured cluster was restored from cluster `clusterId`. Only agents with a certificate may move
+       * over.
+       */
       isSuccessorOf?(clusterId: string): boolean;
-      /** Of an open cluster: it was restored from a snapshot of that one. Agents decide whether they follow. */
+      /**
+       * Whether this unsecured cluster was restored from cluster `clusterId`. Each agent decides whether to move over.
+       */
       succeeds?(clusterId: string): boolean;
       readonly masterInfo: mesos.MasterInfo;
       readonly reregisterJitterMs: number;
-      /** Of agents whose link is encrypted; undefined: 0. */
+      /** Reconnect jitter window for TLS agents. Defaults to 0. */
       readonly reconnectJitterMs?: number | undefined;
     }
   | {
       readonly leading: false;
       readonly message: string;
       readonly leader?: mesos.Address | undefined;
-      /** It will lead in a moment: Hellos wait for `answerHellos`. */
+      /** True if this master is elected but not ready yet. Hellos are deferred until `answerHellos`. */
       readonly isElected?: boolean | undefined;
-      /** Empty: this master is in no cluster. undefined: it does not know yet. */
+      /** Empty if this master belongs to no cluster, and undefined if that is not known yet. */
       readonly clusterId?: string | undefined;
     };
 
@@ -69,12 +76,12 @@ export interface LinkAcceptorObserver {
     readonly connectionId: number;
     readonly channel: number;
     readonly remoteIp: string;
-    /** Whose certificate was shown. */
+    /** Node id from the agent's certificate, if it presented one. */
     readonly nodeId: string | undefined;
     readonly caller: Caller;
     readonly frame: link.AgentFrame;
   }): void;
-  /** Only for connections that were welcomed. */
+  /** Called only for connections that completed the handshake. */
   onClosed(connectionId: number, reason: LinkCloseReason): void;
 }
 
@@ -82,30 +89,30 @@ export interface LinkAcceptorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits?: Partial<LinkLimits> | undefined;
-  /** Sent in Welcome; a link on which nothing arrives for this long plus a quarter is cut. Ms. */
+  /** Sent in Welcome. A link is closed if nothing arrives for 1.25 times this long. */
   readonly totalPingTimeoutMs: number;
   leadership(): LinkLeadership;
   nextConnectionId(): number;
-  /** What a node that has come or is here must hear of its certificate; undefined: nothing. */
+  /** Returns the certificate renewal notice to send to a connected node, if any. */
   keysNoticeFor?(nodeId: string): link.KeysNotice | undefined;
   /** Reads the addresses of all masters. Undefined: agents are not sent any. */
   readonly readMasters?: (() => Promise<MasterList>) | undefined;
-  /** The observer is behind with its work: registrations are handed on more slowly. */
+  /** Returns true while the observer has a backlog, which throttles registrations. */
   isBusy?(): boolean;
   readonly observer: LinkAcceptorObserver;
 }
 
-/** Smaller ones cost little more to decode than to glance at. Bytes. */
+/** Minimum record size for deferred decoding. Smaller records cost little more to decode fully than to peek at. */
 const MIN_UNREAD_BYTES = 1024;
 
-/** Who is at the other end of a link, as the master with its socket has found. */
+/** The identity of a link's agent, as determined by the master that terminates its connection. */
 export interface LinkPeer {
   readonly remoteIp: string;
   readonly isEncrypted: boolean;
-  /** Whose certificate was shown. */
+  /** Node id from the agent's certificate, if it presented one. */
   readonly nodeId: string | undefined;
   readonly caller: Caller;
-  /** That master is a standby. */
+  /** True if a standby relays the link. */
   readonly isCarried: boolean;
 }
 
@@ -127,9 +134,9 @@ interface AcceptedLink extends LinkPeer {
   /** undefined before Welcome. */
   channels: Channels | undefined;
   term: number;
-  /** It only wants to hear of leaders. */
+  /** True for a watch connection, which only receives leader notices. */
   isWatching: boolean;
-  /** Not answered yet: this master is about to lead. */
+  /** A Hello that is deferred until this master is ready to lead. */
   hello: link.Hello | undefined;
 }
 
@@ -152,30 +159,35 @@ export class LinkAcceptor {
     this.#masters = options.readMasters && new MasterListPublisher(options.readMasters);
   }
 
-  /** Connections, those in the handshake included. */
+  /** Number of connections, including those still in the handshake. */
   get connectionCount(): number {
     return this.#links.size;
   }
 
-  /** For `HttpServerOptions.upgrades`, under LINK_UPGRADE_PROTOCOL. */
+  /** The handler to register in `HttpServerOptions.upgrades` under LINK_UPGRADE_PROTOCOL. */
   readonly upgrade: UpgradeHandler = (request, socket, head, caller) => this.#accept(request, socket, head, caller);
 
-  /** A link whose socket is somebody else's; its first record is to be Hello. Returns the way for what the agent says. */
+  /**
+   * Adds a link whose socket a relay owns. Returns the sink for the agent's records, of which the first must be Hello.
+   */
   open(peer: LinkPeer, toAgent: Passage): Passage {
     return this.#add(peer, (observer) => new PassedLine(toAgent, this.#options.clock, observer));
   }
 
-  /** What a Hello would be answered by now. */
+  /** The current leadership state. */
   get leadership(): LinkLeadership {
     return this.#options.leadership();
   }
 
-  /** Of the last leader that was announced. */
+  /** The most recently announced leader. */
   get notice(): link.LeaderNotice | undefined {
     return this.#notice;
   }
 
-  /** Adds the envelope and queues. Returns false when the channel or the connection is gone: the frame goes nowhere. */
+  /**
+   * Queues a frame with its sequence number and term. Drops it and returns false if the channel or connection is
+   * closed.
+   */
   send(connectionId: number, channel: number, body: MasterFrameBody): boolean {
     const accepted = this.#links.get(connectionId);
     const sequence = accepted?.channels?.nextSent(channel);
@@ -183,14 +195,14 @@ export class LinkAcceptor {
     return accepted.connection.send({ master: { channel, sequence, term: accepted.term, ...body } });
   }
 
-  /** To everybody who watches, now and later: an agent whose leader says nothing any more hears of the next one here. */
+  /** Announces a leader to current and future watch connections, so that agents can leave an unresponsive leader. */
   announceLeader(notice: link.LeaderNotice): void {
     this.#notice = notice;
     const watchers = [...this.#links.values()].filter(({ isWatching }) => isWatching);
     this.#herald.tell(watchers, ({ connection }) => connection.send({ leader: notice }));
   }
 
-  /** This master has come to lead. */
+  /** Processes the deferred Hellos once this master is ready to lead. */
   answerHellos(): void {
     for (const accepted of [...this.#links.values()]) {
       const { hello } = accepted;
@@ -199,12 +211,12 @@ export class LinkAcceptor {
     }
   }
 
-  /** Which node is at the other end of a connection. */
+  /** Returns the node id from the connection's certificate, if any. */
   nodeOf(connectionId: number): string | undefined {
     return this.#links.get(connectionId)?.nodeId;
   }
 
-  /** Tells nodes what `keysNoticeFor` has for them now. */
+  /** Sends each connected node its current `keysNoticeFor` result. */
   announceKeys(): void {
     for (const accepted of this.#links.values()) if (accepted.channels !== undefined) this.#tellKeys(accepted);
   }
@@ -214,13 +226,13 @@ export class LinkAcceptor {
     if (notice !== undefined) connection.send({ keys: notice });
   }
 
-  /** Ends the links of nodes that are not known any more. */
+  /** Closes the links of revoked nodes. */
   dismiss(isKnown: (nodeId: string) => boolean): void {
     for (const { connection, nodeId } of [...this.#links.values()])
       if (nodeId !== undefined && !isKnown(nodeId)) connection.close('closed', 'this agent was revoked');
   }
 
-  /** Forgets a channel. A connection whose last channel is closed ends: its agent comes back on a new one. */
+  /** Closes a channel. Closing the last one closes the connection, which makes the agent reconnect. */
   closeChannel(connectionId: number, channel: number): void {
     const accepted = this.#links.get(connectionId);
     if (accepted?.channels === undefined) return;
@@ -229,7 +241,7 @@ export class LinkAcceptor {
     if (accepted.channels.openCount === 0) accepted.connection.close('closed', 'the last channel was closed');
   }
 
-  /** Ends every link after what is queued, and takes no more. */
+  /** Flushes and closes all links, and rejects new ones. */
   close(): void {
     this.#isClosed = true;
     this.#herald.stop();
@@ -287,7 +299,7 @@ export class LinkAcceptor {
       return;
     }
     if (!leadership.leading && leadership.isElected === true) {
-      // Sent away, it would ask the other masters, and they would send it here again.
+      // A rejected agent would try the other masters, which would redirect it back here.
       accepted.hello = hello;
       return;
     }
@@ -320,7 +332,10 @@ export class LinkAcceptor {
       this.#masters?.subscribe(accepted.connection);
   }
 
-  /** A standby has a part of the agents, and they must be back within the time that the leader gives any silent agent. */
+  /**
+   * Returns the reconnect jitter window. It is shorter for relayed agents: a standby has only some of the agents, and
+   * they must reconnect within the leader's ping timeout.
+   */
   #reconnectJitterMs({ isCarried, isEncrypted }: LinkPeer, ofAllMs: number): number | undefined {
     if (!isEncrypted) return plainSpreadMs(this.#links.size);
     return Math.round(isCarried ? Math.min(ofAllMs, this.#options.totalPingTimeoutMs) / 3 : ofAllMs);
@@ -337,7 +352,10 @@ export class LinkAcceptor {
     this.#deliver(accepted, frame);
   }
 
-  /** To decode all that an agent runs is much of the work of taking it back: that waits in line, too. */
+  /**
+   * Queues a large reregistration undecoded, because decoding is much of its cost. Returns true if it took over the
+   * record.
+   */
   #keepsUnread(accepted: AcceptedLink, bytes: Uint8Array): boolean {
     const { channels, connection, id: connectionId } = accepted;
     if (bytes.length < MIN_UNREAD_BYTES || channels === undefined) return false;
@@ -353,7 +371,7 @@ export class LinkAcceptor {
     return true;
   }
 
-  /** Checks and counts the envelope; returns whether the frame is to be delivered. */
+  /** Validates a frame's term and sequence number. Returns whether to deliver it. */
   #passes(accepted: AcceptedLink, channels: Channels, frame: Omit<link.RecordGlance_Frame, 'reregister'>): boolean {
     const term = Number(frame.term);
     if (term > accepted.term) {
@@ -394,7 +412,7 @@ export class LinkAcceptor {
     for (const { connection, channels, acceptedAtMs, isWatching } of [...this.#links.values()]) {
       if (channels === undefined && !isWatching && nowMs - acceptedAtMs > this.#limits.helloTimeoutMs)
         connection.close('handshake-timeout', 'no Hello came');
-      // Who watches never says anything; keep-alive of TCP finds those that are gone.
+      // Watch connections never send anything, so TCP keep-alive detects dead ones.
       else if (!isWatching && nowMs - connection.lastReceivedMs > idleMs)
         connection.close('idle', `nothing was received for ${Math.round(idleMs)} ms`);
     }

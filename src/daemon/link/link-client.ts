@@ -1,10 +1,14 @@
 /**
- * The agents' side of the link: finds the leader among the configured and the learned masters, follows its redirects, reconnects with
- * back-off and jitter for ever, moves to a new leader that another master tells of, and delivers frames in order. One connection at a time; many channels on it if wanted.
- * A master that holds the connection (relay/DESIGN.md) has one link after the other on it, whoever leads.
- * It knows nothing of registration: after `onUp` the agent speaks first, after `onLost` everything it sent may be lost.
+ * The agent's side of the link. It finds the leader among the configured and learned masters, follows redirects and
+ * leader notices, reconnects indefinitely with backoff and jitter, and delivers frames in order. It has one connection
+ * at a time, with any number of channels. A relaying master (relay/DESIGN.md) keeps the connection across leader
+ * changes and runs successive links on it.
  *
- * Invariants: `onUp` and `onLost` alternate; `onFrame` comes only between them; nothing is called after `close` resolved.
+ * Registration is the caller's job. After `onUp` the agent sends first, and after `onLost` any frame it sent may have
+ * been lost.
+ *
+ * Invariants: `onUp` and `onLost` alternate, and `onFrame` runs only between them. No callback runs after `close` has
+ * resolved.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
@@ -33,15 +37,17 @@ import {
 import { Succession } from './succession.js';
 
 export interface LinkClientObserver {
-  /** Connected to the leader of `welcome.term`. Wait uniform [0, reregister_jitter_ms], then send the first frame. */
+  /**
+   * Called once connected to the leader. Wait a random time up to `reregister_jitter_ms`, then send the first frame.
+   */
   onUp(welcome: link.Welcome): void;
-  /** Sequence and term are checked. */
+  /** Delivers a frame whose sequence number and term have been validated. */
   onFrame(channel: number, frame: link.MasterFrame): void;
-  /** The link that `onUp` announced is gone; a new one is on its way. May come from inside `send` or `close`. */
+  /** Called when the link is lost, before reconnecting. May run synchronously inside `send` or `close`. */
   onLost(reason: LinkCloseReason, detail: string): void;
-  /** A master refused for another reason than not leading. The client tries again, slowly. */
+  /** Called when a master rejects the agent for any reason except NOT_LEADER. The client retries with backoff. */
   onRefused(refused: link.Refused): void;
-  /** The cluster has a new authority. */
+  /** Called when the cluster has a new CA. */
   onKeys?(notice: link.KeysNotice): void;
 }
 
@@ -57,29 +63,35 @@ export interface LinkClientOptions {
   readonly masters: readonly string[];
   /** Undefined: the client dials only `masters` and the leaders that these name. */
   readonly discovery?: MasterDiscovery | undefined;
-  /** Asked anew for each attempt, so that cluster id and highest term are current. */
+  /** Returns the Hello fields. Called for each attempt, so that the cluster id and highest term are current. */
   hello(): Omit<link.Hello, 'min_version' | 'max_version'>;
   readonly observer: LinkClientObserver;
   readonly clock: Clock;
   /** For jitter. */
   readonly random: Random;
   readonly logger: Logger;
-  /** undefined: masters speak plainly. */
+  /** How masters are verified over TLS. Undefined means plaintext. */
   readonly trust?: Trust | undefined;
   readonly limits?: Partial<LinkLimits> | undefined;
-  /** First and largest upper bound of the wait after a round of all masters failed; default 100 and 10,000. Ms. */
+  /** Initial and maximum backoff after all masters have failed. Defaults to 100 and 10,000. */
   readonly backoffMs?: { readonly min: number; readonly max: number } | undefined;
-  /** How long at most it waits to be told of the next leader before it asks around, and for its holder to find that one; default 1,000, ten elections. Ms. */
+  /**
+   * How long to wait for a leader notice before trying other masters, and for a relay to reach the announced leader.
+   * Defaults to 1,000, enough for ten elections.
+   */
   readonly noticeTimeoutMs?: number | undefined;
 }
 
 /** Redirects followed in a row without waiting. */
 const MAX_REDIRECTS = 3;
-/** A link that lived this long was a good one: back-off starts anew. */
+/** A link that lasted this long resets the backoff. */
 const GOOD_LINK_MS = 5_000;
-/** Of the time after which a silent agent is unreachable: its link may be the only one that was lost, and its last pong is not new. */
+/**
+ * Cap on reconnect jitter, as a fraction of the ping timeout. The leader may still be alive and counting from an old
+ * pong.
+ */
 const LONGEST_SPREAD = 0.6;
-/** For the master to read what was sent last. */
+/** How long `close` waits for the master to read the last frames. */
 const CLOSE_GRACE_MS = 1_000;
 
 const NOBODY_YET: LinkConnectionObserver = { onRecord: () => undefined, onClosed: () => undefined };
@@ -90,15 +102,15 @@ interface LiveLink {
   channels: Channels;
   readonly address: string;
   readonly socket: Socket;
-  /** Its certificate says that it is a master of the agent's authority. */
+  /** True if the peer has a master certificate from a CA that the agent trusts. */
   readonly isVouchedFor: boolean;
-  /** Said in Hello: the cluster that the agent goes over to if this master leads it. */
+  /** The restored cluster that the agent agreed to move to, as sent in Hello. */
   successorId: string | undefined;
   welcome: link.Welcome | undefined;
   upSinceMs: number;
-  /** How long its holder may say nothing, as it has promised. Ms. */
+  /** Inactivity timeout that the relaying master announced. */
   heldSilenceMs: number | undefined;
-  /** It has had a link: records may be large. */
+  /** True once any link on this connection completed its handshake, which raises the record size limit. */
   wasWelcomed: boolean;
 }
 
@@ -106,36 +118,42 @@ export class LinkClient {
   readonly #options: LinkClientOptions;
   readonly #limits: LinkLimits;
   readonly #noticeTimeoutMs: number;
-  /** In an order of this agent's own, so that agents spread over those that hold them. */
+  /** The configured masters, shuffled so that agents spread evenly over the relays. */
   readonly #configured: readonly string[];
   /** The configured masters, then the learned ones, which may be unreachable from behind NAT. */
   #masters: readonly string[];
   #live: LiveLink | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** Until the holder has to have found the leader that another master has told of. */
+  /** Deadline for the relay to reach a leader that another master has announced. */
   #leaveTimer: NodeJS.Timeout | undefined;
   #abandonDial: (() => void) | undefined;
-  /** Of the last attempt. */
+  /** Address of the latest connection attempt. */
   #dialed: string | undefined;
   #started = false;
   #closed = false;
-  /** Next of `masters` to try. */
+  /** Index of the next master to try. */
   #next = 0;
   /** Rounds that failed in a row. */
   #failures = 0;
-  /** The leader behind the last standby: it may be none of `masters`, and is asked when they have failed. */
+  /**
+   * The leader behind the last relaying standby. It may be missing from `#masters`, and is tried after they have all
+   * failed.
+   */
   #lastResort: { readonly address: string; readonly after: number } | undefined;
   #redirects = 0;
   #redirect: string | undefined;
-  /** Over how long all agents dial again that a leader loses, as it said. */
+  /** Reconnect jitter window from the last Welcome. */
   #spreadMs = 0;
   #notBeforeMs = 0;
-  /** The newest leader that was heard of. */
+  /** Highest term received in a leader notice. */
   #noticedTerm = 0;
   readonly #watch: LeaderWatch;
   readonly #attempts: FailedAttempts;
   readonly #succession: Succession;
-  /** Of the next attempt alone: what was heard of the other masters is new only now. */
+  /**
+   * The restored cluster to move to. Valid only for the next attempt, because the check of the other masters goes
+   * stale.
+   */
   #successorId: string | undefined;
 
   constructor(options: LinkClientOptions) {
@@ -164,7 +182,7 @@ export class LinkClient {
     return this.#live?.welcome !== undefined;
   }
 
-  /** Begins to connect; once. */
+  /** Starts connecting. Later calls do nothing. */
   start(): void {
     if (this.#started) return;
     this.#started = true;
@@ -172,7 +190,10 @@ export class LinkClient {
     this.#connect();
   }
 
-  /** Adds the envelope and queues. Returns false when the link is down or the channel closed: the frame goes nowhere. */
+  /**
+   * Queues a frame with its sequence number and term. Drops it and returns false if the link is down or the channel
+   * closed.
+   */
   send(channel: number, body: AgentFrameBody): boolean {
     const live = this.#live;
     if (live?.welcome === undefined) return false;
@@ -186,12 +207,14 @@ export class LinkClient {
     this.#live?.channels.close(channel);
   }
 
-  /** Drops the current connection, if any, and connects anew. `onLost` comes before this returns. */
+  /** Closes the current connection, if any, and reconnects. `onLost` runs before this returns. */
   reconnect(detail: string): void {
     this.#live?.connection.close('closed', detail);
   }
 
-  /** Ends for good, after what is queued; resolves when the master has read it, or has had `CLOSE_GRACE_MS` to do so. */
+  /**
+   * Flushes and closes the client permanently. Resolves when the master has read everything, or after `CLOSE_GRACE_MS`.
+   */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -233,10 +256,10 @@ export class LinkClient {
     }
   }
 
-  /** Somebody leads a newer term than that of the link: there, at once. */
+  /** Switches to the announced leader if its term is newer than the link's. */
   #onNotice({ term, address, cluster_id: clusterId }: link.LeaderNotice): void {
     const own = this.#live?.welcome?.cluster_id ?? this.#options.hello().cluster_id;
-    // Terms of two clusters say nothing about each other.
+    // Terms of different clusters are not comparable.
     if (clusterId !== undefined && own !== undefined && clusterId !== own) return;
     const current = Math.max(this.#noticedTerm, Number(this.#live?.welcome?.term ?? 0));
     if (this.#closed || Number(term) <= current) return;
@@ -244,11 +267,11 @@ export class LinkClient {
     this.#redirects = 0;
     this.#redirect = addressOf(address);
     const isTrying = this.#abandonDial !== undefined || (this.#live !== undefined && !this.isUp);
-    // The attempt under way goes there already.
+    // The attempt in progress already targets that leader.
     if (isTrying && this.#dialed === this.#redirect) return;
     const why = `another master leads term ${term}`;
     clearTimeout(this.#leaveTimer);
-    // A master that has ended the link and kept the connection does not hang: most often it knows of that leader, too.
+    // A relay that closed the link but kept the connection is alive, and usually knows the new leader too.
     if (this.#live?.isHeld === true && !this.isUp)
       this.#leaveTimer = setTimeout(() => this.#leave(why), this.#noticeTimeoutMs);
     else this.#leave(why);
@@ -257,7 +280,7 @@ export class LinkClient {
   #leave(why: string): void {
     if (this.#watch.isHeld) this.#redirect = undefined;
     const wasUp = this.isUp;
-    // One that hangs would take nothing of what is queued, and keep the socket open meanwhile.
+    // Do not flush, because a hung master would never read the queue and the socket would stay open.
     this.#live?.connection.cut('closed', why);
     if (wasUp) return;
     clearTimeout(this.#timer);
@@ -266,7 +289,7 @@ export class LinkClient {
     if (!this.#takeWatch()) this.#connect();
   }
 
-  /** Begins a link on the connection of the watch. Returns whether there was one for that. */
+  /** Starts a link on the watch connection. Returns false if there is none to reuse. */
   #takeWatch(): boolean {
     const reached = this.#watch.handOver();
     if (reached !== undefined) this.#begin(reached);
@@ -284,7 +307,7 @@ export class LinkClient {
     this.#redirect = undefined;
     this.#dialed = address;
     const { trust } = this.#options;
-    // Who knows one master only would lose the leader with it.
+    // An agent with only one known master does not use the relay, or it would lose the leader when that standby fails.
     const headers = this.#masters.length > 1 ? ASKS_TO_BE_HELD : undefined;
     this.#abandonDial = dialLink(address, { timeoutMs: this.#limits.helloTimeoutMs, trust, headers }, (outcome) => {
       this.#abandonDial = undefined;
@@ -344,7 +367,7 @@ export class LinkClient {
   }
 
   #onRecord(live: LiveLink, record: link.LinkRecord): void {
-    // Of the time when it was the watch.
+    // Ignore leader notices left over from when this was the watch connection.
     if (live.isHeld && record.leader !== undefined) return;
     if (live.isHeld && record.held !== undefined) this.#onHeld(live, record.held);
     else if (live.welcome !== undefined && record.keys !== undefined) this.#options.observer.onKeys?.(record.keys);
@@ -388,7 +411,7 @@ export class LinkClient {
     if (!live.wasWelcomed) live.connection.admitLargeRecords();
     live.wasWelcomed = true;
     if (welcome.is_carried === true) {
-      // The standby knows who leads.
+      // The relaying standby tracks the leader, so no watch is needed.
       this.#watch.stop();
       this.#setLastResort(live, welcome);
     } else {
@@ -407,7 +430,10 @@ export class LinkClient {
     this.#lastResort = address && { address: addressOf(address), after: this.#next + this.#masters.length };
   }
 
-  /** A standby that was reached by a watch or a redirect is out of turn: if it hangs, to dial it first would lose the time that is left. */
+  /**
+   * Moves `address` to the end of the retry order. If that standby hangs, retrying it first would use up the remaining
+   * ping timeout.
+   */
   #askLast(address: string): void {
     const { length } = this.#masters;
     const at = this.#masters.indexOf(address);
@@ -428,12 +454,12 @@ export class LinkClient {
     live.connection.close('refused', refused.message);
   }
 
-  /** To a cluster that was restored from a snapshot of the agent's. */
+  /** Whether the agent may move to a cluster that was restored from a snapshot of its own cluster. */
   #mayFollow({ address }: LiveLink, { cluster_id: newId, succeeds }: link.Refused): boolean {
     const { cluster_id: oldId } = this.#options.hello();
     if (succeeds !== true || !newId || oldId === undefined) return false;
     const mayFollow = this.#succession.onOffer({ address, oldId, newId });
-    // The others are asked soon, however long no master was there.
+    // Reduce the backoff, so that the other masters are checked soon even after a long outage.
     if (!mayFollow) this.#failures = Math.min(this.#failures, 1);
     return mayFollow;
   }
@@ -452,7 +478,8 @@ export class LinkClient {
       this.#options.observer.onFrame(frame.channel, frame);
   }
 
-  // One timer that looks again when the silence could have become too long, instead of one reset by every frame.
+  // Enforces the inactivity timeout. The timer rechecks at the earliest possible expiry instead of being reset by every
+  // frame.
   #watchIdle(live: LiveLink, hasLookedAgain = false): void {
     if (this.#live !== live) return;
     clearTimeout(this.#timer);
@@ -460,7 +487,7 @@ export class LinkClient {
     const idleMs = Math.min(live.heldSilenceMs ?? never, (live.welcome?.total_ping_timeout_seconds ?? never) * 1000);
     const silentMs = this.#options.clock.now().monotonicMs - live.connection.lastReceivedMs;
     if (silentMs < idleMs) this.#timer = setTimeout(() => this.#watchIdle(live), timerDelay(idleMs - silentMs + 1));
-    // It may be this process that was held up: first what has arrived is read.
+    // This process may have been stalled, so read pending input first.
     else if (!hasLookedAgain) setImmediate(() => this.#watchIdle(live, true));
     else live.connection.close('idle', `nothing was received for ${Math.round(idleMs)} ms`);
   }
@@ -492,7 +519,7 @@ export class LinkClient {
     else this.#retry();
   }
 
-  /** The leader may have died. To ask around now would only bring all agents to masters that know of none yet. */
+  /** Waits briefly for a leader notice. If the leader has just died, the other masters know no successor yet. */
   #awaitNotice(): void {
     const waitMs = (this.#noticeTimeoutMs * (1 + this.#options.random.next())) / 2;
     this.#timer = setTimeout(() => this.#retry(), waitMs);
@@ -510,7 +537,7 @@ export class LinkClient {
     this.#timer = setTimeout(() => this.#connect(), 0);
   }
 
-  /** The next master at once, until all were tried; then a wait. */
+  /** Tries the next master immediately, and backs off after each full round. */
   #retry(): void {
     const { min, max } = this.#options.backoffMs ?? { min: 100, max: 10_000 };
     this.#next += 1;
@@ -523,7 +550,7 @@ export class LinkClient {
       this.#redirect = this.#lastResort?.address;
       this.#lastResort = undefined;
     }
-    // Not when a standby is lost, or all its agents would shake hands twice.
+    // Do not start a watch after losing a standby, or all its agents would perform two TLS handshakes.
     if (this.#lastResort === undefined) this.#watch.start();
     this.#attempts.tell(this.#masters.length);
     this.#timer = setTimeout(() => this.#connect(), waitMs);

@@ -1,4 +1,7 @@
-/** A connection whose records are `LinkRecord`s. It knows no handshake and no channels (link-client.ts and link-acceptor.ts do). */
+/**
+ * A connection that encodes and decodes `LinkRecord`s. Handshake and channels are in link-client.ts and
+ * link-acceptor.ts.
+ */
 import { isRejection } from '../../base/rejection.js';
 import { decodeProtobuf, encodeProtobufRecord } from '../../wire/codec.js';
 import { LinkRecord } from '../../wire/gen/mesoctl-link.js';
@@ -6,9 +9,9 @@ import type { LinkCloseReason } from './link-protocol.js';
 import { RecordConnection, type RecordConnectionOptions } from './record-connection.js';
 
 export interface LinkConnectionObserver {
-  /** `size`: in bytes. */
+  /** Delivers a decoded record. `size` is its encoded length in bytes. */
   onRecord(record: LinkRecord, size: number): void;
-  /** Asked before a record is decoded. true: it is kept as it is, for `decodeRecord`. */
+  /** Called before decoding. Return true to take the raw bytes and decode them later with `decodeRecord`. */
   keepsUnread?(bytes: Uint8Array): boolean;
   onClosed(reason: LinkCloseReason, detail: string): void;
 }
@@ -18,7 +21,7 @@ export interface LinkConnectionOptions extends Omit<RecordConnectionOptions, 'ob
 }
 
 export class LinkConnection extends RecordConnection {
-  /** Whoever takes the connection over puts their own here. */
+  /** Replaced when the connection changes owner. */
   observer: LinkConnectionObserver;
 
   constructor(options: LinkConnectionOptions) {
@@ -32,7 +35,7 @@ export class LinkConnection extends RecordConnection {
     this.observer = options.observer;
   }
 
-  /** As `pass`. */
+  /** Encodes and queues a record. Returns false if the connection is closed. */
   send(record: LinkRecord): boolean {
     return this.write(encodeProtobufRecord(LinkRecord, record));
   }
@@ -40,13 +43,13 @@ export class LinkConnection extends RecordConnection {
 
 type Reader = Pick<LinkConnection, 'close' | 'observer'>;
 
-/** Tells the observer of `link`. */
+/** Decodes a record and delivers it to the link's observer, unless the observer defers decoding. */
 export function readRecord(link: Reader, bytes: Uint8Array): void {
   const record = link.observer.keepsUnread?.(bytes) === true ? undefined : decodeRecord(link, bytes);
   if (record !== undefined) link.observer.onRecord(record, bytes.length);
 }
 
-/** undefined: it is no record, and `link` is closed. */
+/** Decodes a record. If it is malformed, closes `link` and returns undefined. */
 export function decodeRecord(link: Reader, bytes: Uint8Array): LinkRecord | undefined {
   const record = decodeProtobuf(LinkRecord, bytes);
   if (!isRejection(record)) return record;

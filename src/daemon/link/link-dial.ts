@@ -1,6 +1,6 @@
 /**
- * Opens the connection of an agent link: one HTTP Upgrade request. Tells a redirect (307, followed by the caller) from a
- * failure. Reports exactly one outcome, unless it is abandoned first.
+ * Opens an agent link connection with one HTTP Upgrade request. Reports exactly one outcome unless cancelled. The
+ * caller follows 307 redirects.
  */
 import type { Socket } from 'node:net';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
@@ -11,7 +11,7 @@ import { HOLD_HEADER, LINK_PATH, LINK_UPGRADE_PROTOCOL } from './link-protocol.j
 export interface Dialed {
   readonly socket: Socket;
   readonly head: Buffer;
-  /** The master keeps the connection, whoever leads. */
+  /** True if the master acts as a relay and keeps the connection across leader changes. */
   readonly isHeld: boolean;
 }
 
@@ -19,20 +19,23 @@ export type DialOutcome =
   | ({ readonly kind: 'connected' } & Dialed)
   /** HOST:PORT of another master. */
   | { readonly kind: 'redirect'; readonly address: string }
-  /** `status`: somebody is there, who does not speak this protocol now. */
+  /** `status` is set if a server responded but rejected the upgrade. */
   | { readonly kind: 'failed'; readonly detail: string; readonly status?: number | undefined };
 
 export interface DialOptions {
   readonly timeoutMs: number;
   readonly trust?: Trust | undefined;
-  /** Beside those of an agent link's Upgrade, or in their place. */
+  /** Headers that extend or override those of the agent link's Upgrade request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Of an agent that any master may hold. */
+/** Headers with which an agent opts in to the relay. */
 export const ASKS_TO_BE_HELD = { [HOLD_HEADER]: '1' };
 
-/** `address`: HOST:PORT or [IPV6]:PORT. Returns a function that abandons the attempt: no outcome then. */
+/**
+ * Connects to `address` (HOST:PORT or [IPV6]:PORT). Returns a function that cancels the attempt without reporting an
+ * outcome.
+ */
 export function dialLink(
   address: string,
   { headers, timeoutMs, trust }: DialOptions,
@@ -68,7 +71,7 @@ export function dialLink(
   return () => settle(undefined);
 }
 
-/** 403 is the word of its host guard alone. */
+/** Explains a rejected upgrade to the operator. A 403 can only come from the master's Host header check. */
 function refusalOf(status: number | undefined, text: string, hasJoined: boolean): string {
   if (status === 401 && hasJoined)
     return "it does not take this agent's certificate, which was revoked or is of another cluster: move `security` out of the work directory, and start with a new --token";
@@ -78,13 +81,13 @@ function refusalOf(status: number | undefined, text: string, hasJoined: boolean)
   return 'it does not go by this name: use its IP address, or start it with --hostname or --allowed-hosts';
 }
 
-/** Of several addresses that failed Node gives the code alone. */
+/** Describes a connect error. If several addresses failed, Node's error has a code but no message. */
 function causeOf(error: NodeJS.ErrnoException): string {
   if (error.code === 'ECONNREFUSED') return 'nobody listens there (ECONNREFUSED)';
   return error.message === '' ? (error.code ?? error.name) : error.message;
 }
 
-/** The authority of `//host:port/path` or `http://host:port/path`. */
+/** Extracts HOST:PORT from `//host:port/path` or `http://host:port/path`. */
 function hostAndPort(location: string | undefined): string | undefined {
   return /^(?:http:)?\/\/([^/?#]+:\d+)/.exec(location ?? '')?.[1];
 }

@@ -11,7 +11,7 @@ export const LINK_UPGRADE_PROTOCOL = 'mesoctl-link/1';
 /** Where agents send the Upgrade request. */
 export const LINK_PATH = '/api/mesoctl/link';
 
-/** In an Upgrade request: this agent may be held by any master. In the 101: this master holds it. */
+/** In an Upgrade request, this header opts in to the relay. In the 101 response, it confirms that the master relays. */
 export const HOLD_HEADER = 'mesoctl-hold';
 
 /** In `Hello.capabilities`: the agent understands `MastersNotice`. Older agents close the link on an unknown record. */
@@ -21,13 +21,13 @@ export const MASTERS_CAPABILITY = 'masters';
 export const LINK_VERSION = { min: 1, max: 1 } as const;
 
 export interface LinkLimits {
-  /** From the Upgrade to Hello, and from Hello to Welcome or Refused, ms. */
+  /** Timeout from the Upgrade to Hello, and from Hello to Welcome or Refused. */
   readonly helloTimeoutMs: number;
-  /** Largest record before the handshake is over, bytes: strangers do not get to fill memory. */
+  /** Maximum record size during the handshake, so that unknown peers cannot exhaust memory. */
   readonly maxHelloBytes: number;
-  /** Largest record after it, bytes. A re-registration of many tasks is one record. */
+  /** Maximum record size after the handshake. A reregistration with many tasks is a single record. */
   readonly maxRecordBytes: number;
-  /** What may wait for the peer; above it the link closes, it never skips a frame. Bytes. */
+  /** Maximum size of the send queue. Exceeding it closes the link; frames are never skipped. */
   readonly maxQueuedBytes: number;
 }
 
@@ -38,28 +38,28 @@ export const DEFAULT_LINK_LIMITS: LinkLimits = {
   maxQueuedBytes: 256 * 1024 * 1024,
 };
 
-/** The answer that takes an Upgrade. */
+/** Returns the 101 Switching Protocols response. */
 export function switchingTo(protocol: string, { holds = false } = {}): string {
   const held = holds ? `${HOLD_HEADER}: 1\r\n` : '';
   return `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n${held}\r\n`;
 }
 
-/** Whether an Upgrade request is for the place where links and trunks begin. */
+/** Whether a request is a GET for `LINK_PATH`, where both links and trunks are opened. */
 export function isForLinkPath({ method, url = '' }: IncomingMessage): boolean {
   return method === 'GET' && url.replace(/\?.*$/, '').replace(/^\/master(?=\/)/, '') === LINK_PATH;
 }
 
-/** Why a link ended. Closed and stable: for logs and metrics; programs decide by it. */
+/** Why a link closed. The values are stable, because logs, metrics and code depend on them. */
 export type LinkCloseReason =
   | 'peer-closed'
   | 'idle' // nothing received for too long
   | 'queue-full'
-  | 'protocol' // the peer broke a rule; `detail` says which
-  | 'refused' // by Refused; `detail` is its message
+  | 'protocol' // protocol violation, described in `detail`
+  | 'refused' // the master sent Refused; `detail` is its message
   | 'handshake-timeout'
   | 'connect-failed'
-  | 'term-over' // the leader leads no more, or the standby has lost it; a held connection stays
-  | 'closed'; // by us
+  | 'term-over' // the leader stepped down or the standby lost it; a relay connection stays open
+  | 'closed'; // closed by this side
 
 /** An agent's frame without the envelope that the link adds: exactly one member is set. */
 export type AgentFrameBody = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term'>;

@@ -1,7 +1,9 @@
 /**
- * A link whose socket is somebody else's: of this master's relay, or of a standby's (relay/DESIGN.md). To the acceptor it is as a connection is.
+ * A link whose socket belongs to a relay, on this master or a standby (relay/DESIGN.md). The acceptor uses it like a
+ * connection.
  *
- * Invariants: `onClosed` is called exactly once and nothing after it; the other side is told of the end unless it has told of it.
+ * Invariants: `onClosed` is called exactly once and is the last callback. The other side is notified of the close
+ * unless it initiated it.
  */
 import type { Clock } from '../../base/clock.js';
 import { encodeProtobuf } from '../../wire/codec.js';
@@ -9,14 +11,17 @@ import { LinkRecord } from '../../wire/gen/mesoctl-link.js';
 import { type LinkConnectionObserver, readRecord } from './link-connection.js';
 import type { LinkCloseReason } from './link-protocol.js';
 
-/** One direction of one link, from its Hello to its end. Records are passed as they are; nothing is said after `end`, by either side. */
+/**
+ * One direction of a link, from Hello until it closes. Records are forwarded unchanged, and neither side sends after
+ * `end`.
+ */
 export interface Passage {
-  /** One `LinkRecord`. */
+  /** Forwards one encoded `LinkRecord`. */
   pass(payload: Uint8Array): void;
   end(reason: LinkCloseReason, detail: string): void;
 }
 
-/** As a passage it leads to the acceptor. */
+/** Its `Passage` methods deliver the agent's records to the acceptor. */
 export class PassedLine implements Passage {
   readonly #toAgent: Passage;
   readonly #clock: Clock;
@@ -43,7 +48,7 @@ export class PassedLine implements Passage {
     this.observer.onClosed(reason, detail);
   }
 
-  /** To the agent. Returns false when the link is closed by now. */
+  /** Sends a record to the agent. Returns false if the link is closed. */
   send(record: LinkRecord): boolean {
     if (!this.isClosed) this.#toAgent.pass(encodeProtobuf(LinkRecord, record));
     return !this.isClosed;

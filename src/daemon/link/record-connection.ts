@@ -1,9 +1,9 @@
 /**
- * The socket of one agent link, or of a trunk: frames records, batches what one turn of the event loop sends into one write, bounds
- * what may be queued, counts when it last heard from the peer. It does not look into records.
+ * The socket of an agent link or trunk. It frames opaque records, batches the sends of one event-loop tick into one
+ * write, limits the send queue and tracks the last receive time.
  *
- * Invariants: records leave in the order of `pass`; `onClosed` is called exactly once and nothing after it; a queue
- * above its bound closes the link, no record is ever skipped.
+ * Invariants: records are sent in order and never skipped; a queue overflow closes the link. `onClosed` is called
+ * exactly once and is the last callback.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
@@ -15,7 +15,7 @@ export interface RecordObserver {
   /** `payload` may be a view of a larger buffer. */
   onPayload(payload: Buffer): void;
   onClosed(reason: LinkCloseReason, detail: string): void;
-  /** A batch has left the queue. */
+  /** Called when a batch has been written to the socket. */
   readonly onWritten?: () => void;
 }
 
@@ -26,11 +26,11 @@ export interface RecordConnectionOptions {
   readonly limits: LinkLimits;
   readonly clock: Clock;
   readonly observer: RecordObserver;
-  /** It is written to for many other sockets: a batch waits until all of them that are ready have been read. */
+  /** Set for a connection that aggregates many sockets. Flushing then waits until all ready sockets have been read. */
   readonly isBulk?: boolean | undefined;
 }
 
-/** How long a closing link waits for the peer to take what is queued. */
+/** How long a closing link waits for the peer to read the queued records. */
 const FLUSH_DEADLINE_MS = 5_000;
 
 export class RecordConnection {
@@ -67,19 +67,19 @@ export class RecordConnection {
     return this.#closed;
   }
 
-  /** Monotonic milliseconds of the last bytes from the peer. */
+  /** Monotonic time at which data was last received. */
   get lastReceivedMs(): number {
     return this.#lastReceivedMs;
   }
 
-  /** Bytes that the peer has not taken yet. */
+  /** Size of the send queue. */
   get queuedBytes(): number {
     return this.#pendingBytes + this.#socket.writableLength;
   }
 
   /**
-   * The handshake is over: records up to `maxRecordBytes` are welcome. Call it from `onPayload`. Neither side may have
-   * begun another record before that; a peer that did is cut.
+   * Raises the record size limit to `maxRecordBytes` after the handshake. Call it from `onPayload`. A peer that has
+   * already started another record is disconnected.
    */
   admitLargeRecords(): void {
     if (this.#decoder.pendingBytes > 0) {
@@ -89,12 +89,12 @@ export class RecordConnection {
     this.#decoder = new RecordDecoder({ maxRecordBytes: this.#limits.maxRecordBytes });
   }
 
-  /** Queues one record; what one turn sends leaves in one write. Returns false when the link is closed by now. */
+  /** Frames and queues one record. Returns false if the link is closed. */
   pass(payload: Uint8Array): boolean {
     return this.write(encodeRecord(payload));
   }
 
-  /** As `pass`, of a record that has its length line. */
+  /** Like `pass`, for a record that already has its RecordIO length prefix. */
   write(bytes: Buffer): boolean {
     if (this.#closed) return false;
     if (this.queuedBytes + bytes.length > this.#limits.maxQueuedBytes) {
@@ -107,7 +107,7 @@ export class RecordConnection {
     return true;
   }
 
-  /** Reads nothing more until `resume`, so that the peer has to wait. */
+  /** Stops reading until `resume`, to apply backpressure. */
   pause(): void {
     this.#socket.pause();
   }
@@ -116,20 +116,20 @@ export class RecordConnection {
     this.#socket.resume();
   }
 
-  /** Ends the link, and what is queued with it. */
+  /** Closes the link immediately and discards queued records. */
   cut(reason: LinkCloseReason, detail: string): void {
     this.#finish(reason, detail);
   }
 
-  /** Ends the link after what is queued. `onClosed` comes at once. */
+  /** Closes the link after flushing queued records. `onClosed` runs synchronously. */
   close(reason: LinkCloseReason, detail: string): void {
     this.#flush();
     this.#finish(reason, detail, true);
   }
 
   /**
-   * Resolves when the socket is gone. After `close` that is when the peer has read everything: a process that ends sooner
-   * resets the connection if anything of the peer's is unread, and then the peer may never see what was sent last.
+   * Resolves when the socket has closed, which after `close` means that the peer has read everything. Exiting earlier
+   * with unread input resets the connection, and the peer may lose the last records.
    */
   whenGone(): Promise<void> {
     return new Promise((resolve) => {
@@ -167,7 +167,7 @@ export class RecordConnection {
     this.#pending = [];
     this.#pendingBytes = 0;
     if (flushFirst && this.#socket.writable) {
-      // Resumed, or the peer's last bytes would keep 'end' from arriving.
+      // Resume reading, or unread input would block the 'end' event.
       this.#socket.resume();
       this.#socket.end();
       const timer = setTimeout(() => this.#socket.destroy(), FLUSH_DEADLINE_MS);

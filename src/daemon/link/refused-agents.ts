@@ -1,6 +1,6 @@
 /**
- * Agents that a leading master refuses, told in its log: whoever started it without its work directory, or with an old copy of it,
- * looks there first.
+ * Logs why the leader rejects agents, with a rate limit. This helps an operator who started a master with a missing or
+ * outdated work directory.
  */
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -27,7 +27,7 @@ export class RefusedAgents {
 
   note({ code, message, succeeds }: link.Refused, remoteIp: string): void {
     const cause = CAUSES[code];
-    // It asks again in a moment, and is taken then.
+    // An agent that is offered a restored cluster retries shortly and is then accepted.
     if (cause === undefined || succeeds === true) return;
     const reminder = this.#reminders.get(code) ?? new Reminder(this.#clock);
     this.#reminders.set(code, reminder);

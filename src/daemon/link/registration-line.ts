@@ -1,25 +1,30 @@
 /**
- * Where registrations wait when they come faster than a master takes them, as all do after an election. A few go in with each turn of the event loop,
- * so whatever else comes (calls of schedulers, updates, pongs) passes thousands of them.
+ * Queues agent registrations that arrive faster than the master can process them, as after an election. One batch is
+ * admitted per event-loop tick, so scheduler calls, status updates and pongs do not wait behind thousands of
+ * registrations.
  *
- * Invariants: first come, first in; a channel has one place, which its newer registration takes over; nothing else of a channel passes its registration.
+ * Invariants: the queue is FIFO. A channel has at most one entry, which a newer registration replaces in place. No
+ * other frame of a channel overtakes its registration.
  */
 
 export interface Registration {
   readonly connectionId: number;
   readonly channel: number;
-  /** Of its record: what it costs to take it in grows with them. */
+  /** Size of the record, used as an estimate of its processing cost. */
   readonly bytes: number;
   admit(): void;
 }
 
-/** Of one turn at most, some 5 ms of work; a single registration may be larger. */
+/** Limits of one batch, about 5 ms of work. A single registration may exceed them. */
 export const LOT = { count: 32, bytes: 64 * 1024 };
-/** A master that has other work to catch up with takes a lot this often: agents come back under any load. Ms. */
+/** A busy master still admits one batch per interval, so that agents can reregister under any load. */
 export const BUSY_INTERVAL_MS = 10;
-/** Its turns may be longer than that: it then takes as many lots at once as were due, up to these. */
+/** Maximum number of overdue batches admitted together when a tick took longer than `BUSY_INTERVAL_MS`. */
 export const MOST_LOTS = 3;
-/** Beyond either the first go in at once. The place of a small one takes many times its bytes. */
+/**
+ * Queue limits, above which the oldest entries are admitted immediately. The count limit covers the memory overhead of
+ * small entries.
+ */
 export const MAX_WAITING_BYTES = 512 * 1024 * 1024;
 export const MAX_WAITING_COUNT = 200_000;
 
@@ -30,17 +35,17 @@ interface Place {
 export class RegistrationLine {
   readonly #isBusy: () => boolean;
   readonly #places = new Set<Place>();
-  /** Kept: a new iterator would walk over all places that were given up. */
+  /** The iterator is reused, because a new one would scan all deleted entries of the Set. */
   #front = this.#places.values();
   readonly #byConnection = new Map<number, Map<number, Place>>();
   #waitingBytes = 0;
-  /** What is left of the present lot. */
+  /** Remaining budget of the current batch. */
   #room = { ...LOT };
-  /** Runs while the master is busy and gives no room. */
+  /** Timer that refills the budget while the master is busy. */
   #pause: NodeJS.Timeout | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
 
-  /** `isBusy`: what was let in before, or other work, still waits. Asked once in a turn. */
+  /** `isBusy` reports whether the master has a backlog. It is called once per tick. */
   constructor(isBusy: () => boolean) {
     this.#isBusy = isBusy;
   }
@@ -49,7 +54,7 @@ export class RegistrationLine {
     return this.#places.size;
   }
 
-  /** Goes in at once if nobody waits and this turn has room. */
+  /** Enqueues a registration. It is admitted immediately if the queue is empty and this tick has budget left. */
   join(registration: Registration): void {
     const { bytes, channel, connectionId } = registration;
     const ofConnection = this.#byConnection.get(connectionId) ?? new Map<number, Place>();
@@ -62,13 +67,13 @@ export class RegistrationLine {
     this.#admitLot();
   }
 
-  /** Another frame of the channel has come: its registration, if one waits, goes in before it. */
+  /** Admits the channel's queued registration now, if any, so that a later frame cannot overtake it. */
   hurry(connectionId: number, channel: number): void {
     const place = this.#byConnection.get(connectionId)?.get(channel);
     if (place !== undefined) this.#admit(place);
   }
 
-  /** Those of a channel, or of all channels of the connection, are as lost as what was still on its way. */
+  /** Discards the queued registrations of one channel, or of the whole connection. */
   drop(connectionId: number, channel?: number): void {
     const places = this.#byConnection.get(connectionId);
     const dropped = channel === undefined ? places?.values() : [places?.get(channel)];

@@ -1,4 +1,4 @@
-/** When to say again what goes on: at once, then once a minute, so that a log neither is silent nor fills up. */
+/** Rate limit for logging an ongoing condition: once immediately, then once a minute. */
 import type { Clock } from '../../base/clock.js';
 
 const INTERVAL_MS = 60_000;
@@ -11,7 +11,7 @@ export class Reminder {
     this.#clock = clock;
   }
 
-  /** True at most once an interval. */
+  /** Returns true at most once per interval. */
   isDue(): boolean {
     const nowMs = this.#clock.now().monotonicMs;
     if (nowMs < this.#nextMs) return false;
@@ -19,7 +19,7 @@ export class Reminder {
     return true;
   }
 
-  /** It is over; the next time is news. */
+  /** Call it when the condition has cleared, so that the next occurrence is logged immediately. */
   reset(): void {
     this.#nextMs = Number.NEGATIVE_INFINITY;
   }

@@ -1,14 +1,15 @@
 /**
- * Whether an agent goes over to an open cluster that was restored from a snapshot of its own. Anybody can say so, without a certificate: it goes only
- * when every known master was asked since the offer, and none that answers may be of the old cluster. Bookkeeping of what the masters say of themselves; nothing of it outlives a link.
+ * Decides whether an agent may move to an unsecured cluster that was restored from a snapshot of its own. Without
+ * certificates, any master can make that claim. The agent therefore moves only if it has tried every known master since
+ * the claim, and none that responded could belong to the old cluster. The state is reset when a link is established.
  */
 
-/** Of a master that answers and does not say of which cluster it is: it may be of the old one. */
+/** Marks a master that responded without a cluster id, and so may belong to the old cluster. */
 const UNKNOWN = Symbol('unknown');
 
 export class Succession {
   readonly #masters: () => readonly string[];
-  /** By address. undefined: nobody answered there; '': a master that is in no cluster. */
+  /** Reported cluster id by address. Undefined means no response, and '' a master without a cluster. */
   readonly #heard = new Map<string, string | undefined | typeof UNKNOWN>();
   #offeredId: string | undefined;
 
@@ -20,25 +21,28 @@ export class Succession {
     this.#heard.set(address, undefined);
   }
 
-  /** `clusterId` undefined: it did not say. */
+  /** Records a master's response. `clusterId` is undefined if it reported none. */
   noteAnswer(address: string, clusterId: string | undefined): void {
     this.#heard.set(address, clusterId ?? UNKNOWN);
   }
 
-  /** The master at `address` leads `newId`, which follows `oldId`. Returns whether the agent may follow now; if not, it goes on asking the others. */
+  /**
+   * Records that `address` claims to lead `newId`, restored from `oldId`. Returns whether the agent may move now;
+   * otherwise it keeps trying the other masters.
+   */
   onOffer({ address, oldId, newId }: Offer): boolean {
-    // What was heard before may be from the time before the old masters were lost.
+    // Earlier responses may predate the loss of the old masters.
     if (newId !== this.#offeredId) this.#heard.clear();
     this.#offeredId = newId;
     this.#heard.set(address, newId);
     if (!this.#masters().every((master) => this.#heard.has(master))) return false;
     const isOldAlive = [...this.#heard.values()].some((word) => word === UNKNOWN || word === oldId);
-    // All are asked anew: whoever answered may be gone by then.
+    // Start another round, because the old master may be gone by then.
     if (isOldAlive) this.#heard.clear();
     return !isOldAlive;
   }
 
-  /** A master took the agent in. */
+  /** Resets the state after a master has accepted the agent. */
   forget(): void {
     this.#heard.clear();
     this.#offeredId = undefined;

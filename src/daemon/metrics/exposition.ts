@@ -1,13 +1,13 @@
 /**
- * What Prometheus reads, written family by family: its own text format 0.0.4, or OpenMetrics 1.0 for who asks for that. Text in labels may
- * be anybody's. Sources: prometheus.io, "Exposition formats"; OpenMetrics 1.0, "Text format".
+ * Writes metric families in the Prometheus text format 0.0.4 or OpenMetrics 1.0. Label values may be untrusted.
+ * Sources: prometheus.io, "Exposition formats"; OpenMetrics 1.0, "Text format".
  */
 import type { Histogram } from './histogram.js';
 
 export type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [labels: Labels, value: number];
 
-/** Longer text of others is cut: it stands in every line of its family. */
+/** Longer label values are truncated, because they are repeated in every line of their family. */
 const MOST_LABEL_CHARS = 200;
 const UNSAFE = /["\\\n]|\p{Surrogate}/gu;
 
@@ -22,7 +22,7 @@ export class Exposition {
       : 'text/plain; version=0.0.4; charset=utf-8';
   }
 
-  /** A name that ends in `_total` is that of a counter. No two samples of a family have the same labels. */
+  /** Adds a counter if `name` ends in `_total`, and otherwise a gauge. The samples must have distinct labels. */
   add(name: string, help: string, samples: number | Iterable<Sample>): void {
     const isCounter = name.endsWith('_total');
     this.#begin(isCounter && this.isOpenMetrics ? name.slice(0, -'_total'.length) : name, help, {
@@ -42,12 +42,12 @@ export class Exposition {
     }
   }
 
-  /** All of it; nothing is added after that. */
+  /** Returns the complete text. Add nothing afterwards. */
   finish(): string {
     return this.isOpenMetrics ? `${this.#text}# EOF\n` : this.#text;
   }
 
-  /** `help`: one line of ours, without quotes and backslashes. */
+  /** `help` is not escaped, so it must be one line without quotes or backslashes. */
   #begin(family: string, help: string, { type }: { readonly type: string }): void {
     this.#text += `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n`;
   }
@@ -64,7 +64,7 @@ function escapeLabel(text: string): string {
   const cut = text.length > MOST_LABEL_CHARS ? `${text.slice(0, MOST_LABEL_CHARS)}...` : text;
   return cut.replace(UNSAFE, (character) => {
     if (character === '\n') return '\\n';
-    // Half a character cannot be written in UTF-8, and two different halves must not become the same.
+    // Lone surrogates have no UTF-8 encoding. Escaping keeps different ones distinct.
     if (character !== '"' && character !== '\\') return `\\\\u${character.charCodeAt(0).toString(16)}`;
     return `\\${character}`;
   });

@@ -1,4 +1,7 @@
-/** How long something took, since the start, in a few classes: Prometheus adds them up over processes and any stretch of time. */
+/**
+ * A duration histogram with fixed buckets, cumulative since startup. Prometheus can aggregate it across processes and
+ * time ranges.
+ */
 const BOUNDS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 
 export class Histogram {
@@ -21,7 +24,7 @@ export class Histogram {
     if (place >= 0) this.#counts[place] = (this.#counts[place] ?? 0) + 1;
   }
 
-  /** How many took at most so long, in seconds; the last bound is infinite. */
+  /** Yields each bucket's upper bound in seconds with its cumulative count. The last bound is infinity. */
   *buckets(): Generator<readonly [bound: number, count: number], void> {
     let count = 0;
     for (const [place, bound] of BOUNDS_SECONDS.entries()) {

@@ -1,6 +1,6 @@
 /**
- * For metrics that a disk or another thread has to be asked for: where that fails or takes long they are left out, because the others are
- * needed most just then.
+ * Timeout for metrics that need the disk or another thread. A slow or failing metric is omitted, because the other
+ * metrics matter most at that time.
  */
 import { setTimeout } from 'node:timers/promises';
 

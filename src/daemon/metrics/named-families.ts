@@ -1,23 +1,23 @@
 /**
- * Families for Prometheus that are made of the metrics of Mesos: the same numbers, told apart by labels instead of names, in base units
- * and with today's words. See DESIGN.md#prometheus.
+ * Derives Prometheus families from Mesos metrics: the same values with labels, base units and current terminology. See
+ * DESIGN.md#prometheus.
  */
 import type { Exposition, Labels, Sample } from './exposition.js';
 
 export interface NamedFamily {
-  /** Ends in `_total` if it only grows. */
+  /** The Prometheus name. Counters end in `_total`. */
   readonly name: string;
   readonly help: string;
-  /** As Mesos calls it; `*` stands for each of `values`. */
+  /** The Mesos metric name, in which `*` is replaced by each of `values`. */
   readonly metric: string;
   readonly label?: string;
-  /** Of the label, divided by spaces. */
+  /** Space-separated values of `label`. */
   readonly values?: string;
 }
 
 type Metrics = ReadonlyMap<string, number>;
 
-/** In Mesos, here, and how much of this one of that is. */
+/** For each resource: the Mesos name, the Prometheus label value and the factor that converts to base units. */
 export const RESOURCES = [
   ['cpus', 'cpus', 1],
   ['gpus', 'gpus', 1],
@@ -25,7 +25,7 @@ export const RESOURCES = [
   ['disk', 'disk_bytes', 2 ** 20],
 ] as const;
 
-/** What is not among `metrics` is left out. */
+/** Adds the families, omitting samples that are missing from `metrics`. */
 export function addNamed(into: Exposition, metrics: Metrics, families: readonly NamedFamily[]): void {
   for (const { help, label, metric, name, values = '' } of families)
     into.add(name, help, [
@@ -41,7 +41,7 @@ export function addNamed(into: Exposition, metrics: Metrics, families: readonly 
     ]);
 }
 
-/** `prefix`: of the names in Mesos. */
+/** Adds the resource capacity and allocation families. `prefix` is the prefix of the Mesos metric names. */
 export function addResources(into: Exposition, metrics: Metrics, { name, prefix }: Record<'name' | 'prefix', string>) {
   const samples = (end: string) =>
     RESOURCES.flatMap(([key, resource, factor]) => [

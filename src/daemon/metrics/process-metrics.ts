@@ -1,6 +1,6 @@
 /**
- * The process itself, under the names that Prometheus' own clients give to it (`process_*`) and prom-client to Node (`nodejs_*`), less
- * those that `promtool check metrics` objects to. What has to be measured all the time is measured from the first time on that it is asked for.
+ * Process metrics under the conventional `process_*` and prom-client `nodejs_*` names, except names that `promtool
+ * check metrics` rejects. Continuous monitoring starts with the first scrape.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import {
@@ -13,7 +13,7 @@ import {
 import type { Exposition } from './exposition.js';
 import { Histogram } from './histogram.js';
 
-/** Every so often the event loop is looked at. */
+/** Sampling interval for event-loop delay. */
 const LOOK_MS = 20;
 const GC_KINDS: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, 'minor'],
@@ -27,7 +27,7 @@ type Collection = PerformanceEntry & { readonly detail?: { readonly kind: number
 interface Watch {
   readonly delays: IntervalHistogram;
   readonly collections: ReadonlyMap<string, Histogram>;
-  /** Since it was last asked for. */
+  /** Longest GC pause since the last scrape. */
   longestCollectionMs: number;
 }
 
@@ -74,7 +74,7 @@ function exposeMemory(into: Exposition): void {
 
 function exposeEventLoop(into: Exposition, delays: IntervalHistogram): void {
   const add = (what: string, help: string, nanoseconds: number) => {
-    // The time between two looks is no delay; before the first there is no number.
+    // Subtract the sampling interval, which is not lag. Before the first sample, the value is NaN.
     const seconds = Math.max(0, nanoseconds / 1e9 - LOOK_MS / 1000);
     into.add(`nodejs_eventloop_lag_${what}_seconds`, `Delay of the event loop since it was last asked for: ${help}.`, [
       [{}, Number.isFinite(seconds) ? seconds : 0],

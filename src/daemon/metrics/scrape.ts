@@ -1,4 +1,4 @@
-/** `GET /metrics`, which Prometheus asks of both daemons. Mesos has nothing at this path. See docs/monitoring.md. */
+/** Serves `GET /metrics` for Prometheus on both daemons. Mesos does not use this path. See docs/monitoring.md. */
 import type { Exchange } from '../../http/exchange.js';
 import { readDiskRoom } from '../../runtime/sandbox/disk-room.js';
 import { Exposition } from './exposition.js';
@@ -28,7 +28,7 @@ async function exposeRoom(into: Exposition, workDir: string): Promise<void> {
   into.add('mesoctl_work_dir_used_ratio', 'Used part of its blocks or inodes, whichever are scarcer.', usedPart);
 }
 
-/** Whoever can read it and does not like the older text better. */
+/** Whether the Accept header ranks OpenMetrics at least as high as the Prometheus text format. */
 function prefersOpenMetrics(accept = ''): boolean {
   const quality = (type: string) => {
     const range = accept.split(',').find((each) => each.trim().startsWith(type));

@@ -1,21 +1,24 @@
-/** `/metrics/snapshot`: one object of names and doubles. A master of 20,000 frameworks has more than 100,000, so it is written in slices. */
+/**
+ * Serializes `/metrics/snapshot`, a JSON object of doubles. A master with 20,000 frameworks has over 100,000 metrics,
+ * so the work is time-sliced.
+ */
 import { setImmediate } from 'node:timers/promises';
 import { BodyPart } from '../../http/body-parts.js';
 import { formatDouble } from '../../wire/json.js';
 
 export type Metric = readonly [name: string, value: number];
 
-/** Names are written for so long before others have a turn. */
+/** How long to serialize before yielding to the event loop. */
 const SLICE_MS = 5;
 const METRICS_BETWEEN_LOOKS = 500;
-/** Names that are the same in JSON, as nearly all are: to look costs less than to write them anew. */
+/** Matches names that need no JSON escaping. Almost all do not, and this test is cheaper than `JSON.stringify`. */
 const PLAIN = /^[\w/%.*:-]*$/;
 
 export function sortByName(metrics: Iterable<Metric>): readonly Metric[] {
   return [...metrics].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** Reads on between other events: what comes late is as it is then. */
+/** Serializes the metrics, yielding between slices. The result is therefore not an atomic snapshot. */
 export async function writeSnapshot(metrics: Iterable<Metric>): Promise<readonly BodyPart[]> {
   const parts: BodyPart[] = [];
   let text = '{';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { cpus, freemem, loadavg, totalmem } from 'node:os';
 
-/** Adds its metrics. */
+/** Adds the `system/...` metrics to `into`. */
 export function collectSystemMetrics(into: Map<string, number>, meminfoPath = '/proc/meminfo'): void {
   const [oneMinute = 0, fiveMinutes = 0, fifteenMinutes = 0] = loadavg();
   into.set('system/load_1min', oneMinute);

@@ -1,9 +1,9 @@
 /**
- * Durations of something that happens again and again: the last value and, over a sliding window, its distribution, under
- * the names that Mesos gives to timers (`X_ms`, `X_ms/p99`, ...). See docs/protocol.md#metrics.
+ * A Mesos-style timer metric: the last duration and its distribution over a sliding window (`X_ms`, `X_ms/p99`, ...).
+ * See docs/protocol.md#metrics.
  *
- * The window moves on by a twelfth of its length. Values are counted in classes that are 2% wide, so that recording costs the same whatever
- * happens, memory is bounded, and a quantile is off by 1% at most.
+ * The window advances in twelfths. Values go into buckets that are 2% wide, which gives constant-time recording,
+ * limited memory and a quantile error of at most 1%.
  */
 import type { Clock } from '../../base/clock.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -37,7 +37,7 @@ export interface TimingOptions {
 }
 
 export class TimingWindow {
-  /** Of all values since the start. */
+  /** Histogram of all values since startup. */
   readonly histogram = new Histogram();
   readonly #name: string;
   readonly #clock: Clock;
@@ -45,7 +45,7 @@ export class TimingWindow {
   #slices: Slice[] = [];
   #last: number | undefined;
 
-  /** `name`: without the `_ms` at the end. */
+  /** `name` is the metric name without the `_ms` suffix. */
   constructor(name: string, { clock = systemClock, windowMs = HOUR_MS }: TimingOptions = {}) {
     this.#name = `${name}_ms`;
     this.#clock = clock;
@@ -62,7 +62,10 @@ export class TimingWindow {
     slice.classes.set(place, (slice.classes.get(place) ?? 0) + 1);
   }
 
-  /** Adds its metrics. Before the first value only the count, 0; what is there stays until something newer comes. */
+  /**
+   * Adds the timer's metrics to `into`; before the first value, only a count of 0. Old values expire only when a new
+   * one is recorded.
+   */
   collect(into: Map<string, number>): void {
     const classes = this.#classes();
     const count = classes.reduce((sum, [, values]) => sum + values, 0);
@@ -86,7 +89,7 @@ export class TimingWindow {
     return slice;
   }
 
-  /** Of the whole window, the shortest first. */
+  /** Returns the bucket counts of the whole window, in ascending order of duration. */
   #classes(): readonly (readonly [place: number, values: number])[] {
     const sum = new Map<number, number>();
     for (const { classes } of this.#slices)
@@ -95,7 +98,7 @@ export class TimingWindow {
   }
 }
 
-/** The value of that rank, counted from 1. */
+/** Returns the value at the one-based `rank`. */
 function quantile(classes: readonly (readonly [place: number, values: number])[], rank: number): number {
   let seen = 0;
   for (const [place, values] of classes) {

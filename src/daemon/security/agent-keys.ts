@@ -1,8 +1,8 @@
 /**
- * An agent's certificate: got once with a join token, renewed by itself from then on, also when it has expired: a machine may be off for as long
- * as it likes.
+ * Manages an agent's certificate. It is obtained once with a join token and then renewed automatically, even after
+ * expiry, so a machine may be powered off indefinitely.
  *
- * Invariants: what is in `ring` is on the disk; one renewal at a time.
+ * Invariants: the keys in `ring` are already on disk. At most one renewal runs at a time.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
@@ -27,7 +27,7 @@ export interface AgentKeysOptions {
   readonly masters?: (() => readonly string[]) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The agent ends. */
+  /** Aborts when the agent shuts down. */
   readonly signal: AbortSignal;
 }
 
@@ -43,8 +43,8 @@ export class AgentKeys {
   }
 
   /**
-   * Those of the work directory, or new ones, for which it waits until a master answers. Rejects with JOIN_REFUSED, TLS_UNKNOWN_CA, REFUSED,
-   * BAD_INPUT, NOT_ALLOWED, WORK_DIR_CORRUPT or DISK.
+   * Loads the keys from the work directory, or joins the cluster, retrying until a master responds. Rejects with
+   * JOIN_REFUSED, TLS_UNKNOWN_CA, REFUSED, BAD_INPUT, NOT_ALLOWED, WORK_DIR_CORRUPT or DISK.
    */
   static async open(options: AgentKeysOptions): Promise<AgentKeys> {
     const { config } = options;
@@ -56,7 +56,7 @@ export class AgentKeys {
     return opened;
   }
 
-  /** At some moment until then. */
+  /** Schedules a renewal at a random time within `withinMs`. */
   renewWithin(withinMs: number): void {
     if (this.#isAnnounced) return;
     this.#isAnnounced = true;
@@ -73,7 +73,7 @@ export class AgentKeys {
       });
   }
 
-  /** Gets a new certificate, and whose certificates count now. Rejects as `askLeader` does. */
+  /** Fetches a new certificate and the currently trusted CAs. Errors of `askLeader` propagate. */
   renew(): Promise<void> {
     this.#renewing ??= this.#renew().finally(() => {
       this.#renewing = undefined;
@@ -113,7 +113,7 @@ export class AgentKeys {
           await persist(this.#options, 'the certificate of this agent ends, and nobody renews it', () => this.renew());
         else if (isFirst && lacksNames)
           await persist(this.#options, 'cannot add host names to the certificate of this agent', () => this.renew());
-        // Not all at once: agents are often started together.
+        // Add jitter, because agents are often started together.
         await pause(LOOK_INTERVAL_MS * (0.5 + systemRandom.next()), undefined, { signal, ref: false });
       } catch (error) {
         if (signal.aborted) return;
@@ -136,8 +136,8 @@ async function join(options: AgentKeysOptions, former?: NodeKeys): Promise<NodeK
 }
 
 /**
- * A token that names an authority which this agent has never heard of: it was away while that became the only one, or is to change its cluster.
- * Whatever comes of it, the agent starts: a unit file may keep its token for ever.
+ * Rejoins if the token pins a CA that this agent does not know, because it missed a CA rotation or is moving to another
+ * cluster. A failure does not prevent startup, since a unit file may keep a stale token indefinitely.
  */
 async function joinAgain(options: AgentKeysOptions, former: NodeKeys): Promise<NodeKeys | undefined> {
   try {

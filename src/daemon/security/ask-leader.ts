@@ -1,8 +1,9 @@
 /**
- * What a node asks of the leading master about its own certificate. Every connection is encrypted and led by `trust`, so nothing is said to
- * anybody else; whoever does not lead names the leader, and there it begins anew.
+ * Sends a node's certificate request (join or renewal) to the leader, following redirects. Every connection uses TLS
+ * and is verified by `trust` before anything is sent.
  *
- * Invariant: connecting to a master, its answer and the rest of that have `STEP_MS` each; `signal` counts until the answer begins.
+ * Invariant: connecting, waiting for the response and reading its body each time out after `STEP_MS`. `signal` applies
+ * until the response starts.
  */
 
 import { MesoError, type MesoErrorCode, messageOf } from '../../base/error.js';
@@ -27,7 +28,7 @@ const STEP_MS = 10_000;
 const MAX_HOPS = 3;
 const MAX_ANSWER_BYTES = 256 * 1024;
 
-/** What it means that a master has said no. Others may pass. */
+/** Error codes for permanent rejections. Other statuses are treated as transient. */
 const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
   400: 'BAD_INPUT',
   401: 'JOIN_REFUSED',
@@ -38,8 +39,8 @@ const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
 };
 
 /**
- * Rejects with JOIN_REFUSED, TLS_UNKNOWN_CA, REFUSED or BAD_INPUT when it will not get better by itself, else with NO_MASTER, or with the
- * signal's reason.
+ * Requests a certificate from the leader. Rejects with JOIN_REFUSED, TLS_UNKNOWN_CA, REFUSED or BAD_INPUT for permanent
+ * failures, NO_MASTER for transient ones, or the signal's reason.
  */
 export async function askLeader(question: LeaderQuestion): Promise<JoinAnswer> {
   const misses: string[] = [];
@@ -50,7 +51,7 @@ export async function askLeader(question: LeaderQuestion): Promise<JoinAnswer> {
   throw new MesoError('NO_MASTER', `no master answers: ${misses.join(', ')}`);
 }
 
-/** Asks `master`, and whom it names. undefined: the next one may know more. */
+/** Tries `master` and follows its redirects. Returns undefined if the next master should be tried. */
 async function askFrom(master: string, question: LeaderQuestion, misses: string[]): Promise<JoinAnswer | undefined> {
   let next = parseAddress(master);
   for (let hop = 0; hop <= MAX_HOPS && !isRejection(next); hop++) {
@@ -90,7 +91,7 @@ function waysToJoin({ kind }: JoinRequest): string[] {
   return kind === undefined ? [] : [`on a master: ${sh`mesoctl token create --join ${kind.toLowerCase()}`}`];
 }
 
-/** undefined: somebody else may answer, or the same one later. */
+/** Returns the error to throw for a permanent failure, or undefined if a retry may succeed. */
 function finalErrorOf(error: unknown, address: Address, { request }: LeaderQuestion): MesoError | undefined {
   const place = formatAddress(address);
   if (error instanceof MesoError) return error;
@@ -114,7 +115,7 @@ function finalErrorOf(error: unknown, address: Address, { request }: LeaderQuest
   return undefined;
 }
 
-/** The answer, whatever its status. */
+/** Sends the request and returns the response, regardless of its status. */
 async function post(address: Address, { path, request, signal, trust }: LeaderQuestion): Promise<Reply> {
   const response = await sendRequest({
     address,

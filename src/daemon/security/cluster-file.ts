@@ -1,6 +1,6 @@
 /**
- * The file that masters are founded or restored with: the authority of a cluster, certificate and key, and older ones whose certificates
- * still count. Whoever has it can make himself a master.
+ * Reads and writes the --security-file that bootstraps or restores a cluster. It holds the CA certificate and key, and
+ * older CAs that are still trusted. The file is sufficient to impersonate a master.
  */
 import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -11,13 +11,13 @@ import { readGiven } from '../config/given-file.js';
 import { refuseReaders } from './key-files.js';
 
 export interface ClusterFile {
-  /** Signs. */
+  /** The CA that signs new certificates. */
   readonly authority: Authority;
-  /** All that count, newest first. */
+  /** All trusted CA certificates, newest first. */
   readonly authorities: readonly string[];
 }
 
-/** Throws BAD_INPUT, or NOT_ALLOWED when others may read it. */
+/** Throws BAD_INPUT if the file is invalid, or NOT_ALLOWED if other users can access it. */
 export function readClusterFile(path: string): ClusterFile {
   const text = readGiven('--security-file', path);
   const key = keyIn(text);
@@ -31,7 +31,7 @@ export function readClusterFile(path: string): ClusterFile {
   return { authority: { certificate, key }, authorities };
 }
 
-/** A new file, for its owner alone. Throws BAD_INPUT. */
+/** Creates the file with mode 0600. Throws BAD_INPUT if it exists or cannot be created. */
 export function writeClusterFile(path: string, { authority, authorities }: ClusterFile): void {
   let file: number;
   try {

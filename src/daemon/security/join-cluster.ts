@@ -1,4 +1,7 @@
-/** A node becomes a part of a secured cluster: it shows a join token to a master whose authority the token names, and gets its certificate. */
+/**
+ * Joins a secured cluster. The node verifies the master against the CA pinned in its join token, presents the token and
+ * receives a certificate.
+ */
 import { hostname } from 'node:os';
 import { KeyRing } from '../../net/key-ring.js';
 import { createKey, publicKeyOf } from '../../security/certificates/certificate.js';
@@ -14,18 +17,18 @@ export interface JoinOptions {
   readonly masters: readonly string[];
   readonly token: HeldToken;
   readonly request: Omit<JoinRequest, 'public_key' | 'token'>;
-  /** Of a node that was here before and is believed no more: it stays the same one. */
+  /** Existing keys that are no longer trusted. Presenting them preserves the node's identity. */
   readonly former?: NodeKeys | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The host names that a node asks for; masters find its addresses by themselves. */
+/** Returns the host names to request for a node's certificate. The master determines the IP addresses. */
 export function namesToAsk(announced: string | undefined, allowedHosts?: readonly string[]): string[] {
   const names = [announced, hostname(), ...aliasesOf(allowedHosts)];
   return [...new Set(names.filter((name) => name !== undefined))].filter(isCertificateName);
 }
 
-/** Rejects as `askLeader` does. */
+/** Obtains this node's keys with a join token. Errors of `askLeader` propagate. */
 export async function joinCluster({ former, masters, request, signal, token }: JoinOptions): Promise<NodeKeys> {
   const { key, publicKey } =
     former === undefined ? createKey() : { key: former.key, publicKey: publicKeyOf(former.key) };

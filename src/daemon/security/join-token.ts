@@ -1,17 +1,17 @@
-/** What a join token says to whoever holds it: `mcj_ID.SECRET.PIN`. Masters alone know whether it counts. */
+/** Loads and parses a node's join token, `mcj_ID.SECRET.PIN`. Only masters can verify it. */
 import { MesoError } from '../../base/error.js';
 import { pastedToken } from '../../security/tokens/pasted.js';
 import { readJoinToken } from '../../security/tokens/tokens.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { readGiven } from '../config/given-file.js';
 
-/** The pin is the digest of the authority that the cluster's masters show. */
+/** A join token. `pin` is the digest of the cluster's CA. */
 export interface HeldToken {
   readonly text: string;
   readonly pin: string;
 }
 
-/** undefined: none is given. Throws BAD_INPUT. */
+/** Reads --token or --token-file. Returns undefined if neither is set, and throws BAD_INPUT for a malformed token. */
 export function heldToken({ token, tokenFile }: Pick<DaemonConfig, 'token' | 'tokenFile'>): HeldToken | undefined {
   const text = token ?? (tokenFile === undefined ? undefined : readGiven('--token-file', tokenFile));
   if (text === undefined) return undefined;

@@ -1,8 +1,8 @@
 /**
- * The keys of a master or agent, WORK_DIR/security: for its owner alone.
+ * Stores a node's keys in WORK_DIR/security, accessible only to the owner.
  *
- * Invariants: each file is there whole or not at all, and the node's certificate is written last, so a directory with one has everything. A node
- * keeps its key: what a renewal replaces is one file, and no power failure leaves a certificate with another's key.
+ * Invariants: files are written atomically and the node certificate last, so its presence implies a complete set.
+ * Renewal keeps the private key, so a power failure cannot leave a mismatched certificate and key.
  */
 import { chmodSync, existsSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import type { NodeIdentity } from '../../security/identity.js';
 const FILES = { authorities: 'ca.pem', authorityKey: 'ca.key', certificate: 'node.pem', key: 'node.key' } as const;
 
 export interface NodeKeys extends NodeIdentity {
-  /** Of masters: the one that signs, which is among `authorities`. */
+  /** Masters only: the signing CA, which is one of `authorities`. */
   readonly authority?: Authority | undefined;
 }
 
@@ -25,17 +25,20 @@ export function securityDirectory(workDir: string): string {
   return join(workDir, 'security');
 }
 
-/** All that a node may have. */
+/** Returns the paths of all possible key files. */
 export function keyFiles(workDir: string): readonly string[] {
   return Object.values(FILES).map((name) => join(securityDirectory(workDir), name));
 }
 
-/** Whether a node of a secured cluster keeps its keys there. */
+/** Whether the work directory contains a node certificate. */
 export function hasKeys(workDir: string): boolean {
   return existsSync(join(securityDirectory(workDir), FILES.certificate));
 }
 
-/** undefined: there are none. Throws NOT_ALLOWED when others may read them, WORK_DIR_CORRUPT when they do not fit together. */
+/**
+ * Returns undefined if there are no keys. Throws NOT_ALLOWED if other users can access them, or WORK_DIR_CORRUPT if
+ * they are inconsistent.
+ */
 export function readKeys(workDir: string): NodeKeys | undefined {
   if (!hasKeys(workDir)) return undefined;
   const directory = securityDirectory(workDir);
@@ -57,15 +60,15 @@ function readAuthority(directory: string, authorities: readonly string[]): Autho
   return { certificate, key };
 }
 
-/** All of them are on the disk when it resolves. */
+/** Resolves once all keys are durably on disk. */
 export async function writeKeys(workDir: string, keys: NodeKeys): Promise<void> {
   const directory = securityDirectory(workDir);
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    // It may be older than this, and wider.
+    // The directory may already exist with a more permissive mode.
     chmodSync(directory, 0o700);
     await writeDurably(join(directory, FILES.authorities), keys.authorities.join(''));
-    // With its certificate: after a power failure the other file may be an older or a newer one.
+    // Store the CA certificate with its key, because ca.pem may be out of sync after a power failure.
     if (keys.authority !== undefined)
       await writeDurably(join(directory, FILES.authorityKey), keys.authority.certificate + keys.authority.key);
     await writeDurably(join(directory, FILES.key), keys.key);
@@ -87,7 +90,7 @@ function read(directory: string, name: string): string {
   }
 }
 
-/** Whoever else could read a key is the node, too. */
+/** Throws NOT_ALLOWED if other users can access the key file, since they could impersonate the node. */
 export function refuseReaders(path: string): void {
   if ((statSync(path).mode & 0o077) === 0) return;
   throw new MesoError('NOT_ALLOWED', `others may read the key in ${path}`, {

@@ -1,7 +1,8 @@
 /**
- * A master's own certificate, and the authority that all masters of a cluster share: each of them can make nodes.
+ * Manages a master's certificate and the CA that all masters share, so that each of them can issue node certificates.
  *
- * Invariants: what is in `ring` is on the disk; a new certificate or authority counts for every connection that begins later, and cuts none.
+ * Invariants: the keys in `ring` are already on disk. A new certificate or CA applies to new connections and closes no
+ * existing one.
  */
 import { X509Certificate } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
@@ -33,7 +34,7 @@ type AddressConfig = Pick<MasterConfig, 'advertiseIp' | 'allowedHosts' | 'hostna
 export interface MasterKeysOptions {
   readonly config: AddressConfig & Pick<MasterConfig, 'securityFile'>;
   readonly clock: Clock;
-  /** Gets the authority of the cluster that this master joins; undefined: it begins one, or is in it already. */
+  /** Fetches the CA of the cluster to join. Undefined if this master bootstraps a cluster or is already a member. */
   readonly join?: (() => Promise<NodeKeys>) | undefined;
 }
 
@@ -48,16 +49,16 @@ interface Following {
 
 export class MasterKeys {
   readonly ring: KeyRing;
-  /** This directory had none before: a new cluster, or a new master of one. */
+  /** True if the work directory had no keys before this start. */
   readonly isNew: boolean;
   readonly #config: AddressConfig;
   readonly #clock: Clock;
   readonly #node: NodeName;
   #authority: Authority;
   #ofAgents: Authority;
-  /** Signs what clients are shown: `#authority`, or the one that follows it. */
+  /** The CA that signs the certificate presented to clients: `#authority`, or its successor during a rotation. */
   #forClients: Authority;
-  /** Renewals and what is followed come in their order: each begins with what the last one has left. */
+  /** Tail of the promise chain that serializes renewals and CA updates. */
   #settled: Promise<void> = Promise.resolve();
 
   private constructor(keys: NodeKeys & { readonly authority: Authority }, isNew: boolean, options: MasterKeysOptions) {
@@ -93,12 +94,12 @@ export class MasterKeys {
     return opened;
   }
 
-  /** Has signed the certificates that masters show. */
+  /** The CA that signs master certificates. */
   get authority(): Authority {
     return this.#authority;
   }
 
-  /** Signs for agents; another one than that of masters while one follows the other. */
+  /** The CA that signs agent certificates. It can differ from the masters' CA during a rotation. */
   get authorityOfAgents(): Authority {
     return this.#ofAgents;
   }
@@ -107,12 +108,14 @@ export class MasterKeys {
     return this.#node;
   }
 
-  /** A new certificate, if it is time, or if others reach this master by names that the old one does not have. */
+  /** Issues a new certificate if renewal is due or the current one lacks one of this master's names. */
   renew(): Promise<void> {
     return this.#inTurn(() => this.#settle(this.ring.identity));
   }
 
-  /** Whose certificates count from now on, newest first, who signs, and which nodes count no more. What is left out stays. */
+  /**
+   * Updates the trusted CAs (newest first), the signing CAs and the revoked nodes. Omitted fields keep their values.
+   */
   follow({ authorities, forClients, ofAgents, ofMasters, revoked, vouchers }: Following): Promise<void> {
     return this.#inTurn(() => {
       const { revoked: _, vouchers: former = [], ...identity } = this.ring.identity;
@@ -135,7 +138,9 @@ export class MasterKeys {
     return done;
   }
 
-  /** In one step: a certificate is never shown beside authorities that do not have its own. */
+  /**
+   * Replaces certificates and trusted CAs together, so that the presented certificate always chains to a trusted CA.
+   */
   async #settle({ ofNewest, ...wanted }: NodeIdentity): Promise<void> {
     const next = {
       ...wanted,
@@ -145,7 +150,7 @@ export class MasterKeys {
     if (!isDeepStrictEqual(next, this.ring.identity)) await this.#replace(next);
   }
 
-  /** `known`, or another certificate of `authority` if it is time for one. */
+  /** Returns `known` if it is still current, and otherwise issues a new certificate from `authority`. */
   #currentOf(authority: Authority, known: string | undefined): string {
     const nowMs = this.#clock.now().unixMs;
     const names = namesOf(this.#config);
@@ -162,7 +167,7 @@ export class MasterKeys {
   }
 }
 
-/** The first keys of a master that nobody gave any. */
+/** Creates the initial keys of a master that bootstraps a cluster. */
 function begin(config: MasterKeysOptions['config'], nowMs: number): NodeKeys {
   const file = config.securityFile === undefined ? undefined : readClusterFile(config.securityFile);
   const authority = file?.authority ?? createAuthority({ nowMs });
@@ -179,7 +184,10 @@ function certify(
   return issue({ ...rest, authority, publicKey: publicKeyOf(key) });
 }
 
-/** Whoever signed it: after a power failure the authorities beside it may be newer, and it is renewed then. */
+/**
+ * Reads the node name without verifying the signature. After a power failure the stored CAs may be newer than the
+ * certificate, which is then renewed.
+ */
 function nodeOf({ certificate }: NodeKeys, { config }: MasterKeysOptions): NodeName {
   const node = nameIn(new X509Certificate(certificate));
   if (node?.role === 'master') return node;
@@ -189,7 +197,10 @@ function nodeOf({ certificate }: NodeKeys, { config }: MasterKeysOptions): NodeN
   );
 }
 
-/** By which browsers and other tools may reach a master. Our own links look at none of them. */
+/**
+ * Returns the certificate's host names and addresses, for browsers and other tools. Connections between nodes ignore
+ * them.
+ */
 function namesOf({ advertiseIp, allowedHosts, hostname: announced, ip }: AddressConfig): readonly string[] {
   const interfaces = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   const bound = isWildcard(ip) ? interfaces.map(({ address }) => address) : [ip];

@@ -1,9 +1,9 @@
 /**
- * Who sends a request, by what it shows: an access token, a ticket, a secret of --credentials, the cookie of a browser with its key, or a pass.
- * See docs/security.md#who-asks.
+ * Authenticates a request by access token, ticket, --credentials secret, browser session (cookie plus key) or one-time
+ * token. See docs/security.md.
  *
- * Invariants: where nobody is asked, nothing that is shown counts, right or wrong, as in Mesos. A cookie alone is nobody: browsers send it to every
- * port of a host. No answer and no log line has a secret.
+ * Invariants: a realm without authentication ignores all credentials, as in Mesos. A cookie alone never authenticates,
+ * because browsers send it to every port of a host. No response or log line contains a secret.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Clock } from '../../../base/clock.js';
@@ -20,12 +20,14 @@ import { lentAt } from './tunnel-callers.js';
 export type AskedRealm = Exclude<Realm, 'open'>;
 
 /**
- * `demanded`: 401 without the right credentials. `counted`: right ones count, with wrong ones or none one is nobody. `ignored`: nothing is looked
- * at.
+ * How a realm treats credentials:
+ * - `demanded`: a request without valid credentials gets 401.
+ * - `counted`: valid credentials identify the caller; any other request is anonymous.
+ * - `ignored`: every request is anonymous.
  */
 export type RealmMode = 'demanded' | 'counted' | 'ignored';
 
-/** Reads texts of one kind; undefined: it is of another. */
+/** Verifies one kind of token. Returns undefined if the token is of another kind. */
 export type TokenReader = (
   token: string,
   nowMs: number,
@@ -37,16 +39,16 @@ export interface RequestAuthenticatorOptions {
   modeOf(realm: AskedRealm): RealmMode;
   readonly credentials?: Credentials | undefined;
   readonly guesses: Guesses;
-  /** Asked in turn. */
+  /** Token verifiers, tried in order. */
   readonly tokens?: readonly TokenReader[] | undefined;
-  /** Of the web UI. */
+  /** Authenticates web UI requests. */
   readonly browsers?: BrowserReader | undefined;
 }
 
 export interface BrowserReader {
-  /** undefined: the request has no session. */
+  /** Verifies the request's session. Returns undefined if it has none. */
   session(request: Pick<IncomingMessage, 'headers'>, nowMs: number): Caller | Rejection | undefined;
-  /** What stands in an address, for what a page cannot send headers with. Counts once. */
+  /** Redeems a one-time token from the URL, for requests that cannot carry headers. */
   pass(text: string, nowMs: number): Caller | undefined;
 }
 
@@ -60,10 +62,10 @@ const NAMES: Readonly<Record<AskedRealm, string>> = {
   agents: 'agents',
 };
 
-/** Accounts are of people and frameworks: none makes an agent. */
+/** Authentication methods accepted for agents. Accounts are only for users and frameworks. */
 const OF_AGENTS: ReadonlySet<Proof> = new Set<Proof>(['certificate', 'credentials']);
 
-/** In the words of Mesos. */
+/** The message matches that of Mesos. */
 export const UNAUTHORIZED = reject('unauthenticated', '401 Unauthorized.');
 const TOO_MANY = reject('too-many', `Too many wrong secrets: wait ${WAIT_SECONDS} s`);
 
@@ -98,7 +100,7 @@ export class RequestAuthenticator implements Authenticator {
       const wrong = isRejection(result) ? result : undefined;
       const caller = isRejection(result) ? undefined : result;
       if (caller !== undefined && (realm !== 'agents' || OF_AGENTS.has(caller.proof))) return caller;
-      // Whoever guesses is not to go on unseen.
+      // A rate-limited client is rejected instead of continuing anonymously.
       if (mode === 'counted' && wrong !== TOO_MANY && wrong?.code !== 'unavailable') return NOBODY;
       return this.#refuse(headers, realm, wrong);
     };
@@ -110,7 +112,7 @@ export class RequestAuthenticator implements Authenticator {
     const { browsers, clock } = this.#options;
     const nowMs = clock.now().unixMs;
     const lent = lentAt(asking.request.socket);
-    // A ticket ends before a connection does.
+    // The ticket is not checked again, because the tunnel may outlive it.
     if (lent?.caller.proof === 'ticket') return lent.caller;
     const authorization = lent?.authorization ?? asking.request.headers.authorization;
     if (authorization !== undefined) return this.#readHeader(authorization, asking.remoteIp, nowMs);
@@ -129,7 +131,9 @@ export class RequestAuthenticator implements Authenticator {
     return readInTurn(this.#options.tokens ?? [], token, nowMs);
   }
 
-  /** A token may stand in the place of the secret, under the name of its user: so frameworks log in. */
+  /**
+   * Verifies Basic credentials. The secret may be an access token of the named user, which is how frameworks log in.
+   */
   #checkPair(
     shown: Extract<Shown, { scheme: 'basic' }>,
     remoteIp: string,
@@ -167,10 +171,10 @@ export class RequestAuthenticator implements Authenticator {
         ? `Bearer realm="${name}"`
         : `Bearer realm="${name}", error="invalid_token", error_description="${quotable(wrong.message)}"`;
     const basic = `Basic realm="${name}"`;
-    // For Basic a browser opens a window of its own, over pages that have better ones.
+    // A Basic challenge would open the browser's own login dialog over the web UI's form.
     const isScript =
       /^(cors|same-origin|websocket)$/.test(String(headers['sec-fetch-mode'])) ||
-      // Over plain HTTP browsers do not tell.
+      // Browsers omit Sec-Fetch-Mode over plain HTTP.
       headers['mesoctl-key'] !== undefined ||
       headers.upgrade === 'websocket';
     const takesBoth = wrong !== undefined || realm === 'executor';
@@ -179,7 +183,7 @@ export class RequestAuthenticator implements Authenticator {
   }
 }
 
-/** By the first that knows its kind. */
+/** Returns the result of the first verifier that recognizes the token's kind. */
 export function readInTurn(
   readers: readonly TokenReader[],
   token: string,

@@ -1,10 +1,12 @@
-/** What was shown when a tunnel was opened counts for every request in it: whoever speaks there can show nothing themselves. */
+/**
+ * The credentials that opened a tunnel apply to every request in it, because tunneled clients cannot present their own.
+ */
 import type { Socket } from 'node:net';
 import type { Caller } from '../../../security/caller.js';
 
 export interface Lent {
   readonly caller: Caller;
-  /** The header of the request that opened it; looked at again with each request, so that a token that counts no more ends it. */
+  /** The Authorization header that opened the tunnel. It is verified for each request, so revocation takes effect. */
   readonly authorization: string | undefined;
 }
 
@@ -14,7 +16,7 @@ export function lend(socket: Socket, lent: Lent): void {
   tunnels.set(socket, lent);
 }
 
-/** undefined: it is no tunnel. */
+/** Returns the credentials that opened the tunnel, or undefined if the socket is not a tunnel. */
 export function lentAt(socket: Socket): Lent | undefined {
   return tunnels.get(socket);
 }

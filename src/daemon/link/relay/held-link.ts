@@ -1,9 +1,10 @@
 /**
- * The connection of one agent at a master that keeps it whoever leads. It has one link after the other, each from a Hello to an end. Of what
- * the agent says only Hello is read here.
+ * An agent's connection at a relaying master. It survives leader changes and carries successive links, each starting
+ * with a Hello. The relay decodes only Hello.
  *
- * Invariants: after `anew` nothing of the link before reaches the agent, and nothing that the agent said before its next Hello reaches a leader; while
- * the agent is not with this master as its leader, it hears something as often as it was promised.
+ * Invariants: after `anew`, no record of the previous link reaches the agent, and nothing that the agent sent before
+ * its next Hello reaches a leader. Unless this master is the agent's leader, the agent receives data at least once per
+ * announced heartbeat interval.
  */
 import type { Socket } from 'node:net';
 import { isRejection } from '../../../base/rejection.js';
@@ -16,32 +17,34 @@ import type { Passage } from '../passed-line.js';
 import { RecordConnection } from '../record-connection.js';
 import type { RelayParts } from './relay-parts.js';
 
-/** The first byte of a `LinkRecord` that is a Hello: field 1, with a length. */
+/** The first byte of a `LinkRecord` that holds a Hello: field 1, length-delimited. */
 const HELLO_TAG = 0x0a;
 
 export type HeldState =
   | 'new'
-  /** Its link has ended; frames of that may still come before the next Hello. */
+  /** The previous link has closed. Its frames may still arrive before the next Hello. */
   | 'between'
-  /** It hears of leaders, and may come with a Hello. */
+  /** The agent receives leader notices, and may start a link with another Hello. */
   | 'watching'
-  /** With its Hello, for a leader. */
+  /**
+   * In `waiting`, a Hello waits for a leader. The link then goes to this master (`own`) or over the trunk (`carried`).
+   */
   | 'waiting'
   | 'own'
   | 'carried';
 
 export interface Holder {
   readonly parts: RelayParts;
-  /** Longest silence that can be promised now. */
+  /** Returns the current heartbeat interval. */
   beatMs(): number;
-  /** It is `waiting` or `watching` now. */
+  /** Called after a Hello, when the state is `waiting` or `watching`. */
   onHello(link: HeldLink): void;
-  /** It has passed a record to the leader. */
+  /** Called after a record was forwarded over the trunk. */
   onCarried(link: HeldLink): void;
   onClosed(link: HeldLink, reason: LinkCloseReason, detail: string): void;
 }
 
-/** As a passage it leads to the agent. */
+/** Its `Passage` methods send to the agent. */
 export class HeldLink implements Passage {
   readonly peer: LinkPeer;
   readonly connection: RecordConnection;
@@ -51,7 +54,7 @@ export class HeldLink implements Passage {
   #hello: Uint8Array | undefined;
   #toLeader: Passage | undefined;
   #takesLargeRecords = false;
-  /** undefined: nothing is promised. */
+  /** Heartbeat interval announced to the agent. Undefined while this relay sends no heartbeats. */
   #beatMs: number | undefined;
   #lastSentMs: number;
   #helloDueMs: number;
@@ -70,12 +73,12 @@ export class HeldLink implements Passage {
     return this.#state;
   }
 
-  /** Fingerprint of the one that has signed the agent's certificate, while this master counts it. */
+  /** Fingerprint of the CA that signed the agent's certificate. Undefined if this master no longer trusts that CA. */
   get authority(): string | undefined {
     return authorityOfPeer(this.#socket);
   }
 
-  /** Hands its Hello to a leader, or to who will refuse it. */
+  /** Starts a link by forwarding the pending Hello to the leader, or to a local acceptor that will reject it. */
   begin(state: 'own' | 'carried', open: (toAgent: Passage) => Passage): void {
     const hello = this.#hello;
     if (hello === undefined) return;
@@ -90,7 +93,7 @@ export class HeldLink implements Passage {
     this.#toLeader.pass(hello);
   }
 
-  /** From now on the agent can tell whether this master is there. */
+  /** Starts heartbeats, so that the agent can detect a failure of this master. */
   promise(): void {
     if (this.#beatMs === undefined) this.#beat();
   }
@@ -112,7 +115,7 @@ export class HeldLink implements Passage {
     }
     const { clock, limits, times } = this.#holder.parts;
     this.#state = 'between';
-    // All agents answer at once, and some have much on its way before that.
+    // Allow extra time, because all agents respond together and some have a backlog ahead of their Hello.
     this.#helloDueMs = clock.now().monotonicMs + limits.helloTimeoutMs + times.longestBeatMs;
     this.#beat(detail);
   }
@@ -153,7 +156,7 @@ export class HeldLink implements Passage {
     }
   }
 
-  /** Each link needs a certificate that counts, as if it had a connection of its own. */
+  /** Whether the agent's certificate is still valid. Each new link is checked like a new connection. */
   #isStillKnown(): boolean {
     if (this.peer.nodeId === undefined) return true;
     const validToMs = Date.parse(certificateOf(this.#socket)?.validTo ?? '');

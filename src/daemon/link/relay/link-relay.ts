@@ -1,8 +1,9 @@
 /**
- * Holds the connections of agents over all terms of a master, and leads their links to whoever leads: to this master's own acceptor, or over a trunk.
- * Agents that do not ask for that go to the acceptor with their connection. See DESIGN.md.
+ * Keeps agent connections open across terms and routes their links to the leader: to this master's acceptor, or over a
+ * trunk. Agents that do not opt in connect directly to the acceptor. See DESIGN.md.
  *
- * Invariants: a Hello waits only while a leader is to be expected; then the acceptor of this master refuses it, and says where to go.
+ * Invariant: a Hello waits only while a leader is expected soon. After that, the local acceptor rejects it and names
+ * the leader, if known.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -17,15 +18,15 @@ import { beatMsFor } from './relay-times.js';
 import { TrunkAcceptor } from './trunk-acceptor.js';
 import { TrunkDialer } from './trunk-dialer.js';
 
-/** Hellos that are handed on in one turn of the event loop. */
+/** Maximum number of Hellos forwarded per event-loop tick. */
 const HELLOS_AT_ONCE = 500;
-/** A master that was elected is asked so often whether it is ready. Ms. */
+/** How often waiting Hellos are retried while a new leader gets ready. */
 const READY_POLL_MS = 10;
 
 export interface RelayCounts {
-  /** Connections that this master holds. */
+  /** Number of relay connections at this master, by state. */
   readonly held: Readonly<Record<'own' | 'carried' | 'waiting' | 'watching', number>>;
-  /** At the leader: links by the standby that carries them. */
+  /** Number of relayed links by standby address. Empty unless this master is the leader. */
   readonly byStandby: ReadonlyMap<string, number>;
 }
 
@@ -45,7 +46,7 @@ export class LinkRelay {
   readonly #dialer: TrunkDialer;
   readonly #links = new Set<HeldLink>();
   readonly #waiting = new Set<HeldLink>();
-  /** Not read until the trunk has room. */
+  /** Connections that are paused until the trunk has drained. */
   readonly #paused = new Set<HeldLink>();
   readonly #sweep: NodeJS.Timeout;
   readonly #reminder: Reminder;
@@ -70,19 +71,19 @@ export class LinkRelay {
         parts.logger[level]({ from: link.peer.remoteIp, reason, detail }, 'connection of an agent closed');
       },
     };
-    // After what has arrived is read: a master that was busy itself must not take others for silent.
+    // Sweep after pending input has been read, so that a stalled master does not time out healthy peers.
     this.#sweep = setInterval(() => setImmediate(() => this.#onSweep()), parts.times.sweepMs);
     this.#stopHearingKeys = parts.keys?.onChange(({ revoked }) => this.#dismiss(revoked));
   }
 
-  /** For `HttpServerOptions.upgrades`, under LINK_UPGRADE_PROTOCOL. */
+  /** The handler to register in `HttpServerOptions.upgrades` under LINK_UPGRADE_PROTOCOL. */
   readonly takeLink: UpgradeHandler = (request, socket, head, caller) => this.#accept(request, socket, head, caller);
 
-  /** The same under TRUNK_UPGRADE_PROTOCOL; it finds out itself who asks. */
+  /** The upgrade handler for TRUNK_UPGRADE_PROTOCOL. It authenticates the peer itself. */
   readonly takeTrunk: UpgradeHandler = (request, socket, head) =>
     this.#isClosed ? { status: 409, message: 'the master is shutting down' } : this.#trunks.take(request, socket, head);
 
-  /** After the acceptor of the moment was told who leads. */
+  /** Handles a leadership change. Call it after announcing the leader to the current acceptor. */
   onLeadership(kind: 'none' | 'following' | 'recovering' | 'leading'): void {
     if (this.#isClosed) return;
     const { notice } = this.#parts.acceptor();
@@ -102,7 +103,7 @@ export class LinkRelay {
     return { held, byStandby: this.#trunks.carried };
   }
 
-  /** Sends all agents on: they go to another master when their connection ends. */
+  /** Closes all connections, which makes the agents move to other masters. */
   close(): void {
     const why = 'the master is shutting down';
     this.#isClosed = true;
@@ -124,7 +125,7 @@ export class LinkRelay {
     return undefined;
   }
 
-  /** A trunk says whose certificate was shown, and nothing of other credentials. */
+  /** Whether the peer's identity can be relayed. A trunk conveys certificate identities but no other credentials. */
   #canVouchFor({ caller, nodeId }: LinkPeer): boolean {
     return this.#parts.keys === undefined ? caller.proof === 'none' : nodeId !== undefined;
   }
@@ -143,7 +144,7 @@ export class LinkRelay {
     if (link.state === 'watching' && notice !== undefined) link.send({ leader: notice });
   }
 
-  /** Returns false when its Hello has to wait. */
+  /** Routes a pending Hello to the trunk or the local acceptor. Returns false if it must wait for a leader. */
   #handOn(link: HeldLink): boolean {
     const { peer } = link;
     const { trunk, isPatient } = this.#dialer;
@@ -175,7 +176,10 @@ export class LinkRelay {
     }, READY_POLL_MS);
   }
 
-  /** Who says much waits, and who says little is heard meanwhile. */
+  /**
+   * Pauses an agent that sends while the trunk is congested. This throttles heavy senders, while quiet agents still get
+   * through.
+   */
   #holdBack(link: HeldLink): void {
     if (this.#dialer.trunk?.isCongested !== true || link.connection.isClosed) return;
     link.connection.pause();
@@ -202,7 +206,7 @@ export class LinkRelay {
     this.#tellCounts();
   }
 
-  /** When they have changed, once a minute at most. */
+  /** Logs the link counts when they change, at most once a minute. */
   #tellCounts(): void {
     const { byStandby, held } = this.counts();
     const isOfAny = held.own + held.carried > 0 || [...byStandby.values()].some((count) => count > 0);

@@ -1,4 +1,4 @@
-/** What the parts of one master's relay have in common. */
+/** Dependencies shared by the components of a master's relay. */
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { KeyRing } from '../../../net/key-ring.js';
@@ -14,10 +14,10 @@ export interface RelayParts {
   readonly times: RelayTimes;
   /** HOST:PORT of this master, for the leader's log and metrics. */
   readonly address: string;
-  /** Of a secured cluster: agents and standbys need certificates. */
+  /** Set in a secured cluster, where agents and standbys need certificates. */
   readonly keys: KeyRing | undefined;
-  /** Who the leader has to be; undefined: it speaks plainly. */
+  /** How the leader is verified over TLS. Undefined means plaintext. */
   readonly trust: Trust | undefined;
-  /** Of this master's term of the moment. */
+  /** Returns this master's acceptor for the current term. */
   acceptor(): LinkAcceptor;
 }

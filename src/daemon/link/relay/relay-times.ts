@@ -1,17 +1,20 @@
-/** How long masters and their agents wait for each other: parts of the time after which a silent agent is unreachable, so that all of it fits in. Pure. */
+/**
+ * Relay timeouts. They are fractions of the total ping timeout, so that a failover completes before agents become
+ * unreachable. Pure.
+ */
 
 export interface RelayTimes {
-  /** How late a word may be; also how long a standby keeps agents waiting for a leader. Ms. */
+  /** How late a heartbeat may be, and how long a standby keeps agents waiting for a leader. */
   readonly graceMs: number;
-  /** Between two looks at all links, and between two words on a trunk. Ms. */
+  /** Interval of the timeout sweep over all links, and of trunk heartbeats. */
   readonly sweepMs: number;
-  /** Longest silence towards an agent. With the default flags the leader's pings come sooner. Ms. */
+  /** Maximum heartbeat interval towards an agent. With default flags, the leader's pings are more frequent. */
   readonly longestBeatMs: number;
 }
 
-/** A write to an idle connection costs some 20 us: a thousand a second go unnoticed. */
+/** Heartbeat interval per link. A write costs about 20 us, so 1,000 heartbeats per second are negligible. */
 const BEAT_SHARE_MS = 1;
-/** A busy machine is that late now and then. */
+/** A busy machine occasionally stalls this long. */
 const MIN_GRACE_MS = 2_000;
 
 export function relayTimes(totalPingTimeoutMs: number): RelayTimes {
@@ -19,7 +22,7 @@ export function relayTimes(totalPingTimeoutMs: number): RelayTimes {
   return { graceMs, sweepMs: graceMs / 10, longestBeatMs: totalPingTimeoutMs / 4 };
 }
 
-/** How long a master that holds `links` may say nothing on each. */
+/** Returns the heartbeat interval for a relay with `links` connections. */
 export function beatMsFor(links: number, { graceMs, longestBeatMs }: RelayTimes): number {
   return Math.min(longestBeatMs, Math.max(graceMs / 3, links * BEAT_SHARE_MS));
 }

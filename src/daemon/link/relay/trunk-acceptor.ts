@@ -1,8 +1,9 @@
 /**
- * The leader's end of trunks: takes them from masters of its cluster, and hands their links to the acceptor of its term.
+ * The leader's side of trunks. It accepts them from masters of its cluster and passes their links to the current term's
+ * acceptor.
  *
- * Invariants: a trunk belongs to one term; in a secured cluster whose link it is, is believed only from a master's certificate, and never of a node that was revoked
- * or whose authority counts no more.
+ * Invariants: a trunk belongs to one term. In a secured cluster, relayed identities are accepted only from a peer with
+ * a master certificate, and never for a revoked node or a retired CA.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -16,7 +17,7 @@ import { isForLinkPath, LINK_PATH, switchingTo } from '../link-protocol.js';
 import type { RelayParts } from './relay-parts.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
-/** More than any cluster has masters, with the trunks that they have given up and this end has not yet. */
+/** Enough for all masters of any cluster, plus stale trunks that have not timed out yet. */
 const MAX_TRUNKS = 32;
 const MAX_NAME_CHARS = 300;
 const CERTIFIED: Caller = { proof: 'certificate' };
@@ -24,14 +25,14 @@ const CERTIFIED: Caller = { proof: 'certificate' };
 export class TrunkAcceptor {
   readonly #parts: RelayParts;
   readonly #trunks = new Map<Trunk, { readonly standby: string; readonly socket: Socket }>();
-  /** It was elected, and may still be reading the registry. */
+  /** True once this master is elected, even while it is still loading the registry. */
   isElected = false;
 
   constructor(parts: RelayParts) {
     this.#parts = parts;
   }
 
-  /** Links by the address of the standby that carries them. */
+  /** Number of relayed links by standby address. */
   get carried(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const [{ linkCount }, { standby }] of this.#trunks)
@@ -96,7 +97,10 @@ export class TrunkAcceptor {
     return isMeant ? undefined : { status: 409, message: `This master leads term ${term} of cluster ${clusterId}` };
   }
 
-  /** The standby may not have heard of a revocation yet, or of the end of an authority. Where nobody has a certificate, nobody is a node. */
+  /**
+   * Revalidates a relayed agent's identity, because the standby may have missed a revocation or CA retirement. In an
+   * unsecured cluster, agents are anonymous.
+   */
   #peerOf({ authority, is_encrypted, node_id, remote_ip }: TrunkRecord_Open): LinkPeer | undefined {
     const { keys } = this.#parts;
     const seen = { remoteIp: remote_ip, isEncrypted: is_encrypted, isCarried: true };

@@ -1,7 +1,9 @@
 /**
- * A standby's way to the leader: keeps a trunk to it, and says for how long agents may wait while there is none.
+ * The standby's side of the trunk. It maintains the connection to the leader and decides how long agents wait while
+ * there is none.
  *
- * Invariants: at most one trunk or attempt at a time; agents wait only for a leader that was there a moment ago, was just elected, or says that it is getting ready.
+ * Invariants: there is at most one trunk or attempt at a time. Agents wait only if a leader was just lost, was just
+ * elected, or reports that it is recovering.
  */
 import { hostAndPort } from '../../../net/address.js';
 import type { LeaderNotice } from '../../../wire/gen/mesoctl-link.js';
@@ -10,13 +12,13 @@ import type { LinkCloseReason } from '../link-protocol.js';
 import type { RelayParts } from './relay-parts.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
-/** Doubled with each failure; a leader that reads its registry is asked at this pace. Ms. */
+/** Initial backoff, doubled after each failure. Also the polling interval while the leader loads its registry. */
 const RETRY_MS = 50;
-/** Also after a refusal: the leader is of an older release, or does not want it. Ms. */
+/** Maximum backoff. Also used after a rejection by a leader that is too old or has the relay disabled. */
 const SLOWEST_RETRY_MS = 30_000;
 
 export interface TrunkDialerObserver {
-  /** There is a trunk, or agents are to wait no more. */
+  /** Called when the trunk may have connected, or agents should stop waiting. */
   onChange(): void;
   onRoom(): void;
 }
@@ -25,12 +27,12 @@ export class TrunkDialer {
   readonly #parts: RelayParts;
   readonly #observer: TrunkDialerObserver;
   #leader: LeaderNotice | undefined;
-  /** Raft knows of that leader now. */
+  /** True while Raft reports `#leader` as the leader. */
   #isFollowing = false;
   #trunk: Trunk | undefined;
   #abandonDial: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** Attempts that failed, and trunks that did not last, in a row. */
+  /** Number of consecutive failed attempts and short-lived trunks. */
   #failures = 0;
   #hasComplained = false;
   #patientUntilMs = Number.NEGATIVE_INFINITY;
@@ -48,7 +50,7 @@ export class TrunkDialer {
     return this.#nowMs() < this.#patientUntilMs;
   }
 
-  /** A leader is to be expected soon. */
+  /** Lets Hellos wait for a grace period, because a leader is expected soon. */
   bePatient(): void {
     this.#patientUntilMs = this.#nowMs() + this.#parts.times.graceMs;
   }
@@ -66,7 +68,10 @@ export class TrunkDialer {
     if (this.#trunk === undefined) this.#dial(leader);
   }
 
-  /** A trunk that is there stays: a few heartbeats of Raft that came late are no reason for all agents to register again. */
+  /**
+   * Stops connection attempts but keeps an established trunk, so that a few late Raft heartbeats do not force all
+   * agents to reregister.
+   */
   stopDialing(): void {
     this.#isFollowing = false;
     clearTimeout(this.#timer);
@@ -78,7 +83,10 @@ export class TrunkDialer {
     this.#trunk?.close(detail);
   }
 
-  /** A leader that hangs is replaced by Raft; one that is only busy gets more time than a standby does. */
+  /**
+   * Sends a heartbeat and checks the timeout. A leader gets twice the grace of a standby: it may be busy, and Raft
+   * replaces a hung one.
+   */
   sweep(nowMs: number): void {
     this.#trunk?.beat(nowMs, 2 * this.#parts.times.graceMs);
   }
@@ -117,7 +125,10 @@ export class TrunkDialer {
     logger.info({ leader: addressOf(leader), term: Number(leader.term) }, 'this master carries agents to the leader');
   }
 
-  /** Most often the leader has died, and Raft does not know yet. After a silence, or where trunks keep breaking, agents have waited enough. */
+  /**
+   * A lost trunk usually means that the leader died before Raft noticed, so agents may wait. After a timeout or
+   * repeated failures, they wait no longer.
+   */
   #onLost(reason: LinkCloseReason, lastedMs: number): void {
     this.#trunk = undefined;
     if (lastedMs > this.#parts.times.graceMs) this.#failures = 0;
@@ -158,7 +169,7 @@ export class TrunkDialer {
   }
 }
 
-/** By its name, as agents are sent there. */
+/** Prefers the host name, as agent redirects do. */
 function addressOf({ address }: LeaderNotice): string {
   return hostAndPort(address.hostname ?? address.ip ?? '', address.port);
 }

@@ -1,8 +1,9 @@
 /**
- * Either end of the connection between a standby and the leader: the links of many agents, each under a number, their records as they are.
+ * One end of a trunk: the connection between a standby and the leader, which multiplexes the raw records of many
+ * numbered agent links.
  *
- * Invariants: records of a link keep their order, and one that is not passed on ends its link; with the trunk all its links end; what one
- * link does ends no other.
+ * Invariants: a link's records stay in order, and a record that cannot be forwarded closes that link. Closing the trunk
+ * closes all its links. One link's failure never closes another.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
@@ -15,27 +16,27 @@ import { RecordConnection } from '../record-connection.js';
 
 export const TRUNK_UPGRADE_PROTOCOL = 'mesoctl-trunk/1';
 
-/** Of the Upgrade: whose leader the standby wants, and where it is itself. */
+/** Upgrade headers with the cluster and term that the standby expects, and its own address. */
 export const TRUNK_HEADERS = { cluster: 'mesoctl-cluster', term: 'mesoctl-term', standby: 'mesoctl-standby' } as const;
 
-/** Room for what is around a record of a link. */
+/** Allowance for the trunk's framing around a link record. */
 const ENVELOPE_BYTES = 64;
-/** Small records go on where a large one does not fit any more, up to so many times the queue of one link. */
+/** The trunk's queue limit as a multiple of one link's, so that small records still fit when large ones do not. */
 const QUEUES_OF_A_TRUNK = 4;
-/** Senders are made to wait from this part of one link's queue on. */
+/** Fraction of one link's queue limit above which senders are paused. */
 const CONGESTED_PART = 1 / 32;
 
 export interface TrunkOptions {
   readonly socket: Socket;
   readonly head: Buffer;
-  /** Of one link. */
+  /** Limits of each single link. */
   readonly limits: LinkLimits;
   readonly clock: Clock;
-  /** Of the leader's end. Returns the way for what the agent says; undefined: it is not let in. */
+  /** Leader only: called for a new link. Returns the sink for the agent's records, or undefined to reject it. */
   readonly onOpen?: (agent: TrunkRecord_Open, toAgent: Passage) => Passage | undefined;
-  /** It is not congested, or not any more. */
+  /** Called after a write if the trunk is not congested. */
   readonly onRoom?: () => void;
-  /** Before its links are told. */
+  /** Called before the trunk's links are closed. */
   onClosed(reason: LinkCloseReason, detail: string): void;
 }
 
@@ -43,7 +44,7 @@ export class Trunk {
   readonly #limits: LinkLimits;
   readonly #onOpen: TrunkOptions['onOpen'];
   readonly #connection: RecordConnection;
-  /** By number: where what comes for a link goes. */
+  /** The receiver of each link's incoming records, by link number. */
   readonly #links = new Map<number, Passage>();
   #lastNumber = 0;
 
@@ -77,12 +78,12 @@ export class Trunk {
     return this.#links.size;
   }
 
-  /** Whoever has just passed a record should wait for `onRoom`. */
+  /** True if a sender should pause until `onRoom`. */
   get isCongested(): boolean {
     return this.#connection.queuedBytes > this.#limits.maxQueuedBytes * CONGESTED_PART;
   }
 
-  /** Of the standby's end. Returns the way for what the agent says. */
+  /** Standby only: opens a link. Returns the sink for the agent's records. */
   open(agent: TrunkRecord_Open, toAgent: Passage): Passage {
     this.#lastNumber += 1;
     const link = this.#lastNumber;
@@ -91,14 +92,14 @@ export class Trunk {
     return this.#passageOf(link);
   }
 
-  /** Says that this end is there; ends the trunk if the other has not within `silenceMs`. */
+  /** Sends a heartbeat, or closes the trunk if nothing was received within `silenceMs`. */
   beat(nowMs: number, silenceMs: number): void {
     if (nowMs - this.#connection.lastReceivedMs > silenceMs)
       this.#connection.cut('idle', `nothing was received for ${Math.round(silenceMs)} ms`);
     else this.#send({ beat: true });
   }
 
-  /** After what is queued. */
+  /** Closes the trunk after flushing queued records. */
   close(detail: string): void {
     this.#connection.close('closed', detail);
   }
@@ -107,7 +108,7 @@ export class Trunk {
     return {
       pass: (record) => this.#pass(link, record),
       end: (reason, detail) => {
-        // A term ends for all: the standby is to keep their connections.
+        // The term is over for all links. Closing the whole trunk makes the standby keep the agents' connections.
         if (reason === 'term-over') this.close(detail);
         else if (this.#links.delete(link)) this.#send({ link, end: detail });
       },
