@@ -3,11 +3,11 @@ import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import { tellAgent } from '../tell/agent.js';
-import { validateAgentSupport } from '../validation/docker-semantics.js';
 import { groupComplaint } from '../validation/group.js';
 import { type PreparedTask, preparedExecutor } from '../validation/preparation.js';
 import { rightsComplaint } from '../validation/rights.js';
 import type { AcceptScope } from './accept-scope.js';
+import { validateAgentSupport } from './docker-semantics.js';
 import { admitExecutor, admitTask, refuseTask } from './launch.js';
 
 export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation): void {

@@ -15,11 +15,11 @@ import { addExecutor, enterTask } from '../tasks/tasks.js';
 import { tellAgent } from '../tell/agent.js';
 import { tellUpdate } from '../tell/framework.js';
 import { tell } from '../tell/tell.js';
-import { validateAgentSupport, withDefaultHostUser } from '../validation/docker-semantics.js';
 import type { PreparedTask } from '../validation/preparation.js';
 import { rightsComplaint } from '../validation/rights.js';
 import { launchComplaint } from '../validation/task.js';
 import type { AcceptScope } from './accept-scope.js';
+import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 
 export function launchTasks(scope: AcceptScope, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];

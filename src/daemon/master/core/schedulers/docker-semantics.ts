@@ -2,8 +2,8 @@
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { LAUNCH_LABEL } from '../../../../wire/launch-label.js';
-import type { AcceptScope } from '../schedulers/accept-scope.js';
-import { mayRunAsRoot } from './rights.js';
+import { mayRunAsRoot } from '../validation/rights.js';
+import type { AcceptScope } from './accept-scope.js';
 
 /** A task behaves the same on an older agent, which ignores these. */
 const DISPENSABLE_PARAMETERS: ReadonlySet<string> = new Set(['init', 'label']);
