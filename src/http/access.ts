@@ -1,14 +1,14 @@
 /**
- * What each route and each call takes of whoever asks. A route or a call without it does not compile, so none can forget to be guarded.
+ * Access requirements of routes and calls. The types make them mandatory, so no route can be left unguarded.
  *
- * Two questions, in this order: who asks (the realm of the route, answered by the server before anything else of the route), and whether they
- * may (the need, answered where the object of the action is known).
+ * A request is first authenticated by the server according to the route's realm. It is then authorized against its
+ * `Need`, at the point where the action's object is known.
  */
 import { type Action, SEEING_EVERYTHING } from '../security/rules/actions.js';
 
 /**
- * Where credentials are asked for. `open`: nowhere; what is sent all the same is ignored. `extension`: of our own API, where they are asked for
- * as in `readwrite`, and count when they are not. `agents`: of the link.
+ * Authentication realms. `open` ignores credentials. `extension`, for the mesoctl API, requires them whenever
+ * `readwrite` does, and otherwise accepts them optionally. `agents` is for the agent link.
  */
 export type Realm =
   | 'open'
@@ -21,21 +21,24 @@ export type Realm =
   | 'agents';
 
 export type Need =
-  /** Whoever passed the realm. */
+  /** Any caller that the realm accepts. */
   | 'nothing'
-  /** It is about what belongs to whoever asks (a framework, an executor); that it does is checked where that is known. */
+  /** Acts on the caller's own framework or executor. Ownership is checked where it is known. */
   | 'own'
-  /** The same, and worth a line in the audit log. */
+  /** Like `own`, and written to the audit log. */
   | 'own-change'
-  /** Nobody is refused: the answer has only what the caller may see. */
+  /** Never rejected; the response is filtered to what the caller may see. */
   | 'filtered'
-  /** A way to several calls; each has a need of its own. */
+  /** The route serves several calls, each with its own requirement. */
   | 'by-call'
-  /** Refused at the door without the right to it, whatever it is done to. `path`: of an endpoint, for `get_endpoints`. */
+  /** `action` is authorized before the handler runs. `path` is the endpoint for `get_endpoints`. */
   | { readonly at: 'door'; readonly action: Action; readonly path?: string | undefined }
-  /** The answer cannot be filtered: refused at the door to whoever may not see all there is. */
+  /**
+   * For responses that cannot be filtered: the caller needs every action on all objects. Checked before the handler
+   * runs.
+   */
   | { readonly at: 'door'; readonly allOf: readonly Action[] }
-  /** Depends on what it is done to, so the handler or the core judges it. */
+  /** Depends on the object, so the handler or the core authorizes it. */
   | { readonly at: 'object'; readonly actions: readonly Action[] };
 
 export interface Access {
@@ -43,7 +46,7 @@ export interface Access {
   readonly need: Need;
 }
 
-/** Of an API: every type of its calls. */
+/** The required permission for each call type of an API. */
 export type CallNeeds<Type extends string> = Readonly<Record<Type, Need>>;
 
 export const OPEN: Access = { realm: 'open', need: 'nothing' };
@@ -53,7 +56,7 @@ export function atDoor(action: Action): Need {
   return { at: 'door', action };
 }
 
-/** An endpoint that rules know by its path. */
+/** Returns the access rule for an endpoint that `get_endpoints` ACLs authorize by path. */
 export function endpoint(path: string, realm: Realm = 'readonly'): Access {
   return { realm, need: { at: 'door', action: 'get_endpoints', path } };
 }
@@ -62,13 +65,13 @@ export function seesAll(...allOf: readonly Action[]): Need {
   return { at: 'door', allOf };
 }
 
-/** The web UI of a cluster without accounts: its pages show the whole cluster. */
+/** Web UI access in a cluster without accounts, where pages show the whole cluster. */
 export const WHOLE_CLUSTER: Access = {
   realm: 'extension',
   need: seesAll(...SEEING_EVERYTHING),
 };
 
-/** Of one with accounts: they show what whoever looks may see. */
+/** Web UI access in a cluster with accounts, where pages are filtered per user. */
 export const OWN_PART: Access = { realm: 'extension', need: 'filtered' };
 
 export function byObject(...actions: readonly Action[]): Need {

@@ -1,11 +1,14 @@
-/** Finds out who sends a request. Asked by the server before anything else of a route or an upgrade; handlers only see what came of it. */
+/**
+ * The authentication interface. The server calls it before any route or upgrade handler, which sees only the resulting
+ * caller.
+ */
 import type { Socket } from 'node:net';
 import type { Rejection } from '../base/rejection.js';
 import type { Caller } from '../security/caller.js';
 import type { Realm } from './access.js';
 import type { RequestHead } from './carrier.js';
 
-/** What is there to go by. */
+/** The parts of a request that authentication uses. */
 export interface Asking {
   readonly request: RequestHead;
   readonly query: URLSearchParams;
@@ -13,7 +16,7 @@ export interface Asking {
   readonly remoteIp: string;
 }
 
-/** Somebody who has to say first who they are, or may not try for now. */
+/** A failed or rate-limited authentication, with the response to send. */
 export class Unproven {
   constructor(
     readonly rejection: Rejection,
@@ -24,8 +27,8 @@ export class Unproven {
 export type Proven = Caller | Unproven;
 
 export interface Authenticator {
-  /** Told of each connection as it is accepted. */
+  /** Called for each accepted connection. */
   onConnection?(socket: Socket): void;
-  /** A promise only where something has to be computed. Never rejects. Not asked about open realms. */
+  /** Identifies the caller, synchronously if possible. Never rejects, and is not called for the `open` realm. */
   authenticate(asking: Asking, realm: Exclude<Realm, 'open'>): Proven | Promise<Proven>;
 }

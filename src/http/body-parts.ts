@@ -1,19 +1,19 @@
 /**
- * Bodies that are there in parts, written as their reader takes them. The parts belong to others and are neither copied nor joined as a
- * whole, so a slow reader holds nothing but them; it must keep up a least speed, or it would hold them for ever.
+ * Writes large response bodies from shared parts, with backpressure. The parts are never copied as a whole, so a slow
+ * client only retains them. A minimum read speed limits how long it can do so.
  */
 import type { ServerResponse } from 'node:http';
 import { constants, createGzip, type Gzip } from 'node:zlib';
 import type { HttpLimits } from './http-limits.js';
 
-/** At once: enough that turns of the event loop do not count, and done in a fraction of a millisecond. */
+/** Bytes copied per event-loop tick: enough to amortize the tick, and done in under a millisecond. */
 const BATCH_BYTES = 256 * 1024;
 const PACKED_CHUNK_BYTES = 128 * 1024;
 const NOT_ASCII = /[^\0-\x7f]/;
 
 /**
- * Bytes, as texts with a character for each. Small texts by the hundred thousand cost the heap little; as many buffers would cost more than
- * they hold, and each new one counts towards a collection of everything.
+ * Bytes stored as Latin-1 strings. Hundreds of thousands of small strings are cheap, while as many Buffers would have
+ * more overhead than content and would trigger full garbage collections.
  */
 export class BodyPart {
   constructor(
@@ -26,14 +26,14 @@ export class BodyPart {
     return new BodyPart([text], text.length);
   }
 
-  /** Without its first character. Things that write nothing may stand before it. */
+  /** Returns this part without its first byte, skipping leading empty strings. */
   shortened(): BodyPart {
     const [first = '', ...others] = this.texts.filter((text) => text !== '');
     return new BodyPart([first.slice(1), ...others], this.length - 1);
   }
 }
 
-/** UTF-8 of a text, or bytes, with a character for each byte. */
+/** Converts bytes, or the UTF-8 encoding of a string, to a Latin-1 string. */
 export function bytesAsText(content: string | Uint8Array): string {
   if (typeof content !== 'string')
     return Buffer.from(content.buffer, content.byteOffset, content.byteLength).toString('latin1');
@@ -53,7 +53,7 @@ export function joinParts(parts: readonly BodyPart[]): Buffer {
   return whole;
 }
 
-/** The same over as many turns of the event loop as it takes; at once if it is little. */
+/** Like `joinParts`, but spread over event-loop ticks. A small body completes synchronously. */
 export function joinSlowly(parts: readonly BodyPart[], then: (whole: Buffer) => void): void {
   const whole = Buffer.allocUnsafe(bytesOf(parts));
   let next = 0;
@@ -74,7 +74,7 @@ function copyPart({ texts }: BodyPart, to: Buffer, from: number): number {
   return at;
 }
 
-/** Resolves when the reader took everything, or is gone. */
+/** Writes the parts, gzipped if `packed`. Resolves when all are written or the client has disconnected. */
 export async function writeParts(
   response: ServerResponse,
   parts: readonly BodyPart[],
@@ -87,7 +87,7 @@ export async function writeParts(
   else await feed(response, parts);
 }
 
-/** By the thread pool, at the speed of the reader. */
+/** Compresses in the thread pool, with backpressure from the client. */
 async function writePacked(response: ServerResponse, parts: readonly BodyPart[]): Promise<void> {
   const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PACKED_CHUNK_BYTES });
   response.once('close', () => gzip.destroy());
@@ -96,7 +96,7 @@ async function writePacked(response: ServerResponse, parts: readonly BodyPart[])
   await fed;
 }
 
-/** One buffer for all: it is filled again when what was in it is taken. */
+/** Streams the parts through one buffer, which is refilled after each write completes. */
 async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Promise<void> {
   const buffer = Buffer.allocUnsafeSlow(Math.min(BATCH_BYTES, bytesOf(parts)));
   let filled = 0;
@@ -115,7 +115,10 @@ async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Pr
   if (filled > 0) await taken(sink, buffer.subarray(0, filled));
 }
 
-/** Resolves when the memory of `bytes` is free again, not in this turn of the event loop: a fast reader would keep it to itself. */
+/**
+ * Writes `bytes` and resolves when the buffer can be reused. It always yields a tick, so that a fast client cannot
+ * monopolize the event loop.
+ */
 function taken(sink: ServerResponse | Gzip, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     sink.write(bytes, () => setImmediate(resolve));

@@ -1,6 +1,6 @@
 /**
- * Reads a request body whole: bounded in bytes (also after decompression), in time, and over all requests together.
- * Never throws for what a client does; never leaves a timer or listener behind.
+ * Buffers a request body, with limits on size (also after decompression), time and total memory across requests. Client
+ * errors never throw, and no timer or listener is leaked.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -11,10 +11,13 @@ import type { HttpLimits } from './http-limits.js';
 
 const decompress = promisify(gunzip);
 
-/** By connection, while there is one: the last body that is being unpacked, or waits for such a one. */
+/** Per connection, the last body that is being decompressed or is queued behind one. */
 const turns = new WeakMap<Socket, Promise<unknown>>();
 
-/** What all requests of a server hold together; bodies count from their first byte until they are handed over. */
+/**
+ * Memory budget shared by a server's request bodies. A body is charged from its first byte until it reaches the
+ * handler.
+ */
 export class BodyBudget {
   #heldBytes = 0;
 
@@ -24,7 +27,7 @@ export class BodyBudget {
     return this.#heldBytes;
   }
 
-  /** Returns whether `bytes` more fit; only then are they held. */
+  /** Reserves `bytes` if they fit, and returns whether they did. */
   maybeTake(bytes: number): boolean {
     if (this.#heldBytes + bytes > this.maxBytes) return false;
     this.#heldBytes += bytes;
@@ -42,7 +45,7 @@ const UNSUPPORTED_CODING = /\b(?:br|compress|deflate|zstd)\b/i;
 interface ReadOptions {
   readonly limits: HttpLimits;
   readonly bodies: BodyBudget;
-  /** Nothing known before the body speaks against reading it (the place for 100 Continue). */
+  /** Called once the headers are acceptable, which is the time to send 100 Continue. */
   onAccepted(): void;
 }
 
@@ -57,7 +60,7 @@ export async function readBody(request: IncomingMessage, options: ReadOptions): 
   const { socket } = request;
   const before = turns.get(socket);
   if (isRejection(raw) || (encoding !== 'gzip' && before === undefined)) return raw;
-  // Clients send the next call before the answer to the last: it must not overtake one that is packed.
+  // A pipelined call must not overtake one that is still being decompressed.
   const turn = Promise.resolve(before).then(() => (encoding === 'gzip' ? unpack(raw, maxBytes) : raw));
   turns.set(socket, turn);
   const body = await turn;

@@ -1,17 +1,17 @@
-/** What takes a request and its answer over a connection: `node:http` (node-carrier.ts), or a lane (lanes/). */
+/** The transport of one request and its response: `node:http` (node-carrier.ts) or the fast path. */
 import type { IncomingMessage } from 'node:http';
 import type { Rejection } from '../base/rejection.js';
 
-/** What is known of a request before its body. */
+/** The parts of a request that precede its body. */
 export type RequestHead = Pick<IncomingMessage, 'headers' | 'method' | 'socket' | 'url'>;
 
 export type AnswerHeaders = Readonly<Record<string, string | number>>;
 
 export interface Carrier {
   readonly request: RequestHead;
-  /** The client is gone. */
+  /** True if the client has disconnected. */
   readonly isClosed: boolean;
   readBody(maxBytes: number): Buffer | Rejection | Promise<Buffer | Rejection>;
-  /** `headers`: all but those of the connection, and the date. */
+  /** Sends the response. The transport adds Date and the connection headers. */
   send(status: number, headers: AnswerHeaders, body: Buffer | undefined): void;
 }

@@ -1,16 +1,19 @@
-/** Connections that look like HTTP and are for somebody else. Their first line tells; all others reach the server with every byte. */
+/**
+ * Hands a new connection to another protocol handler, based on its request line. Unclaimed connections reach the HTTP
+ * server with no bytes consumed.
+ */
 import type { Socket } from 'node:net';
 
 export interface Diversion {
-  /** Is asked about POSTs only. */
+  /** Whether this handler wants the connection. Called only for POST requests. */
   claims(firstLine: string): boolean;
-  /** Nothing has been read of it, and no deadline of the server holds for it. */
+  /** Takes over the socket. No bytes have been consumed, and the server's timeouts no longer apply. */
   take(socket: Socket): void;
 }
 
 export interface Sorting {
   readonly diversions: readonly Diversion[];
-  /** For the first byte, and then for the rest of the first line, ms. */
+  /** Timeout for the first byte, and again for the rest of the request line. */
   readonly timeoutMs: number;
   readonly onTooSlow: (socket: Socket) => void;
   /** Returns whether a connection that has sent nothing may stay open past the timeout. */

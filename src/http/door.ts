@@ -1,10 +1,10 @@
-/** Judges what needs no more than the caller: the part of an access that is asked before a handler runs. Pure. */
+/** Route-level authorization: the checks that depend only on the caller and run before the handler. Pure. */
 import { type Rejection, reject } from '../base/rejection.js';
 import type { Caller } from '../security/caller.js';
 import { type Approver, FORBIDDEN } from '../security/rules/approver.js';
 import type { Need } from './access.js';
 
-/** Why the caller is not let in; undefined: come in. `what`: the call or path that is asked for. */
+/** Returns a rejection if the caller lacks the permission. `what` names the call or path for the message. */
 export function refusalAtDoor(
   need: Need,
   { caller, approver, what }: { readonly caller: Caller; readonly approver: Approver; readonly what: string },
@@ -14,7 +14,7 @@ export function refusalAtDoor(
     return need.allOf.every((action) => approver.approvesAll(caller, action)) ? undefined : FORBIDDEN;
   const { action, path } = need;
   if (approver.approves(caller, action, path === undefined ? undefined : { value: path })) return undefined;
-  // Mesos has no word for it, so no client waits for one.
+  // Mesos has no `administer` action, so no client depends on the generic message.
   return action === 'administer'
     ? reject('forbidden', `${nameOf(caller)} may not call ${what}: that takes level admin`)
     : FORBIDDEN;

@@ -1,6 +1,6 @@
 /**
- * One request and its one answer. Wraps their carrier so that handlers cannot get the protocol wrong: exact content types
- * without parameters, Content-Length on everything that is not a stream, gzip only for whole bodies, one answer only.
+ * One HTTP request and its response. It wraps the transport and enforces the protocol for handlers: exact content types
+ * without parameters, Content-Length on non-streaming responses, no gzip for event streams, and exactly one response.
  * See docs/protocol.md#requests-and-answers.
  */
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
@@ -26,33 +26,33 @@ import type { StreamLimits, StreamObserver, StreamWriter } from './stream-writer
 
 const compress = promisify(gzip);
 
-/** Below this the original does not compress either. */
+/** Smaller bodies are not compressed, as in Mesos. */
 const MIN_GZIP_BYTES = 1024;
-/** Up to here parts are joined: cheaper than to write them one by one. */
+/** Up to this size, joining the parts is cheaper than streaming them. */
 const MAX_JOINED_BYTES = 256 * 1024;
 
-/** Headers of answers that are packed for who takes that: caches must not give them to others. */
+/** Headers for compressible responses. Vary stops caches from serving gzip to clients that do not accept it. */
 const UNPACKED = { Vary: 'Accept-Encoding' } as const;
 const PACKED = { ...UNPACKED, 'Content-Encoding': 'gzip' } as const;
-/** Of nearly every answer to a scheduler. */
+/** Shared headers for bodyless responses, which almost all scheduler calls get. */
 const NO_BODY = { 'Content-Length': 0 } as const;
 
-/** Of error messages; the one content type with a parameter, as in the original. */
+/** Content type of error messages. It is the only one with a parameter, as in Mesos. */
 export const TEXT_PLAIN = 'text/plain; charset=utf-8';
 
 export interface Answer {
   readonly status: number;
   /** Sent exactly as given; left out when there is no body. */
   readonly contentType?: string | undefined;
-  /** In parts: a large one, written as the reader takes it. Nobody changes them any more. */
+  /** A large body may be given as parts, which are streamed with backpressure and must not be modified afterwards. */
   readonly body?: string | Buffer | readonly BodyPart[] | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** What all answers of a server have in common. */
+/** A server's common response headers and error format. */
 export interface AnswerForm {
   readonly headers: Readonly<Record<string, string>>;
-  /** How what went wrong is written. */
+  /** Formats an error message. */
   message(text: string): { readonly contentType: string; readonly body: string };
 }
 
@@ -72,11 +72,11 @@ export interface ExchangeOptions {
   readonly limits: HttpLimits;
   readonly calls: CallDecoder;
   readonly idle: Pick<IdleConnections, 'addSubscription'>;
-  /** Says what the caller may do. */
+  /** Authorizes the caller's actions. */
   readonly approver: Approver;
-  /** undefined: nobody keeps an audit log. */
+  /** Undefined if there is no audit log. */
   readonly auditor?: Auditor | undefined;
-  /** undefined: as Mesos answers. */
+  /** Defaults to the Mesos response format. */
   readonly form?: AnswerForm | undefined;
 }
 
@@ -87,7 +87,7 @@ export class Exchange {
   readonly query: URLSearchParams;
   /** Address of the peer, without the prefix of mapped IPv4 addresses. */
   readonly remoteIp: string;
-  /** Who asks; the server finds out before any handler sees the exchange. */
+  /** The authenticated caller, which the server sets before any handler runs. */
   caller: Caller = NOBODY;
   readonly #carrier: Carrier;
   readonly #options: ExchangeOptions;
@@ -111,48 +111,48 @@ export class Exchange {
     return this.request.headers;
   }
 
-  /** By TLS, up to this process. */
+  /** True if this process terminates TLS for the connection. */
   get isEncrypted(): boolean {
     return isEncrypted(this.request.socket);
   }
 
-  /** True once an answer or a stream was started. */
+  /** True once a response or stream has been started. */
   get isAnswered(): boolean {
     return this.#answered;
   }
 
-  /** True when the client is gone; an answer would go nowhere. */
+  /** True if the client has disconnected. */
   get isClosed(): boolean {
     return this.#carrier.isClosed;
   }
 
-  /** Path and query as the client sent them, for a redirect to the same place. */
+  /** Path and query as the client sent them, for building redirects. */
   get originalTarget(): string {
     const url = this.request.url ?? '/';
     return url.startsWith('/') ? url : '/';
   }
 
-  /** Whether the caller may do it. Without an object: to any. */
+  /** Whether the caller may perform `action` on `object`. Without an object, only a rule for any object matches. */
   approves(action: Action, object?: ActionObject): boolean {
     return this.#options.approver.approves(this.caller, action, object);
   }
 
-  /** Whether the caller may do it to whatever there is. */
+  /** Whether the caller may perform `action` on every object. */
   approvesAll(action: Action): boolean {
     return this.#options.approver.approvesAll(this.caller, action);
   }
 
-  /** Why the caller may not ask for `what`, as far as that can be said before its handler runs. */
+  /** Runs route-level authorization for the call or path `what`. Returns a rejection if it is denied. */
   refusalAtDoor(need: Need, what: string): Rejection | undefined {
     return refusalAtDoor(need, { caller: this.caller, approver: this.#options.approver, what });
   }
 
-  /** What the audit log, if there is one, is to say when this is answered; undefined: nothing, unless it is refused. */
+  /** Sets the audit entry to write with the response. If `describe` returns undefined, only a denial is logged. */
   tellAuditor(describe: () => AuditLine | undefined): void {
     if (this.#options.auditor !== undefined) this.#auditLine = describe();
   }
 
-  /** Of the server: reads the messages in bodies. */
+  /** The server's decoder for request messages. */
   get calls(): CallDecoder {
     return this.#options.calls;
   }
@@ -164,20 +164,19 @@ export class Exchange {
   }
 
   /**
-   * The whole body, decompressed, within the limits of size and time. A Rejection is to be answered with `reject`; it
-   * is `too-large`, `malformed` (broken compression, client gave up or was too slow) or `unavailable`. `mostBytes`: what the
-   * call can do at most, where that is less than the server takes.
+   * Reads and decompresses the whole body, within the size and time limits. Pass a resulting `Rejection` to `reject`.
+   * `mostBytes` lowers the server's size limit for this request.
    */
   readBody(mostBytes = Number.POSITIVE_INFINITY): ReturnType<Carrier['readBody']> {
     return this.#carrier.readBody(Math.min(mostBytes, this.#options.limits.maxBodyBytes));
   }
 
-  /** The body as it comes, as long as it comes (streamed-body.ts). It has no limit of size or time. */
+  /** Streams the body in chunks, with no size or time limit (streamed-body.ts). */
   streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<NodeCarrier['streamBody']> {
     return this.#streams.streamBody(take, stop);
   }
 
-  /** Sends the answer. Does nothing when the client is gone. Must be called once at most, and not after `openStream`. */
+  /** Sends the response, unless the client has disconnected. Call it at most once, and not after `openStream`. */
   send(answer: Answer): void {
     assert(!this.#answered, 'an exchange is answered once');
     this.#answered = true;
@@ -198,11 +197,11 @@ export class Exchange {
       );
   }
 
-  /** 200 with a JSON document, which may come in parts; `?jsonp=name` of a GET wraps it into a call of that function. */
+  /** Responds with status 200 and JSON. On a GET, `?jsonp=name` wraps it in a call of that function. */
   sendJson(json: string | readonly BodyPart[]): void {
     const callback = this.method === 'GET' ? this.query.get('jsonp') : null;
     if (callback === null) this.send({ status: 200, contentType: 'application/json', body: json });
-    // Any page may load a script, and a browser may add credentials by itself.
+    // Any site can load a script, and the browser may attach credentials automatically.
     else if (this.caller.proof !== 'none')
       this.reject(reject('forbidden', 'With credentials there is no jsonp: leave out the parameter'));
     else if (!/^[A-Za-z_$][\w$.]{0,127}$/.test(callback))
@@ -215,29 +214,29 @@ export class Exchange {
           typeof json === 'string'
             ? `${callback}(${json});`
             : [BodyPart.of(`${callback}(`), ...json, BodyPart.of(');')],
-        // Browsers say whose page asks only where they trust the address: https and this machine. This they heed everywhere.
+        // Browsers send Sec-Fetch-Site only over HTTPS and to localhost, but always enforce this header.
         headers: { 'Cross-Origin-Resource-Policy': 'same-site' },
       });
   }
 
-  /** Status by the one table, the message as text. */
+  /** Responds with the rejection's HTTP status and message. */
   reject(rejection: Rejection, headers: Readonly<Record<string, string>> = {}): void {
     this.sendMessage(HTTP_STATUS_OF_REJECTION[rejection.code], rejection.message, headers);
   }
 
-  /** For people: why it is not what they asked for. */
+  /** Responds with a human-readable error message. */
   sendMessage(status: number, text: string, headers: Readonly<Record<string, string>> = {}): void {
     this.send({ status, ...this.#form.message(text), headers });
   }
 
-  /** What another server answers, as it comes; whatever it says of the connection is its own and must not be among `headers`. */
+  /** Streams another server's response to the client. `headers` must not include hop-by-hop headers. */
   relay(status: number, headers: OutgoingHttpHeaders, body: IncomingMessage): void {
     assert(!this.#answered, 'an exchange is answered once');
     this.#answered = true;
     this.#streams.relay(status, headers, body);
   }
 
-  /** 405 with the methods that would do. */
+  /** Responds with 405 and the allowed methods. */
   refuseMethod(allowed: readonly string[]): void {
     const list = allowed.map((method) => `'${method}'`).join(', ');
     const text = `Expecting one of { ${list} }, but received '${this.method}'`;
@@ -261,7 +260,7 @@ export class Exchange {
     this.send({ status: 307, headers: { Location: location } });
   }
 
-  /** Answers 200 and goes on as a stream of `contentType`; the headers leave at once. Undefined: the client is gone. */
+  /** Starts a streaming 200 response and flushes the headers. Returns undefined if the client has disconnected. */
   openStream(options: {
     readonly contentType: string;
     readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -286,7 +285,7 @@ export class Exchange {
     return writer;
   }
 
-  /** Calls back once when the client went away before the exchange was over. Not for streams: they have an observer. */
+  /** Calls back once if the client disconnects before the response is complete. Streams use their observer instead. */
   onAbandoned(callback: () => void): void {
     this.#streams.onAbandoned(callback);
   }
@@ -319,7 +318,7 @@ export class Exchange {
     this.#streams.sendParts(answer.status, headers, { parts, packed });
   }
 
-  /** `length` undefined: not known. */
+  /** Builds the response headers. An undefined `length` omits Content-Length. */
   #headersOf(answer: Answer, length: number | undefined, extra: AnswerHeaders | undefined): AnswerHeaders {
     if (length === 0 && answer.headers === undefined && this.#form === AS_MESOS) return NO_BODY;
     const headers: Record<string, string | number> = { ...this.#form.headers, ...answer.headers, ...extra };
@@ -329,7 +328,7 @@ export class Exchange {
   }
 }
 
-/** Parts that are little together are one. */
+/** Converts a string or a small list of parts to one Buffer. */
 function wholeOf(body: Answer['body']): Buffer | readonly BodyPart[] | undefined {
   if (typeof body === 'string') return Buffer.from(body, 'utf8');
   return isInParts(body) && bytesOf(body) <= MAX_JOINED_BYTES ? joinParts(body) : body;

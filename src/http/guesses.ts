@@ -1,8 +1,9 @@
 /**
- * Counts wrong secrets that people choose, for each name and the address it is tried from. Too many lately, and none is looked at for a while, right
- * or wrong. Names that nobody has count the same: who is there does not show.
+ * Rate-limits failed logins per user name and client address. After too many recent failures, even correct passwords
+ * are rejected for a while. Unknown names are treated the same, to prevent user enumeration.
  *
- * Invariant: nobody makes room for more guesses by trying other names. What an address can try at all is a tenth of what is remembered.
+ * Invariant: a client cannot evict its own entries by trying other names, because one address may fill only a tenth of
+ * the table.
  */
 
 const MOST_WRONG = 10;
@@ -17,8 +18,8 @@ export class Guesses {
   readonly #addresses = new Tally();
 
   /**
-   * Whether another may be tried now. It counts as wrong from here on until `forgive` says otherwise: some take long to check, and many can be on
-   * their way.
+   * Returns whether an attempt is allowed now. It is recorded as failed until `forgive`, because checks are slow and
+   * many can run concurrently.
    */
   admits(name: string, address: string, nowMs: number): boolean {
     const pair = pairOf(name, address);
@@ -29,21 +30,21 @@ export class Guesses {
     return true;
   }
 
-  /** The last one was right. Earlier wrong ones stay counted. */
+  /** Removes the last attempt after it succeeded. Earlier failures remain. */
   forgive(name: string, address: string): void {
     this.#pairs.takeBack(pairOf(name, address));
     this.#addresses.takeBack(address);
   }
 
-  /** How many are left before one has to wait. */
+  /** Returns the number of attempts left before the limit applies. */
   left(name: string, address: string, nowMs: number): number {
     return Math.max(0, MOST_WRONG - this.#pairs.count(pairOf(name, address), nowMs));
   }
 }
 
-/** When something happened lately, by key. */
+/** Sliding-window event counts by key. */
 class Tally {
-  /** Oldest first; the key that was counted last is the last. */
+  /** Event times, oldest first. Keys are in least-recently-used order. */
   readonly #times = new Map<string, number[]>();
 
   count(key: string, nowMs: number): number {
@@ -69,7 +70,7 @@ class Tally {
   }
 }
 
-/** No address has a blank. Long names are as good as their beginning. */
+/** Builds an unambiguous key, since addresses contain no spaces. Long names are truncated. */
 function pairOf(name: string, address: string): string {
   return `${address} ${name.slice(0, 256)}`;
 }

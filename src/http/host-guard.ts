@@ -1,8 +1,7 @@
 /**
- * Decides whether a request was meant for this server by its Host header. A page on a foreign web site can make a
- * browser on this machine talk to 127.0.0.1 under the site's own name (DNS rebinding); such a request carries that name
- * as Host and is refused. IP literals, `localhost`, the names of the cluster's DNS and the names this server goes by
- * are let through: no web site can own them.
+ * Checks the Host header to prevent DNS rebinding, in which a hostile site makes a browser reach 127.0.0.1 under the
+ * site's own name. IP literals, `localhost`, cluster DNS names and this server's own names are allowed, because no
+ * outside site can own them.
  */
 import { isInDnsDomain } from '../net/dns-names.js';
 import { isIpAddress } from '../net/ip.js';

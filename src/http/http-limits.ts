@@ -1,43 +1,46 @@
-/** Every bound and deadline of the HTTP server in one place. Each exists because its absence lets one client stop all. */
+/** All limits and timeouts of the HTTP server. Each one prevents a single client from blocking the others. */
 export interface HttpLimits {
   /** Time for the first byte of a connection, and from the first byte of a request to the end of its headers, ms. Slow-loris protection. */
   readonly headersTimeoutMs: number;
   /** How often Node looks for connections past `headersTimeoutMs`, ms. */
   readonly connectionCheckIntervalMs: number;
-  /** From the end of the headers to the end of a body that is read whole, ms. Streamed bodies have none. */
+  /** Timeout for receiving a buffered request body. Streamed bodies have none. */
   readonly bodyTimeoutMs: number;
-  /** Idle time of a kept connection, ms. Longer than what common clients keep theirs (Go: 90 s), or they race. */
+  /** Idle timeout of a keep-alive connection. It exceeds that of common clients (Go: 90 s) to avoid a close race. */
   readonly keepAliveTimeoutMs: number;
   /** How many idle connections an address may keep past the two timeouts above, for each subscription that it holds (idle-connections.ts). */
   readonly idleConnectionsPerSubscription: number;
-  /** Open connections; further ones are closed at once. undefined: as many as the limit of open files allows. */
+  /**
+   * Maximum number of open connections; further ones are closed immediately. By default, derived from the open file
+   * limit.
+   */
   readonly maxConnections?: number | undefined;
-  /** Largest request body that is read whole, bytes, also after decompression. Decoding it holds everything else up. */
+  /** Maximum size of a buffered request body, also after decompression. It limits the time spent on decoding. */
   readonly maxBodyBytes: number;
-  /** Sum over all requests being read, bytes; above it new bodies are answered 503. */
+  /** Maximum total size of all bodies being read. Further requests get 503. */
   readonly maxBodyBytesInFlight: number;
-  /** How long the rest of a refused body is read and thrown away, so that the client sees the answer, ms. */
+  /** How long a rejected request's body is drained, so that the client receives the response. */
   readonly drainTimeoutMs: number;
-  /** A response that makes no progress for this long is cut, ms. */
+  /** A response that makes no progress for this long is aborted. */
   readonly responseStallMs: number;
   /**
-   * Of a reader of a large body, over all, bytes a millisecond: 2 Mbit/s. It holds pieces of the cluster as it was, which must not stay
-   * for ever.
+   * Minimum average read speed for large responses, in bytes per ms (default: 2 Mbit/s). A slow client retains old
+   * cluster state in memory.
    */
   readonly minResponseSpeed: number;
-  /** Sum of names and values of the headers, bytes. */
+  /** Maximum total size of header names and values. */
   readonly maxHeaderBytes: number;
 }
 
-/** Connections that wait to be accepted; the most that Linux allows by default (`net.core.somaxconn`). */
+/** The listen backlog, equal to the Linux default of `net.core.somaxconn`. */
 export const ACCEPT_QUEUE = 4_096;
 
 /** Silence after which the kernel probes a connection that has no idle timeout, ms. */
 export const TCP_KEEP_ALIVE_MS = 30_000;
 
 /**
- * What an operator's call may have: an entry of the masters' log takes 4 MiB as protobuf, which are about twice as many bytes
- * of JSON. More could never be carried out.
+ * Maximum size of an operator call. A Raft log entry holds 4 MiB of protobuf, about 8 MiB as JSON, so a larger call
+ * could never be applied.
  */
 export const MAX_OPERATOR_BODY_BYTES = 8 * 1024 * 1024;
 

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 export interface ListenerOwner {
   readonly pid: number;
-  /** For people: command name and pid. */
+  /** The command name and pid, for error messages. */
   readonly text: string;
 }
 

@@ -1,4 +1,4 @@
-/** A request and its answer in the hands of `node:http`. Only here can either be a stream. */
+/** The `node:http` transport of a request and its response. Only this transport supports streaming. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Rejection } from '../base/rejection.js';
@@ -9,10 +9,13 @@ import { type HttpLimits, TCP_KEEP_ALIVE_MS } from './http-limits.js';
 import { type StreamLimits, type StreamObserver, StreamWriter } from './stream-writer.js';
 import { readStreamedBody } from './streamed-body.js';
 
-/** Connections on which an answer has said `Connection: close`. */
+/** Connections on which a response with `Connection: close` has been sent. */
 const closing = new WeakSet<Socket>();
 
-/** Its client is told that nothing behind that answer is done (RFC 9112, section 9.6), and sends it again; `node:http` hands it on all the same. */
+/**
+ * Whether the request follows a `Connection: close` response. It must be ignored because the client will resend it (RFC
+ * 9112, section 9.6), but `node:http` still delivers it.
+ */
 export function isBehindLastAnswer(request: IncomingMessage): boolean {
   return closing.has(request.socket);
 }
@@ -52,7 +55,7 @@ export class NodeCarrier implements Carrier {
 
   streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<typeof readStreamedBody> {
     this.#askForBody();
-    // Nobody else would notice that the client's machine is gone.
+    // Only TCP keep-alive can detect a dead client here.
     this.request.socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
     return readStreamedBody(this.request, take, stop);
   }

@@ -9,12 +9,12 @@ import { assert } from '../base/assert.js';
 import type { Access } from './access.js';
 import type { Exchange } from './exchange.js';
 
-/** What happens at one path. GET stands for HEAD as well. */
+/** The handler of one path. GET implies HEAD. */
 export interface Route {
   readonly methods: readonly ('GET' | 'POST' | 'PUT' | 'DELETE')[];
-  /** Who may come here. Judged before the method. */
+  /** Access requirements. Authentication runs before the method check. */
   readonly access: Access;
-  /** Answers the exchange, at once or later. A throw or rejection is answered 500 and logged. */
+  /** Handles the request, now or later. An exception or rejection is logged and results in a 500. */
   handle(exchange: Exchange): void | Promise<void>;
   /**
    * `first` (default): a wrong method is answered 405 before `handle`. `handler`: `handle` sees every method and calls
@@ -22,9 +22,9 @@ export interface Route {
    * is served like GET, as on the endpoints of Mesos that only read.
    */
   readonly methodCheck?: 'first' | 'handler' | 'none' | undefined;
-  /** A GET does more than read: no page of another site may link to it either (site-guard.ts). */
+  /** True if a GET has side effects, so cross-site GETs are rejected too (site-guard.ts). */
   readonly getActs?: boolean | undefined;
-  /** Nothing is below its path. */
+  /** If true, subpaths do not match this route. */
   readonly isExact?: boolean | undefined;
 }
 
@@ -38,7 +38,7 @@ export class Router {
   readonly #routes = new Map<string, Route>();
   readonly #processNames: readonly string[];
   readonly #secretNames: RegExp | undefined;
-  /** Characters of the longest path of a route. */
+  /** Length of the longest route path. */
   #longest = 0;
 
   /** `processNames`: first components that may be left out, without slashes, for example `master` or `slave(1)`. `secretNames`: see `normalizeTarget`. */
@@ -63,7 +63,7 @@ export class Router {
     for (const asked = rest; ; ) {
       const route = this.#routes.get(rest);
       if (route !== undefined && (rest === asked || route.isExact !== true)) return { route, routePath: rest };
-      // What is longer than every route is passed over at once: a path may have thousands of components.
+      // Skip prefixes longer than any route, because a path may have thousands of components.
       const cut = rest.lastIndexOf('/', rest.length > this.#longest ? this.#longest : undefined);
       if (cut <= 0) return undefined;
       rest = withoutTrailingSlashes(rest.slice(0, cut));

@@ -1,10 +1,10 @@
 /**
- * The HTTP server of daemons and services: node:http with the checks that every request passes before a handler sees it (Host,
- * target, the page it comes from, route, method) and the deadlines that keep one client from holding the server up. It knows nothing of Mesos.
+ * The HTTP server of daemons and services. It wraps node:http with per-request checks (Host, target, origin, route,
+ * method) and timeouts that stop one client from blocking others. It contains no Mesos API logic.
  *
- * Invariants: every request gets exactly one answer or loses its connection; a handler that throws costs a 500 and a log
- * line, never the process; `close` leaves no socket and no timer. Node's own `requestTimeout` stays off, because it
- * would cut streaming requests; bodies that are read whole have their own deadline (http-limits.ts).
+ * Invariants: every request gets exactly one response or loses its connection. A handler exception causes a 500 and a
+ * log line, never a crash. `close` leaves no socket or timer behind. Node's `requestTimeout` is off because it would
+ * abort streaming requests; buffered bodies have their own timeout (http-limits.ts).
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -41,7 +41,9 @@ import { parseMesosQuery, parseTarget } from './request-target.js';
 import type { Route, Router } from './router.js';
 import { FOREIGN_PAGE, isForeignPage, type Wish } from './site-guard.js';
 
-/** Takes over the socket of an `Upgrade` request, or returns why not. `head`: bytes already received after the request. */
+/**
+ * Takes over the socket of an `Upgrade` request, or returns a rejection. `head` holds bytes received after the request.
+ */
 export type UpgradeHandler = (
   request: IncomingMessage,
   socket: Socket,
@@ -49,13 +51,13 @@ export type UpgradeHandler = (
   caller: Caller,
 ) => UpgradeRefusal | undefined;
 
-/** As a route: who asks is found out before anything else. */
+/** An upgrade protocol's handler. As with routes, the request is authenticated first. */
 export interface Upgrade {
   readonly access: Access;
   readonly take: UpgradeHandler;
 }
 
-/** An answer to an `Upgrade` request that was not taken; the connection closes after it. */
+/** The response to a rejected `Upgrade` request. The connection closes after it. */
 export interface UpgradeRefusal {
   readonly status: number;
   readonly message: string;
@@ -67,21 +69,21 @@ export interface HttpServerOptions {
   readonly hostGuard: HostGuard;
   readonly logger: Logger;
   readonly limits?: Partial<HttpLimits> | undefined;
-  /** undefined: HTTP without TLS. */
+  /** TLS settings. Undefined means plain HTTP. */
   readonly secure?: SecurePort | undefined;
   /** By lower-case protocol, for example `mesoctl-link/1`. */
   readonly upgrades?: ReadonlyMap<string, Upgrade> | undefined;
-  /** undefined: every connection is the server's. */
+  /** Another protocol handler that may claim connections by their request line. */
   readonly diversion?: Diversion | undefined;
-  /** undefined: `node:http` reads every request. */
+  /** Selects requests for the fast path. If undefined, `node:http` parses all requests. */
   readonly lane?: LaneRule | undefined;
-  /** undefined: nobody is asked who they are. */
+  /** If undefined, every request is anonymous. */
   readonly authenticator?: Authenticator | undefined;
-  /** undefined: everybody may do everything. */
+  /** If undefined, every action is allowed. */
   readonly approver?: Approver | undefined;
-  /** undefined: there is no audit log. */
+  /** Undefined if there is no audit log. */
   readonly auditor?: Auditor | undefined;
-  /** undefined: as Mesos answers. */
+  /** Defaults to the Mesos response format. */
   readonly form?: AnswerForm | undefined;
 }
 
@@ -99,7 +101,7 @@ export class HttpServer {
   readonly #idle: IdleConnections;
   readonly #nodeConnections = new NodeConnections();
   readonly #sockets = new Set<Socket>();
-  /** Of connections whose last request waits until it is known who sends it, or until those before it are. */
+  /** Per connection, the last request that is being authenticated or is queued behind one. */
   readonly #identifying = new WeakMap<Socket, Promise<void>>();
   #acceptedCount = 0;
   #toldOfTooMany = false;
@@ -154,7 +156,7 @@ export class HttpServer {
     if (most !== undefined) this.#server.maxConnections = most;
     this.#server.on('drop', () => this.#onTooMany());
     const sockets = this.#sockets;
-    // One listener for all: `once` keeps three objects for each.
+    // All sockets share one listener, because `once` allocates three objects per socket.
     function forget(this: Socket): void {
       sockets.delete(this);
     }
@@ -171,12 +173,12 @@ export class HttpServer {
     return this.#sockets.size;
   }
 
-  /** Connections that are lanes. */
+  /** Number of fast-path connections. */
   get laneCount(): number {
     return this.#lanes?.size ?? 0;
   }
 
-  /** Connections since it listens. */
+  /** Total number of accepted connections. */
   get acceptedCount(): number {
     return this.#acceptedCount;
   }
@@ -195,12 +197,12 @@ export class HttpServer {
     });
   }
 
-  /** Has requests of a connection answered that was an upgrade before. */
+  /** Serves HTTP requests on an upgraded socket, such as a tunnel. */
   serve(socket: Socket): void {
     sortConnection(socket, () => serveSocket(this.#server, socket), { ...this.#sorting, diversions: [] });
   }
 
-  /** No new connections; idle ones close now, the others get `graceMs` to finish and are then cut. */
+  /** Stops accepting connections and closes idle ones. Active ones get `graceMs` to finish. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#closeIdle(() => false);
@@ -210,7 +212,7 @@ export class HttpServer {
     }, graceMs);
     await closed;
     clearTimeout(timer);
-    // Upgraded sockets are no longer the server's to wait for.
+    // `server.close` does not wait for upgraded sockets.
     await Promise.all(
       Array.from(this.#sockets, (socket) => new Promise<void>((gone) => socket.once('close', () => gone()).destroy())),
     );
@@ -222,7 +224,7 @@ export class HttpServer {
     this.#lanes?.closeIdle(isExempt);
   }
 
-  /** The one that came is closed already; the next finds room if somebody only keeps a connection. */
+  /** Handles a connection dropped at the limit by closing idle connections, so that the next one can be accepted. */
   #onTooMany(): void {
     this.#closeIdle(this.#sorting.tryExempt);
     if (this.#toldOfTooMany) return;
@@ -281,8 +283,8 @@ export class HttpServer {
   }
 
   /**
-   * Goes on in this turn where that can be said at once. Clients send the next call before the answer to the last: the requests of a connection go on
-   * in their order, however long each takes.
+   * Authenticates a request, synchronously if possible. Pipelined requests of a connection continue in order, however
+   * long each takes.
    */
   #identify(asking: Asking, realm: Realm, goOn: (proven: Proven) => void): void {
     const { authenticator } = this.#options;
@@ -331,9 +333,10 @@ export class HttpServer {
   }
 
   #onUpgrade(request: IncomingMessage, duplex: Duplex, head: Buffer): void {
-    // http.Server hands out the net.Socket it accepted. Since Node 26 a mere stream where a body is still to come: enough to refuse it.
+    // This is the accepted net.Socket. Since Node 26, a request with a pending body gets a plain stream, which is
+    // enough to reject it.
     const socket = duplex as Socket;
-    // No closure: it would keep the request as long as the connection, and there are thousands that stay.
+    // A closure would retain the request for the lifetime of each of thousands of connections.
     socket.on('error', cut);
     this.#nodeConnections.remove(socket);
     const upgrade = this.#options.upgrades?.get((request.headers.upgrade ?? '').toLowerCase());
@@ -363,7 +366,7 @@ export class HttpServer {
     return refusal && { status: HTTP_STATUS_OF_REJECTION[refusal.code], message: refusal.message };
   }
 
-  // What Node's parser refused before there was a request: broken syntax, too long headers, too slow headers.
+  // Handles errors of Node's parser: invalid syntax, oversized headers and header timeouts.
   #onClientError(error: NodeJS.ErrnoException, duplex: Duplex): void {
     const socket = duplex as Socket;
     if (error.code === 'ECONNRESET' || !socket.writable) {

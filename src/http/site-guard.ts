@@ -1,26 +1,26 @@
 /**
- * Decides whether a browser sends a request on behalf of a page that is not this server's. A form or a script of any web site
- * reaches whatever the browser's machine reaches, this server included, and no browser asks it first; so a page of another
- * origin may change nothing and one of another site may load nothing as a script. Programs that are no browsers send neither
- * `Origin` nor `Sec-Fetch-Site` and are nobody's page. Source: Fetch, "Origin header"; Fetch Metadata, "Sec-Fetch-Site".
+ * Protection against cross-site request forgery (CSRF). Any site's form or script can reach this server through the
+ * user's browser without a preflight. So cross-origin pages may not change anything, and cross-site pages may not load
+ * a response as a script. Non-browser clients send neither `Origin` nor `Sec-Fetch-Site` and are unaffected. Source:
+ * Fetch, "Origin header"; Fetch Metadata, "Sec-Fetch-Site".
  *
- * Browsers send `Sec-Fetch-Site` to loopback and over TLS only. A server that others reach over plain HTTP has the Referer instead,
- * which a page can suppress but not forge.
+ * Browsers send `Sec-Fetch-Site` only to loopback and over TLS. Otherwise the check uses Referer, which a page can
+ * suppress but not forge.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** What a request wants, as far as it matters here. */
+/** The properties of a request that the CSRF check needs. */
 export interface Wish {
-  /** More than reading: any method but GET and HEAD, an upgrade, a GET with consequences. */
+  /** True for any method except GET and HEAD, for upgrades, and for a GET with side effects. */
   readonly acts: boolean;
-  /** The answer would be a script, which pages of other sites may read. */
+  /** True if the response is JSONP, which other sites could read. */
   readonly asScript: boolean;
 }
 
 export const FOREIGN_PAGE =
   "Requests from other sites are refused: the page's origin is not the Host of this request (a proxy in between must keep it)";
 
-/** Whether `headers` are those of a page that may not have its wish. */
+/** Whether the request comes from another origin or site and must be rejected. */
 export function isForeignPage(headers: IncomingHttpHeaders, { acts, asScript }: Wish): boolean {
   const site = headers['sec-fetch-site'];
   const isTold = site !== undefined || !/^Mozilla\//.test(headers['user-agent'] ?? '');
@@ -38,8 +38,8 @@ function refererOf({ referer = '' }: Pick<IncomingHttpHeaders, 'referer'>): URL 
 }
 
 /**
- * The scheme does not count: behind a proxy that speaks TLS the page is https and this server is not. `null`, the origin of
- * sandboxed and local pages, is nobody's.
+ * Whether Origin is absent or matches Host. The scheme is ignored, because a proxy may terminate TLS. The `null` origin
+ * of sandboxed and local pages never matches.
  */
 function isOwnOrigin(origin: string | undefined, host: string | undefined): boolean {
   if (origin === undefined) return true;
@@ -47,7 +47,7 @@ function isOwnOrigin(origin: string | undefined, host: string | undefined): bool
   return authority !== '' && withPort(authority, scheme) === withPort(host ?? '', scheme);
 }
 
-/** Browsers leave out the default port of the scheme, proxies may write it. */
+/** Adds the scheme's default port, which browsers omit and proxies may include. */
 function withPort(authority: string, scheme: string): string {
   const port = scheme.toLowerCase() === 'https' ? 443 : 80;
   return (/:\d+$/.test(authority) ? authority : `${authority}:${port}`).toLowerCase();

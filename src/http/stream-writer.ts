@@ -1,31 +1,30 @@
 /**
- * One long-lived event stream: every record is one HTTP chunk, because widespread clients take chunk and record to be the same
- * (docs/protocol.md#event-streams). Never compresses, never waits for the reader: what the reader does not take is queued and counted, and
- * past the limits the stream is cut, because a subscriber that does not read must not fill this process
- * (docs/architecture.md#back-pressure).
+ * Writes a long-lived event stream. Each record is one HTTP chunk, because popular clients assume that
+ * (docs/protocol.md#event-streams). It never compresses or blocks. Unread data is queued, and the stream is closed
+ * above a limit so that a stalled subscriber cannot exhaust memory (docs/architecture.md#back-pressure).
  *
- * Chunks are framed here, and those of one turn go to the socket as one: Node would hand over four pieces for each record. There are
- * thousands of idle streams, so one keeps as little as it can.
+ * Chunks are framed here and written once per event-loop tick, because Node would make four writes per record.
+ * Per-stream state is minimal, since there are thousands of idle streams.
  *
- * Invariants: `queuedBytes` is what was written and has not been handed to the kernel; the observer hears `onClosed`
- * exactly once, and nothing after it; a client that closes its half counts as gone, since a dead process looks like that.
+ * Invariants: `queuedBytes` is the data not yet passed to the kernel. `onClosed` is called exactly once and last. A
+ * half-close is treated as a disconnect, because a dead process looks the same.
  */
 import type { ServerResponse } from 'node:http';
 
 export interface StreamLimits {
   /** `onBacklog(true)` above this; `onBacklog(false)` below half of it. Bytes. */
   readonly backlogBytes: number;
-  /** The stream is cut above this. Bytes. A snapshot (`writeSnapshot`) does not count until it is flushed. */
+  /** The stream is closed above this queue size. Records from `writeSnapshot` are excluded. */
   readonly maxQueuedBytes: number;
-  /** The stream is cut when something is queued and nothing has been taken for this long. Ms. */
+  /** The stream is closed if queued data makes no progress for this long. */
   readonly stallMs: number;
-  /** After `end` or `interrupt`, how long the reader has to take the rest. Ms. */
+  /** How long the client has to read the remaining data after `end` or `interrupt`. */
   readonly endDeadlineMs: number;
 }
 
 const MIB = 1024 * 1024;
 
-/** Schedulers and executors: losing the stream costs their work. */
+/** Generous limits for schedulers and executors, for which losing the stream is costly. */
 export const SCHEDULER_STREAM_LIMITS: StreamLimits = {
   backlogBytes: 4 * MIB,
   maxQueuedBytes: 64 * MIB,
@@ -33,7 +32,7 @@ export const SCHEDULER_STREAM_LIMITS: StreamLimits = {
   endDeadlineMs: 10_000,
 };
 
-/** Operators: a fresh snapshot replaces what is lost. */
+/** Lower limits for operator streams, which recover from a fresh snapshot. */
 export const OPERATOR_STREAM_LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, maxQueuedBytes: 16 * MIB };
 
 export type StreamCloseReason =
@@ -52,24 +51,24 @@ export interface StreamObserver {
 
 /** Records of this size and more are not copied. Bytes. */
 const LARGE_RECORD = 64 * 1024;
-/** A length in hexadecimal, and two ends of line. Bytes. */
+/** Maximum framing overhead per chunk in bytes: the hexadecimal length and two CRLFs. */
 const MAX_FRAME = 16;
 
-/** Records that leave together. */
+/** The records of one socket write. */
 interface Lot {
   readonly records: Buffer[];
   bytes: number;
-  /** Of these, those of snapshots. */
+  /** The part of `bytes` that belongs to snapshots. */
   snapshotBytes: number;
 }
 
-/** Made by `Exchange.openStream`; the response headers are on their way before the constructor returns. */
+/** Created by `Exchange.openStream`. The constructor flushes the response headers. */
 export class StreamWriter {
   static readonly #sendLot = (writer: StreamWriter) => writer.#send();
   readonly #response: ServerResponse;
   readonly #limits: StreamLimits;
   readonly #observer: StreamObserver;
-  /** What was written in this turn. */
+  /** Records written in the current event-loop tick. */
   #lot: Lot | undefined;
   #queuedBytes = 0;
   #snapshotBytes = 0;
@@ -116,8 +115,8 @@ export class StreamWriter {
   }
 
   /**
-   * As `write`, for a record whose size is the cluster's, not the reader's fault: it does not count towards the cut. It does
-   * count as backlog, so that whoever sends more of them waits.
+   * Like `write`, for a record whose size scales with the cluster. It is exempt from `maxQueuedBytes`, but still
+   * triggers `onBacklog` so that the producer waits.
    */
   writeSnapshot(record: Buffer): boolean {
     if (this.#closed || this.#ending) return false;
@@ -126,7 +125,7 @@ export class StreamWriter {
     return !this.#closed;
   }
 
-  /** Ends the response after what is queued; the reader has `endDeadlineMs` to take it. */
+  /** Finishes the response after the queued data, which the client must read within `endDeadlineMs`. */
   end(): void {
     if (this.#beginEnding()) this.#response.end();
   }
@@ -140,7 +139,7 @@ export class StreamWriter {
     this.#response.socket?.end(() => this.#close('destroyed'));
   }
 
-  /** Cuts the connection now; what is queued is lost. */
+  /** Closes the connection immediately and discards queued data. */
   destroy(): void {
     this.#close('destroyed');
   }
@@ -223,7 +222,7 @@ function toChunks(records: readonly Buffer[]): readonly Buffer[] {
   let from = 0;
   let to = 0;
   for (const record of records) {
-    // One of length 0 would end the stream.
+    // An empty chunk would terminate the stream.
     if (record.length === 0) continue;
     to += text.write(`${record.length.toString(16)}\r\n`, to, 'latin1');
     if (record.length < LARGE_RECORD) {

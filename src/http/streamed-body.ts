@@ -1,9 +1,9 @@
-/** Reads a request body that comes for as long as it likes: a chunk at a time, the next one when the last is dealt with. */
+/** Reads an unlimited streaming request body chunk by chunk, with backpressure. */
 import type { IncomingMessage } from 'node:http';
 
 /**
- * `ended`: by the client, in order. `lost`: the connection ended first. `stopped`: `stop` aborted; what is left of the body is unread.
- * Rejects with what `take` rejects with, and reads no further then.
+ * Resolves to `ended` if the client finished the body, `lost` if the connection closed first, or `stopped` if `stop`
+ * aborted and the rest is unread. If `take` rejects, reading stops and the error propagates.
  */
 export function readStreamedBody(
   request: IncomingMessage,

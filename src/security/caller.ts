@@ -1,27 +1,30 @@
-/** Who makes a request, as rules see it. Found once for each request, in one place (daemon/http); handlers only hand it on. */
+/**
+ * The authenticated identity of a request, as used for authorization. daemon/http determines it once, and handlers only
+ * pass it on.
+ */
 
-/** Of accounts; each may what the one before it may, but `framework`, which stands beside them. */
+/** Account access levels. Each includes the previous one, except `framework`, which is separate. */
 export const LEVELS = ['view', 'operate', 'admin', 'framework'] as const;
 export type Level = (typeof LEVELS)[number];
 
-/** How somebody proved who they are. */
+/** How a caller was authenticated. */
 export type Proof =
-  /** They did not. */
+  /** An anonymous caller. */
   | 'none'
   /** An access token of an account. */
   | 'token'
-  /** A cookie and its key: a browser. */
+  /** A browser session: a cookie plus its key. */
   | 'session'
   /** A principal and its secret from --credentials. */
   | 'credentials'
-  /** Signed by a master for one agent, or for its own machine's root. */
+  /** A ticket that a master signed for use at one agent, or for root on its own machine. */
   | 'ticket'
   /** A certificate of this cluster. */
   | 'certificate'
   /** An executor, by its token or by the container that it calls from. */
   | 'executor';
 
-/** What an executor's token says of it. */
+/** The identity in an executor's token. */
 export interface ExecutorClaims {
   readonly frameworkId: string;
   readonly executorId: string;
@@ -30,19 +33,19 @@ export interface ExecutorClaims {
 
 export interface Caller {
   readonly proof: Proof;
-  /** undefined: nobody known, or an executor, who has claims instead. */
+  /** Undefined for anonymous callers, and for executors, which have `claims` instead. */
   readonly principal?: string | undefined;
-  /** undefined: no account of the cluster; then --acls alone decide. */
+  /** Undefined if the caller has no account; then only --acls apply. */
   readonly level?: Level | undefined;
-  /** What the account is bound to; undefined: any. */
+  /** The roles and (in `runAs`) task users that the account is restricted to. Undefined means unrestricted. */
   readonly roles?: readonly string[] | undefined;
   readonly runAs?: readonly string[] | undefined;
   /** Id of the token, never its secret; for the audit log. */
   readonly credential?: string | undefined;
   readonly claims?: ExecutorClaims | undefined;
-  /** Root of a master's machine, by its admin socket: --acls do not bind it, so nobody can lock themselves out. */
+  /** Set for root on a master's admin socket. It is exempt from --acls, so operators cannot lock themselves out. */
   readonly isRoot?: true | undefined;
-  /** When what they showed counts no more; undefined: never, or not known. Unix ms. */
+  /** When the credential expires, in Unix ms. Undefined if never or unknown. */
   readonly expiresAtMs?: number | undefined;
 }
 
@@ -51,7 +54,7 @@ export const NOBODY: Caller = { proof: 'none' };
 /** The principal that owns the framework of apps and jobs, and its reservations and volumes. */
 export const SERVICES_PRINCIPAL = 'mesoctl-services';
 
-/** The process of apps and jobs beside a master, which gives it tickets in this name. The namespace `services` of the store is its own. */
+/** Identity of the services subprocess, for which its master issues tickets. It owns the store namespace `services`. */
 export const SERVICES: Caller = { proof: 'ticket', principal: SERVICES_PRINCIPAL, level: 'operate' };
 
 /** Returns whether the caller is the services process. Only its master signs such a ticket; no account or credential can have its name. */

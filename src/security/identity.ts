@@ -1,23 +1,26 @@
-/** What a node (a master or an agent) shows of itself to the others of its cluster, and whom it believes. Texts are PEM. */
+/** The TLS identity of a node (a master or agent) and the CAs that it trusts. Certificates and keys are PEM. */
 
 export type NodeRole = 'master' | 'agent';
 
-/** Who is at the other end of a connection, as its certificate says. */
+/** The role and id in a node's certificate. */
 export interface NodeName {
   readonly role: NodeRole;
-  /** UUID: of a machine's work directory, not of an AgentID. */
+  /** A UUID that identifies the node's work directory. It is not the AgentID. */
   readonly id: string;
 }
 
 export interface NodeIdentity {
   readonly certificate: string;
   readonly key: string;
-  /** Certificates of the authorities whose nodes count, newest first. */
+  /** Trusted CA certificates, newest first. */
   readonly authorities: readonly string[];
-  /** For clients, while nodes are shown an older one: a certificate of the newest authority, for the same key. */
+  /**
+   * During a rotation, a certificate for the same key from the newest CA. Clients get it while nodes still get the old
+   * one.
+   */
   readonly ofNewest?: string | undefined;
-  /** By which older authorities, whose nodes count no more, vouch for newer ones (`vouch`), newest first. For clients. */
+  /** Cross-signed certificates from retired CAs (`vouch`), newest first. Presented to clients. */
   readonly vouchers?: readonly string[] | undefined;
-  /** Ids of nodes that do not count any more, whatever they show. */
+  /** Ids of revoked nodes. */
   readonly revoked?: ReadonlySet<string> | undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * Protobuf in both directions, driven by the tables of gen/. Encoding trusts its input (typed, or decoded before); decoding trusts
- * nothing and answers bad bytes with a Rejection. A decoded message has every required field; 64-bit integers are canonical (int64.ts);
- * maps have no prototype; bytes are copies. Synchronous and pure, apart from scratch memory that never shows.
+ * Protobuf encoding and decoding, driven by the tables in gen/. The encoder trusts its input; the decoder returns a
+ * `Rejection` for invalid bytes. Decoded messages have all required fields, canonical 64-bit integers (int64.ts),
+ * prototype-free maps and copied bytes. Synchronous and pure, apart from an internal scratch buffer.
  */
 import { type Rejection, reject } from '../base/rejection.js';
 import { WireFault } from './fault.js';
@@ -23,7 +23,7 @@ export function encodeProtobuf<T extends object>(type: MessageType<T>, message: 
   return scratch.finish();
 }
 
-/** As `encodeRecord` of `encodeProtobuf`, with one copy less. */
+/** Encodes a message as a RecordIO record, with one copy fewer than `encodeRecord` after `encodeProtobuf`. */
 export function encodeProtobufRecord<T extends object>(type: MessageType<T>, message: T): Buffer {
   write(type, message);
   scratch.line(scratch.size);

@@ -15,7 +15,7 @@ export interface DownloadProgress {
 export const IMAGE_SCHEME = 'docker://';
 const MESSAGE_PREFIX = 'Downloading ';
 
-/** `https://host/model.tgz, 12M of 300M (4%), file 1 of 2`; `image alpine:3.20, 12M` */
+/** Formats progress, such as `https://host/model.tgz, 12M of 300M (4%), file 1 of 2` or `image alpine:3.20, 12M`. */
 export function fetchText({ bytes, files, files_done, total_bytes, uri }: DownloadProgress): string {
   const total =
     total_bytes === undefined ? '' : ` of ${formatBytes(total_bytes)} (${formatPercent(bytes, total_bytes)})`;

@@ -1,13 +1,13 @@
 /**
- * How the decoders give up: thrown inside src/wire only and turned into a Rejection at its border (codec.ts, json.ts). Throwing keeps
- * result checks out of the inner loops; each message on the way out adds its part of the path.
+ * The decoders' internal error, which codec.ts and json.ts convert to a `Rejection`. Throwing keeps result checks out
+ * of the inner loops. Each enclosing message prepends its part of the field path.
  */
 export class WireFault extends Error {
   override readonly name = 'WireFault';
-  /** Where in the message, outermost first, such as `accept.offer_ids[2].value`; empty for the message itself. */
+  /** Path of the invalid field, such as `accept.offer_ids[2].value`. Empty for the top-level message. */
   path = '';
 
-  /** This fault, seen from one level further out. */
+  /** Prepends a field name or index to the path. */
   inside(step: string): this {
     if (this.path === '') this.path = step;
     else this.path = this.path.startsWith('[') ? `${step}${this.path}` : `${step}.${this.path}`;
@@ -19,13 +19,13 @@ export class WireFault extends Error {
   }
 }
 
-/** Part of untrusted text that may appear in a message: short, and on one line. */
+/** Quotes, escapes and truncates untrusted text for an error message. */
 export function excerpt(text: string): string {
   const short = text.length > 60 ? `${text.slice(0, 60)}...` : text;
   return JSON.stringify(short);
 }
 
-/** As `excerpt`, but in the single quotes of Mesos' error messages. */
+/** Like `excerpt`, with the single quotes that Mesos error messages use. */
 export function singleQuoted(text: string): string {
   return `'${excerpt(text).slice(1, -1)}'`;
 }

@@ -1,6 +1,6 @@
 /**
- * Requests as others may see them: where a secret has its bytes, they are gone, and the rest tells that there is one. What has none is returned as it
- * is, which costs next to nothing. Pure.
+ * Redacts secret values from messages, leaving the Secret itself as a marker. A message without secrets is returned as
+ * the same object, at almost no cost. Pure.
  */
 import type * as mesos from './gen/mesos.js';
 
@@ -52,7 +52,7 @@ function hide(secret: mesos.Secret | undefined): mesos.Secret | undefined {
   return secret?.value === undefined ? secret : { ...secret, value: undefined };
 }
 
-/** The same list where nothing changes. */
+/** Maps a list, returning the original array if no element changed. */
 function mapChanged<T>(all: T[] | undefined, change: (one: T) => T): T[] | undefined {
   const changed = all?.map(change);
   return changed?.some((one, index) => one !== all?.[index]) === true ? changed : all;

@@ -1,9 +1,11 @@
 /**
- * Compiles a message table into a reader of parsed JSON: per type a map from key to closure, made once. Decides every leniency of
- * docs/protocol.md#json: null means unset, numbers and booleans may be strings, one value stands for a list of one, unknown keys
- * are ignored, unknown enum names are dropped unless the field is required or the enum has a name for them. Integers are cut
- * towards zero, as Mesos does, then must be in range. Of several members of a oneof the last in alphabetical order stays: Mesos
- * walks a sorted object. Throws WireFault.
+ * Compiles a message table into a decoder of parsed JSON, once per type. Throws `WireFault`. It implements the lenient
+ * rules of docs/protocol.md#json:
+ * - null means unset, and unknown keys are ignored.
+ * - Numbers and booleans may be strings, and a single value may replace a list.
+ * - Unknown enum names are dropped, unless the field is required or the enum has a fallback.
+ * - Integers are truncated towards zero, as in Mesos, and then range-checked.
+ * - If several members of a oneof are set, the alphabetically last wins, because Mesos iterates over sorted keys.
  */
 import { excerpt, WireFault } from './fault.js';
 import { canonicalInt64 } from './int64.js';
@@ -11,7 +13,7 @@ import { parseNumberText } from './json-parse.js';
 import type { EnumType, Field, MessageType, ScalarName } from './schema.js';
 
 type Message = Record<string, unknown>;
-/** What a value becomes; undefined means that the field stays unset. */
+/** Decodes one value. Returning undefined leaves the field unset. */
 type ValueReader = (value: unknown, context: JsonContext) => unknown;
 type FieldReader = (message: Message, value: unknown, context: JsonContext) => void;
 
@@ -30,7 +32,7 @@ interface Layout {
 const MAX_DEPTH = 100;
 const decoders = new WeakMap<object, ValueReader>();
 
-/** The JSON reader of `type`; compiled at first use, then remembered. */
+/** Returns the JSON decoder of `type`, compiled on first use and cached. */
 export function jsonDecoderOf(type: MessageType<object>): ValueReader {
   const known = decoders.get(type);
   if (known !== undefined) return known;
@@ -40,7 +42,7 @@ export function jsonDecoderOf(type: MessageType<object>): ValueReader {
 }
 
 function compile(type: MessageType<object>): ValueReader {
-  // Resolved at the first message, not here: types refer to themselves.
+  // Resolved lazily, because types can be recursive.
   let layout: Layout | undefined;
   return (value, context) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
@@ -243,7 +245,7 @@ const floating: ValueReader = (value) => Number(numeric(value));
 
 const NOT_BASE64 = /[^A-Za-z0-9+/\t-\r ]/;
 
-/** As in Mesos, white space is skipped, the first `=` ends the data, and an incomplete last byte is dropped. */
+/** Decodes base64 as Mesos does: it skips white space, stops at the first `=` and drops an incomplete last byte. */
 function bytesOf(value: unknown): Uint8Array {
   if (typeof value !== 'string') throw new WireFault(`expected base64 text, found ${kindOf(value)}`);
   const [digits = ''] = value.split('=', 1);

@@ -1,9 +1,10 @@
 /**
- * Compiles a message table into a writer of the Mesos JSON dialect: one closure per field, made once per type; text is built by
- * concatenation, no value tree in between. Decides every output rule of docs/protocol.md#json: proto field names, explicit defaults
- * of fields that are not deprecated, whole doubles as 15.0, bare Infinity and NaN, 64-bit integers as bare numbers, base64, enum
- * names, nothing for empty lists and maps (but see json-state-fields.ts).
- * Output is one line of ASCII: line-wise clients and those that count characters need that.
+ * Compiles a message table into an encoder of Mesos JSON, once per type. It concatenates strings without an
+ * intermediate tree and implements the output rules of docs/protocol.md#json: proto field names, explicit defaults of
+ * non-deprecated fields, whole doubles as 15.0, bare Infinity and NaN, unquoted 64-bit integers, base64, enum names,
+ * and no empty lists or maps (but see json-state-fields.ts).
+ *
+ * The output is one line of ASCII, for clients that read lines or count characters instead of bytes.
  */
 import { present } from '../base/assert.js';
 import { isWrittenWhenEmpty, jsonFieldOf } from './json-state-fields.js';
@@ -17,18 +18,18 @@ interface Slot {
   readonly name: string;
   /** `{"name":`, when the field is the first that is written. */
   readonly first: string;
-  /** `,"name":`, when it is not. */
+  /** `,"name":`, when the field follows another. */
   readonly next: string;
   readonly write: ValueWriter;
   readonly required: boolean;
   readonly isEmpty: ((value: unknown) => boolean) | undefined;
-  /** The text of the default, for an unset field that is written with it. */
+  /** JSON to write when the field is unset. If undefined, the field is omitted. */
   readonly unset: string | undefined;
 }
 
 const encoders = new WeakMap<object, ValueWriter>();
 
-/** The JSON writer of `type`; compiled at first use, then remembered. */
+/** Returns the JSON encoder of `type`, compiled on first use and cached. */
 export function jsonEncoderOf(type: MessageType<object>): ValueWriter {
   const known = encoders.get(type);
   if (known !== undefined) return known;
@@ -37,7 +38,7 @@ export function jsonEncoderOf(type: MessageType<object>): ValueWriter {
   return encoder;
 }
 
-/** One field as it stands after others; '' if it is not written. */
+/** Encodes one field with a leading comma. Returns '' if the field is omitted. */
 export function writeJsonField(type: MessageType<object>, name: string, value: unknown): string {
   const slot = slotOf(type, present(type.byName.get(name), 'a field has a name of its message'));
   if (value === undefined) return slot.unset === undefined ? '' : slot.next + slot.unset;
@@ -45,7 +46,7 @@ export function writeJsonField(type: MessageType<object>, name: string, value: u
 }
 
 function compile(type: MessageType<object>): ValueWriter {
-  // Resolved at the first message, not here: types refer to themselves.
+  // Resolved lazily, because types can be recursive.
   let slots: readonly Slot[] | undefined;
   return (value) => {
     slots ??= type.fields.map((field) => slotOf(type, field));
@@ -136,8 +137,8 @@ const SCALAR_WRITERS: Readonly<Record<ScalarName, ValueWriter>> = {
 };
 
 /**
- * A double as Mesos prints it: whole numbers keep a fraction (`15.0`), exponents have no plus sign (`1e21`), and what JSON cannot say is
- * a bare word (`Infinity`, `-Infinity`, `NaN`). Also for the hand-written legacy endpoints.
+ * Formats a double as Mesos does: `15.0` for whole numbers, `1e21` without a plus sign, and bare `Infinity`,
+ * `-Infinity` and `NaN`. The legacy endpoints use it too.
  */
 export function formatDouble(value: number): string {
   if (Object.is(value | 0, value)) return `${value}.0`;

@@ -1,7 +1,7 @@
 /**
- * Text to plain values, exact above 2^53. `JSON.parse` does the work unless the text holds a run of 16 digits or one of the bare words
- * Infinity and NaN that Mesos writes; then the parser below does, which returns a bigint for an integer that a double cannot hold.
- * Both accept the same grammar apart from that. Throws WireFault on anything that is not JSON. Linear time; nesting is bounded.
+ * Parses JSON without losing integer precision above 2^53. It uses `JSON.parse` unless the text has 16 consecutive
+ * digits or the bare Infinity or NaN that Mesos writes. Then a custom parser with an otherwise identical grammar
+ * returns bigints as needed. Throws `WireFault` on invalid JSON. Time is linear and nesting is limited.
  */
 import { excerpt, WireFault } from './fault.js';
 import { canonicalInt64 } from './int64.js';
@@ -10,7 +10,7 @@ import { canonicalInt64 } from './int64.js';
 const MAX_DEPTH = 200;
 /** Longer integers fit no wire type: their exact value does not matter. */
 const MAX_EXACT_DIGITS = 40;
-/** A fraction of 16 digits is no reason: JSON.parse reads doubles correctly. */
+/** Long fractions are excluded, because `JSON.parse` reads doubles correctly. */
 const NEEDS_OWN_PARSER = /(?<![.\d])\d{16}|Infinity|NaN/;
 const NUMBER = /-?(?:Infinity|(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)|NaN/y;
 const STRING_END = /["\\]/g;
@@ -25,7 +25,10 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** JSON that a person wrote: as `parseJson`, but faults name the line, and `onTwice` hears of keys that are there twice; the last counts. */
+/**
+ * Like `parseJson`, for handwritten JSON: errors include the line, and `onTwice` reports duplicate keys. The last
+ * duplicate wins.
+ */
 export function parseWrittenJson(text: string, onTwice?: (key: string, line: number) => void): unknown {
   if (text.trim() === '') throw new WireFault('it is empty');
   const parser = new ExactParser(text, onTwice);
@@ -36,12 +39,12 @@ export function parseWrittenJson(text: string, onTwice?: (key: string, line: num
   }
 }
 
-/** The engine quotes the input: keep that short and on one line. */
+/** V8's error quotes the input, so shorten it to one line. */
 function oneLine(message: string): string {
   return message.replace(/\s+/g, ' ').slice(0, 120);
 }
 
-/** The number that `text` holds as a whole, or undefined. Blanks around it are allowed. */
+/** Parses a string that holds only a number and optional white space. Returns undefined otherwise. */
 export function parseNumberText(text: string): number | bigint | undefined {
   const trimmed = text.trim();
   NUMBER.lastIndex = 0;
@@ -68,12 +71,12 @@ class ExactParser {
     this.#onTwice = onTwice;
   }
 
-  /** Where it is, from 1. */
+  /** The current one-based line number. */
   get line(): number {
     return this.#text.slice(0, this.#at).split('\n').length;
   }
 
-  /** What it stopped at, where other languages allow it. */
+  /** A hint if parsing stopped at syntax that other languages allow, such as a comment or trailing comma. */
   get habit(): string | undefined {
     const next = this.#text.charAt(this.#at);
     if (next === '#' || next === '/') return 'JSON has no comments';
@@ -176,7 +179,7 @@ class ExactParser {
     return value;
   }
 
-  /** Steps over `code`, after blanks, if it comes next. */
+  /** Skips white space and consumes the character `code` if it is next. */
   #take(code: number): boolean {
     this.#blank();
     if (this.#text.charCodeAt(this.#at) !== code) return false;

@@ -1,6 +1,7 @@
 /**
- * TLS with certificates of the operator's own, from the flags --ssl-x. In a secured cluster they are for browsers and other tools, while nodes go
- * on to know each other by those of the cluster; in an open one they are all there is, as in Mesos.
+ * TLS with operator-provided certificates, from the --ssl-x flags. In a secured cluster they serve browsers and other
+ * tools, while nodes still authenticate each other with cluster certificates. In an unsecured cluster they are the only
+ * certificates, as in Mesos.
  */
 import { readdirSync, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -19,18 +20,18 @@ import type { TlsConfig } from '../config/tls-flags.js';
 import { readShown, watchShown } from './shown-files.js';
 
 export interface OwnTls {
-  /** The last that a port was told of. */
+  /** The most recently loaded certificate and key. */
   readonly shown: OwnCertificate | undefined;
   readonly onShown: SecurePort['onShown'];
   readonly rules: TlsRules;
   readonly takesPlain: boolean;
-  /** Old drivers that we dial need a certificate of `authorities`. */
+  /** Whether outbound connections to v0 drivers require a certificate signed by `authorities`. */
   readonly verifiesDrivers: boolean;
-  /** Who signs certificates of masters where there is no secured cluster; undefined: whom this machine trusts. */
+  /** CAs that sign master certificates in an unsecured cluster. If undefined, the system trust store applies. */
   readonly authorities: readonly string[] | undefined;
 }
 
-/** Throws BAD_INPUT with the flag that is wrong. */
+/** Loads the TLS settings. Throws BAD_INPUT, naming the invalid flag. */
 export function readOwnTls(config: TlsConfig, logger: Logger): OwnTls {
   const { tlsCertFile, tlsEnabled, tlsKeyFile, tlsRequiresClientCert, tlsSupportsDowngrade } = config;
   if ((tlsCertFile === undefined) !== (tlsKeyFile === undefined) || (tlsEnabled === true && tlsCertFile === undefined))
@@ -70,7 +71,7 @@ export function readOwnTls(config: TlsConfig, logger: Logger): OwnTls {
   return tls;
 }
 
-/** undefined: plain HTTP. `cluster`: of a secured one. */
+/** Returns a listener's TLS settings, or undefined for plain HTTP. Pass `cluster` in a secured cluster. */
 export function securePortOf(
   { onShown, rules, shown, takesPlain }: OwnTls,
   cluster?: { readonly keys: KeyRing; readonly mode: 'optional' | 'required' },
@@ -88,7 +89,10 @@ export function warnAboutOwnClients({ rules, shown, takesPlain }: OwnTls, isSecu
   logger.warn({ remedy }, "the TLS flags refuse this master's own clients: its web UI, apps and jobs will not work");
 }
 
-/** For old drivers that came with TLS. They are shown what they saw then: they may demand a certificate. */
+/**
+ * Returns a dialer for v0 drivers that use TLS. It presents the server certificate, because drivers may require a
+ * client certificate.
+ */
 export function dialerOfDrivers(tls: OwnTls, keys: KeyRing | undefined): (address: Address) => Socket {
   return (address) => dialAsServer(address, serverOptions(tls.shown, keys?.identity, tls.rules), tls.verifiesDrivers);
 }
@@ -110,7 +114,7 @@ function versionsOf(config: TlsConfig): Pick<TlsRules, 'minVersion' | 'maxVersio
   };
 }
 
-/** Of the file and of all files of the directory, which may have others. */
+/** Reads CA certificates from --ssl-ca-file and --ssl-ca-dir, ignoring files in the directory that hold none. */
 function readAuthorities({ tlsCaDir, tlsCaFile }: TlsConfig): readonly string[] | undefined {
   const ofFile = tlsCaFile === undefined ? [] : certificatesIn(readGiven('--ssl-ca-file', tlsCaFile));
   const found = [...ofFile, ...(tlsCaDir === undefined ? [] : readDirectory(tlsCaDir))];

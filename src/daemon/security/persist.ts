@@ -1,14 +1,19 @@
-/** Tries again what may get better by itself: masters that are down, a network that is not up yet. */
+/**
+ * Retries transient failures with exponential backoff, such as masters that are down or a network that is not up yet.
+ */
 import { MesoError, type MesoErrorCode, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { systemRandom } from '../../base/system/random.js';
 import { BackOff, pause } from '../../client/back-off.js';
 
 const RETRY = { firstMs: 1_000, maxMs: 60_000 };
-/** Somebody has to do something. */
+/** Errors that need an operator, so retrying is pointless. */
 const FINAL: ReadonlySet<MesoErrorCode> = new Set(['JOIN_REFUSED', 'TLS_UNKNOWN_CA', 'REFUSED', 'BAD_INPUT', 'DISK']);
 
-/** Rejects with what no patience mends, or with the reason of `signal`. `trouble`: for the log, each time. */
+/**
+ * Retries `attempt` until it succeeds, logging `trouble` after each failure. Rejects with a non-retryable error or the
+ * signal's reason.
+ */
 export async function persist<T>(
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
   trouble: string,

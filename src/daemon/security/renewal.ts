@@ -1,9 +1,9 @@
-/** When a node needs another certificate. The same rule for masters, who sign their own, and agents, who ask for theirs. Pure. */
+/** Decides when a master or agent must renew its certificate. Pure. */
 import { X509Certificate } from 'node:crypto';
 import { isIpAddress } from '../../net/ip.js';
 import type { NodeIdentity } from '../../security/identity.js';
 
-/** How often a node looks whether it is time; every machine at another moment. */
+/** How often a node checks whether renewal is due. The checks of different nodes are not synchronized. */
 export const LOOK_INTERVAL_MS = 3_600_000;
 
 /** Returns whether the certificate is valid for each of these host names and IP addresses. */
@@ -13,7 +13,8 @@ export function hasAllNames(certificate: string, names: readonly string[]): bool
 }
 
 /**
- * A third of its life is left, or less: months, in which a cluster may be down. Or it is not of the newest authority: older ones end.
+ * Whether to renew a certificate: when at most a third of its lifetime remains, which tolerates months of downtime, or
+ * when the newest CA did not issue it.
  */
 export function isRenewalDue(
   { authorities, certificate }: Pick<NodeIdentity, 'authorities' | 'certificate'>,
@@ -21,7 +22,7 @@ export function isRenewalDue(
 ): boolean {
   const read = new X509Certificate(certificate);
   const [fromMs, untilMs] = [Date.parse(read.validFrom), Date.parse(read.validTo)];
-  // Of a time to come: whoever signed it had a wrong clock then, and others do not believe it yet.
+  // A certificate that is not yet valid was signed with a wrong clock, and peers reject it.
   if (nowMs < fromMs || untilMs - nowMs <= (untilMs - fromMs) / 3) return true;
   const [newest] = authorities;
   return newest !== undefined && !read.checkIssued(new X509Certificate(newest));

@@ -1,6 +1,6 @@
 /**
- * Whether a daemon asks others who they are. The rule for operators is one sentence: an address that others reach is secured unless --insecure
- * says otherwise. Everything else here refuses what contradicts itself, before anything is opened.
+ * Chooses a daemon's security mode. A non-loopback address is secured unless --insecure is given. Contradictory flags
+ * are rejected before anything is opened.
  */
 import { MesoError } from '../../base/error.js';
 import { isIpAddress, isLoopback } from '../../net/ip.js';
@@ -9,27 +9,27 @@ import { securityDirectory } from './key-files.js';
 export const SECURITY_MODES = ['off', 'optional', 'required'] as const;
 
 export type SecurityMode =
-  /** No TLS, no credentials, no keys: on this machine, or by --insecure. */
+  /** No TLS, credentials or keys. Used on loopback or with --insecure. */
   | 'off'
-  /** Takes both, as long as a cluster changes from one to the other. */
+  /** Accepts both authenticated and anonymous peers, while a cluster migrates between modes. */
   | 'optional'
   | 'required';
 
 export interface SecurityQuestion {
   readonly daemon: 'master' | 'agent';
-  /** --security */
+  /** The value of --security. */
   readonly asked: SecurityMode | undefined;
   readonly insecure: boolean;
-  /** Where it is to listen. */
+  /** The addresses to listen on. */
   readonly ips: readonly string[];
   readonly workDir: string;
-  /** It is a node of a secured cluster by what is in its work directory. */
+  /** True if the work directory holds the keys of a secured cluster. */
   readonly hasKeys: boolean;
-  /** It is told how to become one: the flag that does. */
+  /** Name of the given flag, if any, that joins or creates a secured cluster. */
   readonly enters: string | undefined;
 }
 
-/** Throws BAD_INPUT for what contradicts itself, ADDRESS_NOT_ALLOWED for an address that would be open to others. */
+/** Throws BAD_INPUT for contradictory flags, or ADDRESS_NOT_ALLOWED for a reachable address without authentication. */
 export function chooseSecurity(question: SecurityQuestion): SecurityMode {
   const { asked, daemon, enters, hasKeys, insecure, ips, workDir } = question;
   const name = ips.find((ip) => !isIpAddress(ip));
@@ -53,7 +53,7 @@ export function chooseSecurity(question: SecurityQuestion): SecurityMode {
   return 'required';
 }
 
-/** One that has no keys and is not told how to get some. */
+/** Chooses the mode of an agent that has neither keys nor a join token. */
 function checkOpenAgent({ asked, insecure }: SecurityQuestion, reachable: string | undefined): SecurityMode {
   const token = '--token mcj_...   (from a master: mesoctl token create --join agent)';
   if (asked !== undefined && asked !== 'off')

@@ -1,8 +1,7 @@
 /**
- * The certificate that an operator's own files hold, for browsers and other tools. Whatever renews it writes the files anew, and they count without a
- * restart: they are looked at every minute.
+ * Reloads the operator-provided certificate and key every minute, so that a renewal needs no restart.
  *
- * Invariant: files that do not fit together, one of them written and the other not yet, change nothing.
+ * Invariant: a mismatched pair, as when only one file has been rewritten, is ignored.
  */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -17,12 +16,12 @@ export interface ShownFiles {
 
 const LOOK_INTERVAL_MS = 60_000;
 
-/** Throws BAD_INPUT. */
+/** Reads the certificate and key. Throws BAD_INPUT if either is unreadable. */
 export function readShown({ certificate, key }: ShownFiles): OwnCertificate {
   return { certificate: readGiven('--ssl-cert-file', certificate), key: readGiven('--ssl-key-file', key) };
 }
 
-/** `shown`: what they held when the port was opened. */
+/** Returns a function that subscribes to changes of the files. `shown` is their initial content. */
 export function watchShown(
   files: ShownFiles,
   shown: OwnCertificate,

@@ -1,9 +1,9 @@
 /**
- * Decides what goes into the audit log, and writes its lines: everything that changes something, who came in, who was refused, who ran a program in
- * a container or read a file. Other reads are not told. See docs/security.md#the-audit-log.
+ * Selects and formats audit log entries: changes, logins, denied requests, commands run in containers and file reads.
+ * Other reads are not logged. See docs/security.md#the-audit-log.
  *
- * Invariants: no line has a secret: of a call only what names the thing it is about is written. Strangers cannot push others out of the log: what
- * they are refused is told a few times a minute for each address.
+ * Invariants: no entry contains a secret, because only a call's identifying fields are logged. Denials of anonymous
+ * clients are rate-limited per address, so they cannot flood the log.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '../../base/clock.js';
@@ -47,10 +47,10 @@ export class Auditor {
     this.#options.write(line);
   }
 
-  /** `line` undefined: nothing but a refusal is worth telling. */
+  /** Audits a response. If `line` is undefined, only a denial is logged. */
   note({ caller, remoteIp, request }: AuditedRequest, status: number, line: AuditLine | undefined): void {
     const isDenied = status === 401 || status === 403 || status === 429;
-    // Whoever shows nothing yet is only asked to.
+    // A 401 without credentials is just the normal authentication challenge.
     const isAsked = status === 401 && request.headers.authorization === undefined;
     if (line === undefined && (!isDenied || isAsked)) return;
     const { member, clock, write } = this.#options;
@@ -72,13 +72,13 @@ export class Auditor {
   }
 }
 
-/** What is told of a call; undefined: it only reads. */
+/** Returns the audit entry for an API call, or undefined if the call is not audited. */
 export function lineOfCall(type: string, need: Need, call: object): AuditLine | undefined {
   const isTold = need === 'own-change' || actionsOf(need).some((action) => !READS.test(action));
   return isTold ? { event: 'call', action: type, object: objectOf(type, call) } : undefined;
 }
 
-/** The same of a request that is no call. `isRead`: its method only reads. */
+/** Like `lineOfCall`, for other HTTP requests. `isRead` is true for a read-only method. */
 export function lineOfRequest(
   { method, path, query }: { readonly method: string; readonly path: string; readonly query: URLSearchParams },
   need: Need,

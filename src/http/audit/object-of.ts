@@ -1,6 +1,9 @@
-/** What a call is about, in a few words for the audit log. Only fields that name things are looked at, so nothing else can get there. Pure. */
+/**
+ * Summarizes the object of a call for the audit log. Only allowlisted identifier fields are read, so no secret can
+ * leak. Pure.
+ */
 
-/** The most telling first. */
+/** Identifier fields, most specific first. */
 const NAMES = [
   'task_id',
   'container_id',
@@ -47,7 +50,7 @@ function textOf(value: unknown): string | undefined {
     const more = value.length > MOST_LISTED ? [`and ${value.length - MOST_LISTED} more`] : [];
     return [...texts, ...more].join(' ');
   }
-  // Ids of Mesos are messages with a value; of a nested container, the innermost tells enough.
+  // Mesos ids are messages with a `value`. For a nested container, the innermost id is enough.
   return textOf(field(value, 'value') ?? field(value, 'hostname')) ?? nameOf(value);
 }
 

@@ -1,17 +1,17 @@
-/** Writes answers as `node:http` does on a connection that stays. */
+/** Serializes responses as `node:http` does on a keep-alive connection. */
 import { STATUS_CODES, validateHeaderValue } from '../../net/listen.js';
 import type { AnswerHeaders } from '../carrier.js';
 
 export class AnswerTexts {
   readonly #ofConnection: string;
-  /** Most answers are the same as the one before: without a body, and within the same second. */
+  /** The last response head. Most responses within the same second are identical. */
   #last: { status: number; headers: AnswerHeaders; second: number; text: string } | undefined;
 
   constructor(keepAliveTimeoutMs: number) {
     this.#ofConnection = `Connection: keep-alive\r\nKeep-Alive: timeout=${Math.floor(keepAliveTimeoutMs / 1000)}\r\n`;
   }
 
-  /** In Latin-1: a character for each byte. */
+  /** Returns the response's bytes as a Latin-1 string. */
   of(status: number, headers: AnswerHeaders, body: Buffer | undefined): string {
     const second = Math.floor(Date.now() / 1000);
     let last = this.#last;

@@ -1,7 +1,9 @@
 /**
- * Cuts what comes on a lane into plain requests. Stops before the first that is not plain.
+ * Splits the input of a fast-path connection into simple requests (plain-head.ts), and stops before the first other
+ * request.
  *
- * Invariant: however the bytes arrive, what is held takes twice its size at most, and only a head, which is short, is looked at more than once.
+ * Invariant: however the input is split, the buffer is at most twice the pending data, and only short request heads are
+ * scanned repeatedly.
  */
 import { type LaneRule, mayBecomePlain, type PlainHead, readPlainHead } from './plain-head.js';
 
@@ -11,27 +13,29 @@ export interface LaneReaderOptions {
   readonly maxBodyBytes: number;
 }
 
-/** What the bytes that are held begin with. */
+/** What the buffered bytes start with. `other` is a request that the fast path cannot handle. */
 export type Held = 'nothing' | 'part-of-head' | 'part-of-body' | 'other';
 
-/** `body`: a view of what came. `size`: of head and body, bytes. */
+/** `body` is a view of the input buffer. `size` is the length of head and body in bytes. */
 type OnRequest = (head: PlainHead, body: Buffer, size: number) => void;
 
 const CR = 0x0d;
 const LF = 0x0a;
 const NO_ROOM = Buffer.alloc(0);
 const END_OF_HEAD = Buffer.from('\r\n\r\n');
-/** A client's heads differ in their length alone. */
+/** Size of the parsed head cache. A client's heads differ only in Content-Length. */
 const KNOWN_HEADS = 8;
 
 export class LaneReader {
   readonly #options: LaneReaderOptions;
-  /** By their text. */
+  /** Parsed heads, keyed by their text. */
   readonly #heads = new Map<string, PlainHead>();
-  /** Begins with what is held. No list of chunks: each costs hundreds of bytes, or keeps the large one that it is the end of. */
+  /**
+   * Buffer of pending bytes. A list of chunks would cost hundreds of bytes each, or retain their large parent buffers.
+   */
   #room = NO_ROOM;
   #heldBytes = 0;
-  /** Of the request whose body is not whole. */
+  /** Total size of the request whose body is incomplete. */
   #wantedBytes = 0;
   #held: Held = 'nothing';
 
@@ -43,7 +47,7 @@ export class LaneReader {
     return this.#held;
   }
 
-  /** What is held, with the rest of a body that has begun. */
+  /** The buffered bytes plus the outstanding part of the current body. */
   get neededBytes(): number {
     return Math.max(this.#heldBytes, this.#wantedBytes);
   }
@@ -57,7 +61,7 @@ export class LaneReader {
     if (this.#held !== 'other' && this.#heldBytes >= this.#wantedBytes) this.#cut(this.takeHeld(), onRequest);
   }
 
-  /** All that has come since the last whole request. */
+  /** Removes and returns everything received since the last complete request. */
   takeHeld(): Buffer {
     const bytes = this.#room.subarray(0, this.#heldBytes);
     this.#room = NO_ROOM;
@@ -96,7 +100,7 @@ export class LaneReader {
   #hold(bytes: Buffer, held: Held): void {
     const size = this.#heldBytes + bytes.length;
     if (size > this.#room.length) {
-      // Not all that is wanted at once: a head costs its sender nothing.
+      // Grow gradually, because announcing a large body costs the client nothing.
       const room = Buffer.allocUnsafe(Math.max(size, Math.min(2 * size, this.#wantedBytes)));
       this.#room.copy(room, 0, 0, this.#heldBytes);
       this.#room = room;

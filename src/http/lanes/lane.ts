@@ -1,8 +1,9 @@
 /**
- * One connection whose requests are plain (plain-head.ts): reads them itself, and writes all answers of a turn at once. At the first other request it
- * gives the connection to `node:http`, for good.
+ * A fast-path connection. It parses simple requests (plain-head.ts) itself and sends all responses of an event-loop
+ * tick in one write. At the first other request, it hands the connection to `node:http` permanently.
  *
- * Invariants: answers leave in the order of their requests; `node:http` gets the connection when all are written, with every byte that came after them.
+ * Invariants: responses are sent in request order. The handover happens after all responses are written and includes
+ * every unconsumed byte.
  */
 import type { Socket } from 'node:net';
 import type { Rejection } from '../../base/rejection.js';
@@ -16,33 +17,33 @@ import type { LaneRule, PlainHead } from './plain-head.js';
 export interface LaneOptions {
   readonly rule: LaneRule;
   readonly limits: HttpLimits;
-  /** For requests from their first byte until their answer is written. */
+  /** Memory budget, charged from a request's first byte until its response is written. */
   readonly budget: BodyBudget;
   readonly texts: AnswerTexts;
   onRequest(carrier: Carrier): void;
   onTooSlow(socket: Socket): void;
   /** Returns whether an idle connection may stay open past its timeout. */
   tryExempt(socket: Socket): boolean;
-  /** Has `node:http` go on with it. */
+  /** Hands the socket to `node:http`. */
   serve(socket: Socket): void;
-  /** Closed, or given away. */
+  /** Called when the connection has closed or been handed over. */
   onEnd(lane: Lane): void;
 }
 
 const MAX_HEAD_BYTES = 4096;
-/** With as many requests unanswered no more are read. */
+/** Reading pauses at this many pending requests. */
 const MAX_UNANSWERED = 1024;
 
 class LaneRequest implements Carrier {
   readonly request: RequestHead;
-  /** In Latin-1. */
+  /** The serialized response as a Latin-1 string, once it is ready. */
   answer: string | undefined;
 
   constructor(
     private readonly lane: Lane,
     { headers, url }: PlainHead,
     private readonly body: Buffer,
-    /** Of head and body, bytes. */
+    /** Length of head and body in bytes. */
     readonly size: number,
   ) {
     this.request = { headers, method: 'POST', socket: lane.socket, url };
@@ -66,12 +67,12 @@ export class Lane {
   readonly socket: Socket;
   readonly #options: LaneOptions;
   readonly #reader: LaneReader;
-  /** Oldest first. */
+  /** Requests whose response has not been written, oldest first. */
   readonly #unanswered: LaneRequest[] = [];
   #unansweredBytes = 0;
   #budgetBytes = 0;
   #willWrite = false;
-  /** Since when it waits for what it waits for: the next request, the rest of one, or that its answers are read. */
+  /** Start of the current wait: for the next request, the rest of a request, or the client to read. */
   #sinceMs = performance.now();
 
   constructor(socket: Socket, options: LaneOptions) {
@@ -95,11 +96,11 @@ export class Lane {
 
   closeIfIdle(isExempt: (socket: Socket) => boolean): void {
     if (this.#unanswered.length > 0 || this.#reader.held !== 'nothing' || isExempt(this.socket)) return;
-    // Paused: the last answers may take long to leave, and what came meanwhile could not be answered.
+    // Pause first, because flushing may take long and later requests could not get a response.
     this.socket.pause().destroySoon();
   }
 
-  /** The deadlines that `node:http` and body.ts have for other connections. */
+  /** Enforces the same timeouts as `node:http` and body.ts do for other connections. */
   closeIfOverdue(nowMs: number): void {
     const { limits, onTooSlow, tryExempt } = this.#options;
     const { socket } = this;
@@ -135,7 +136,7 @@ export class Lane {
   readonly #listeners: readonly (readonly [string, (chunk: Buffer) => void])[] = [
     ['data', this.#onData],
     ['drain', () => this.#onProgress()],
-    // A client that closes its half is gone.
+    // A half-close is treated as a disconnect.
     ['end', () => this.socket.destroySoon()],
     ['error', () => this.socket.destroy()],
     ['close', () => this.#end()],
@@ -160,7 +161,7 @@ export class Lane {
     const { socket } = this;
     const { length } = this.#unanswered;
     if (!socket.writable) return;
-    // Answers may make room in the budget: it leaves only if there is none without any request before.
+    // Pending responses may free budget, so fall back to `node:http` only when none are left.
     const canRead = this.#count(this.#unansweredBytes + this.#reader.neededBytes) && this.#reader.held !== 'other';
     if (socket.writableNeedDrain || length >= (canRead ? MAX_UNANSWERED : 1)) socket.pause();
     else if (canRead) socket.resume();
@@ -170,7 +171,7 @@ export class Lane {
   #leave(): void {
     const { socket } = this;
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
-    // In one piece: Node's parser takes the socket over, and may stop between two.
+    // Push back a single buffer, because Node's parser takes over the socket and may stall between two.
     const unread = socket.pause().read() as Buffer | null;
     socket.unshift(Buffer.concat([this.#reader.takeHeld(), ...(unread === null ? [] : [unread])]));
     this.#end();
@@ -183,7 +184,7 @@ export class Lane {
     this.#options.onEnd(this);
   }
 
-  /** Returns whether the budget has as much; if not, what was counted stays so. */
+  /** Sets this connection's share of the budget to `bytes`. Returns false and changes nothing if that does not fit. */
   #count(bytes: number): boolean {
     const { budget } = this.#options;
     const more = bytes - this.#budgetBytes;

@@ -1,4 +1,7 @@
-/** The lanes of a server: takes the connections that begin with a request of the rule, and looks after their deadlines with one timer. */
+/**
+ * A server's HTTP fast path. It claims connections whose first request matches the rule, and enforces their timeouts
+ * with one timer.
+ */
 import type { Socket } from 'node:net';
 import { BodyBudget } from '../body.js';
 import type { Diversion } from '../diversion.js';
@@ -6,7 +9,10 @@ import { AnswerTexts } from './answer-texts.js';
 import { Lane, type LaneOptions } from './lane.js';
 import { pathOf } from './plain-head.js';
 
-/** Of what all bodies on their way may have. A budget of their own: lanes read a body before it is known who sends it. */
+/**
+ * The fast path's budget as a fraction of `maxBodyBytesInFlight`. It is separate because these bodies are read before
+ * authentication.
+ */
 const SHARE_OF_BODIES = 1 / 8;
 
 export class Lanes implements Diversion {
@@ -34,7 +40,7 @@ export class Lanes implements Diversion {
 
   take(socket: Socket): void {
     this.#open.add(new Lane(socket, this.#options));
-    // After the sockets have been read: this process may have been the one that was slow.
+    // Sweep after pending input has been read, in case this process was the one that stalled.
     const sweepSoon = () => setImmediate(() => this.#sweep());
     this.#timer ??= setInterval(sweepSoon, this.#options.limits.connectionCheckIntervalMs);
   }

@@ -1,12 +1,13 @@
 /**
- * Reads the head of a request that is as plain as can be: a POST of HTTP/1.1 with a length, in ASCII, each header once, and none that changes what
- * becomes of body or connection. It finds no fault with others: they are for Node's parser. Source: RFC 9112, sections 3, 5 and 6.
+ * Parses the head of a simple request: an HTTP/1.1 POST in ASCII, with Content-Length, no repeated headers, and none
+ * that affect body or connection handling. Any other request is left to Node's parser. Source: RFC 9112, sections 3, 5
+ * and 6.
  */
 
-/** Which requests may take a lane. None of them may be answered by a stream. */
+/** Selects the requests that may use the fast path. They must never get a streaming response. */
 export interface LaneRule {
   readonly paths: readonly string[];
-  /** That they must have, in lower case. */
+  /** Lowercase name of a header that the request must have. */
   readonly header: string;
 }
 
@@ -20,12 +21,12 @@ export interface PlainHead {
 const HEADER = /^([A-Za-z0-9-]+):([\x20-\x7e]*)$/;
 const NOT_PLAIN = ['transfer-encoding', 'content-encoding', 'expect', 'upgrade'];
 
-/** The path of a request that `text` begins with, if the rule has it. */
+/** Returns the rule's path that the request line in `text` matches, if any. */
 export function pathOf(text: string, { paths }: LaneRule): string | undefined {
   return paths.find((path) => text.startsWith(`POST ${path} HTTP/1.1\r\n`));
 }
 
-/** `text`: up to the empty line, without the two ends of line. */
+/** Parses a head without its final CRLF CRLF. Returns undefined if the request is not simple. */
 export function readPlainHead(text: string, rule: LaneRule): PlainHead | undefined {
   const url = pathOf(text, rule);
   if (url === undefined) return undefined;
@@ -46,7 +47,7 @@ export function readPlainHead(text: string, rule: LaneRule): PlainHead | undefin
   return isPlain ? { url, headers, bodyBytes: Number(length) } : undefined;
 }
 
-/** Whether more bytes could make a plain head of it. */
+/** Whether an incomplete head could still turn out to be a simple request. */
 export function mayBecomePlain(text: string, rule: LaneRule): boolean {
   if (/(?<!\r)\n|[^\x20-\x7e\r\n]/.test(text)) return false;
   return text.includes('\n') ? pathOf(text, rule) !== undefined : true;

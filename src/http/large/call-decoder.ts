@@ -1,4 +1,7 @@
-/** Decodes what clients post: what is small at once, what is large elsewhere, and of each connection in the order in which it came. */
+/**
+ * Decodes request bodies: small ones inline and large ones in a worker thread, preserving the order within each
+ * connection.
+ */
 import type { Rejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { MessageFormat } from '../../wire/media-type.js';
@@ -6,19 +9,19 @@ import { decodeMessage } from '../../wire/message-body.js';
 import type { MessageType } from '../../wire/schema.js';
 import { LargeBodies } from './large-bodies.js';
 
-/** Decoded here within some ten milliseconds, also on a slow machine. */
+/** Bodies up to this size decode in tens of milliseconds at most, even on a slow machine. */
 const SMALL_BYTES = 256 * 1024;
 
 export class CallDecoder {
   readonly #large: LargeBodies;
-  /** By connection, while there is one: the last call that was not decoded at once, or waits for such a one. */
+  /** Per connection, the last call that is being decoded asynchronously or is queued behind one. */
   readonly #turns = new Map<object, Promise<void>>();
 
   constructor(logger: Logger) {
     this.#large = new LargeBodies(logger);
   }
 
-  /** `connection`: whose next calls wait for this one. */
+  /** Decodes a body. Later calls with the same `connection` wait for this one. */
   decode<T extends object>(
     connection: object,
     format: MessageFormat,
@@ -31,7 +34,7 @@ export class CallDecoder {
     const message = Promise.resolve(before).then(() =>
       isSmall ? decodeMessage(format, type, body) : this.#large.decode(format, type, body),
     );
-    // Whoever asked for it has taken it up by then.
+    // Wait one more tick, so that the handler processes this call before the next.
     const turn = message.then(() => new Promise<void>((resolve) => setImmediate(resolve)));
     this.#turns.set(connection, turn);
     void turn.then(() => this.#turns.get(connection) === turn && this.#turns.delete(connection));

@@ -1,4 +1,4 @@
-/** The thread that decodes large bodies and hands the messages over in pieces, one for each question. */
+/** Worker thread that decodes large bodies and returns each message in chunks, one per request. */
 import { parentPort } from 'node:worker_threads';
 import { present } from '../../base/assert.js';
 import { isRejection } from '../../base/rejection.js';
@@ -13,7 +13,7 @@ import { decodeMessage } from '../../wire/message-body.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
 import { cut, type Piece } from './pieces.js';
 
-/** Received within a few milliseconds. */
+/** Values per chunk, which the main thread can receive in a few milliseconds. */
 const PIECE_VALUES = 10_000;
 
 const CALLS = new Map(
@@ -24,7 +24,7 @@ const CALLS = new Map(
 
 const port = present(parentPort, 'this file runs as a worker');
 let pieces: Iterator<Piece> | undefined;
-/** Of `pieces`: made while the other thread was busy with the one before it. */
+/** The next chunk, prepared while the main thread processes the previous one. */
 let ahead: IteratorResult<Piece> | undefined;
 
 function answer(request: DecodeRequest): DecodeReply {

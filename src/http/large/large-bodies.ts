@@ -1,6 +1,6 @@
 /**
- * Decodes large bodies in a thread of their own, one after the other: a megabyte of JSON would hold the event loop up for as long as a
- * few hundred calls take, and elections wait for no one. The thread is there only while it has work.
+ * Decodes large bodies sequentially in a worker thread. A megabyte of JSON would block the event loop as long as a few
+ * hundred calls, and delay elections. The worker starts on demand and stops when idle.
  */
 import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../../base/error.js';
@@ -12,7 +12,7 @@ import type { MessageType } from '../../wire/schema.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
 import { Assembly } from './pieces.js';
 
-/** Bodies that wait here, together: the server has let go of them. */
+/** Maximum total size of queued bodies, which the server's body budget no longer covers. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024;
 const DEADLINE_MS = 30_000;
 const IDLE_MS = 30_000;
@@ -33,7 +33,10 @@ export class LargeBodies {
 
   constructor(private readonly logger: Logger) {}
 
-  /** The message, or why it is none; `unavailable` when too many wait or the thread fails. Never rejects. */
+  /**
+   * Resolves with the message or a `Rejection`, which is `unavailable` if the queue is full or the worker fails. Never
+   * rejects.
+   */
   decode<T extends object>(format: MessageFormat, type: MessageType<T>, bytes: Uint8Array): Promise<T | Rejection> {
     if (this.#waitingBytes + bytes.length > MAX_WAITING_BYTES)
       return Promise.resolve(reject('unavailable', 'Too many large calls at a time: try again later'));
@@ -48,7 +51,7 @@ export class LargeBodies {
     return message as Promise<T | Rejection>;
   }
 
-  /** What waits is answered `unavailable`. */
+  /** Stops the worker. Queued bodies fail with `unavailable`. */
   close(): void {
     this.#isClosed = true;
     this.#end(new Error('the server closes'));
@@ -90,7 +93,7 @@ export class LargeBodies {
     return worker;
   }
 
-  /** The next body gets a new thread. */
+  /** Terminates the worker and fails the current request. The next body starts a new worker. */
   #end(error: Error): void {
     clearTimeout(this.#idle);
     void this.#worker?.terminate();

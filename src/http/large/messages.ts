@@ -1,7 +1,10 @@
 import type { MessageFormat } from '../../wire/media-type.js';
 import type { Piece } from './pieces.js';
 
-/** `decode` is answered by a piece or a refusal, each `next` by the next piece. */
+/**
+ * Protocol of the decode worker. `decode` returns the first chunk or an error, and each `next` returns the following
+ * chunk.
+ */
 export type DecodeRequest =
   | { readonly kind: 'decode'; readonly format: MessageFormat; readonly type: string; readonly bytes: Uint8Array }
   | { readonly kind: 'next' };
@@ -9,5 +12,5 @@ export type DecodeRequest =
 export type DecodeReply =
   | { readonly kind: 'piece'; readonly piece: Piece }
   | { readonly kind: 'complete' }
-  /** As `decodeMessage` says it: the code is always `malformed`. */
+  /** The error of `decodeMessage`, whose code is always `malformed`. */
   | { readonly kind: 'malformed'; readonly message: string };

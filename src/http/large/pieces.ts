@@ -1,24 +1,24 @@
 /**
- * Trees of plain objects in pieces that a thread can hand to another without holding it up: a piece is received at once, and of
- * those that wait the event loop takes as many as there are. Values travel as JSON where that can say them: threads clone objects four times
- * as slowly as they write and read text.
+ * Splits an object tree into chunks for transfer between threads. A message is deserialized in one blocking step, and
+ * the event loop drains all queued messages together, so chunks are small and sent on request. Values are sent as JSON
+ * where possible, which is four times faster than structured cloning.
  */
 
 export interface Piece {
-  /** The object or list that it belongs to, counted as they were opened; 0 is the whole. */
+  /** Index of the target object or array, in the order in which they were opened. 0 is the root. */
   readonly into: number;
-  /** Of an object; a list gets the values at its end. */
+  /** Property names of the values. Undefined for an array, to which the values are appended. */
   readonly keys: readonly string[] | undefined;
-  /** A text: the list as JSON. */
+  /** The values, or their JSON text. */
   readonly values: readonly unknown[] | string;
-  /** Places among the values of objects and lists that are still empty: later pieces fill them. */
+  /** Indexes in `values` of empty objects and arrays that later chunks fill. */
   readonly opened: readonly number[];
 }
 
-/** Characters or bytes that cost as much as a value. */
+/** Number of characters or bytes that weigh as much as one value. */
 const TEXT_OF_ONE = 256;
 
-/** `most`: how many values a piece has, about; a single text is never cut. */
+/** Splits a tree into chunks of about `most` values. Strings are never split. */
 export function* cut(whole: object, most: number): Generator<Piece> {
   const large = new Set<unknown>();
   weigh(whole, (value, weight) => {
@@ -49,7 +49,7 @@ export function* cut(whole: object, most: number): Generator<Piece> {
   }
 }
 
-/** The whole again. */
+/** Rebuilds a tree from its chunks. */
 export class Assembly {
   readonly whole: object = {};
   readonly #opened: object[] = [this.whole];
@@ -61,7 +61,7 @@ export class Assembly {
     if (Array.isArray(tree)) for (const value of values) tree.push(value);
     else
       keys?.forEach((key, at) => {
-        // Assigned, a key named __proto__ would be none.
+        // Plain assignment would mishandle a key named __proto__.
         Object.defineProperty(tree, key, { value: values[at], enumerable: true, configurable: true, writable: true });
       });
   }
@@ -76,7 +76,7 @@ function packed(piece: Piece): Piece {
   return isJson(piece.values) ? { ...piece, values: JSON.stringify(piece.values) } : piece;
 }
 
-/** Whether it is the same after JSON. */
+/** Whether the value survives a JSON round trip. */
 function isJson(value: unknown): boolean {
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
   if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
@@ -86,7 +86,7 @@ function isJson(value: unknown): boolean {
   return true;
 }
 
-/** How many values there are; `visit` sees objects and lists, inner ones first. */
+/** Returns the weight of a tree in values. `visit` is called for each object and array, children first. */
 function weigh(value: unknown, visit?: (value: object, weight: number) => void): number {
   if (typeof value === 'string') return 1 + value.length / TEXT_OF_ONE;
   if (typeof value !== 'object' || value === null) return 1;

@@ -1,6 +1,6 @@
 /**
- * Makes certificates (RFC 5280): of authorities, which sign, and of nodes, which show theirs as server and as client. All keys are EC P-256.
- * Node reads certificates and writes none, so the few elements that ours have are put together here.
+ * Creates X.509 certificates (RFC 5280) for CAs and for nodes, which use theirs as both server and client. All keys are
+ * EC P-256. Node cannot create certificates, so the DER is assembled here.
  */
 import {
   createHash,
@@ -19,10 +19,10 @@ import { type CertificateName, hostOfRole, nameOf } from './names.js';
 const DAY_MS = 24 * 3_600_000;
 export const AUTHORITY_DAYS = 20 * 365;
 export const NODE_DAYS = 365;
-/** Clocks of machines differ. */
+/** Certificates are backdated by this much to tolerate clock skew. */
 const VALID_BEFORE_MS = 3_600_000;
 
-/** Texts are PEM, as everywhere outside of this folder. */
+/** A certificate authority (CA): its certificate and private key, in PEM. */
 export interface Authority {
   readonly certificate: string;
   readonly key: string;
@@ -57,8 +57,8 @@ export function createAuthority({ nowMs, days = AUTHORITY_DAYS }: { nowMs: numbe
 }
 
 /**
- * By which an authority vouches for the one that follows it, whose certificate `next` is: whoever believes the older one finds a way to the newer one,
- * by the rules that every TLS library has (RFC 4210, 4.4: "new with old"). It ends with the first of the two.
+ * Cross-signs the new CA certificate `next` with the old CA, so that any TLS client that trusts the old CA can build a
+ * chain (RFC 4210, 4.4: "new with old"). The result expires with the earlier of the two CAs.
  */
 export function vouch(authority: Authority, next: string, nowMs: number): string {
   const [older, newer] = [new X509Certificate(authority.certificate), new X509Certificate(next)];
@@ -75,16 +75,19 @@ export function vouch(authority: Authority, next: string, nowMs: number): string
 
 export interface IssueOptions {
   readonly authority: Authority;
-  /** PEM; one that `isNodeKey` takes. */
+  /** A PEM public key that satisfies `isNodeKey`. */
   readonly publicKey: string;
   readonly node: NodeName;
-  /** Host names and IP addresses that `isCertificateName` takes; for browsers and other tools, our own links go by `node`. */
+  /**
+   * Host names and IP addresses that satisfy `isCertificateName`. They are for browsers and other tools; nodes verify
+   * only `node`.
+   */
   readonly names: readonly string[];
   readonly nowMs: number;
   readonly days?: number;
 }
 
-/** The certificate of a node. It ends with its authority at the latest, so whoever checks it need not look at the authority's dates. */
+/** Issues a node certificate. It never outlives its CA, so verifiers need not check the CA's validity period. */
 export function issue({ authority, publicKey, node, names, nowMs, days = NODE_DAYS }: IssueOptions): string {
   assert(isNodeKey(publicKey), 'only public keys of the curve P-256 get certificates');
   const issuer = new X509Certificate(authority.certificate);
@@ -98,7 +101,7 @@ export function issue({ authority, publicKey, node, names, nowMs, days = NODE_DA
     validUntilMs: Math.min(nowMs + days * DAY_MS, Date.parse(issuer.validTo)),
     spki,
     extensions: [
-      extension('2.5.29.19', true, sequence()), // basicConstraints: no authority
+      extension('2.5.29.19', true, sequence()), // basicConstraints: not a CA
       extension('2.5.29.15', true, bitString(Buffer.from([0x80]), 7)), // keyUsage: digitalSignature
       extension('2.5.29.37', false, sequence(objectId('1.3.6.1.5.5.7.3.1'), objectId('1.3.6.1.5.5.7.3.2'))), // server, client
       extension('2.5.29.17', false, sequence(...all.map(generalName))),
@@ -108,12 +111,12 @@ export function issue({ authority, publicKey, node, names, nowMs, days = NODE_DA
   });
 }
 
-/** Of a private key. */
+/** Derives the PEM public key from a private key. */
 export function publicKeyOf(key: string): string {
   return createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();
 }
 
-/** Whether `pem` is the public key of a node: P-256, and no private key or certificate, which Node would take as well. */
+/** Whether `pem` is a P-256 public key. Rejects private keys and certificates, which `createPublicKey` would accept. */
 export function isNodeKey(pem: string): boolean {
   if (!pem.trimStart().startsWith('-----BEGIN PUBLIC KEY-----')) return false;
   try {
@@ -123,12 +126,12 @@ export function isNodeKey(pem: string): boolean {
   }
 }
 
-/** What the certificate of a node says who it is; the first of its names. */
+/** Returns the URI that identifies a node. It is the first subject alternative name of its certificate. */
 export function uriOf({ role, id }: NodeName): string {
   return `mesoctl://${role}/${id}`;
 }
 
-/** The part of a join token by which its bearer knows the authority: SHA-256 of its public key, base64url. */
+/** Returns the CA pin used in join tokens: the base64url SHA-256 of the certificate's public key. */
 export function pinOf(certificate: string | X509Certificate): string {
   const read = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
   return createHash('sha256').update(spkiOf(read.publicKey)).digest('base64url');
@@ -143,7 +146,7 @@ function keyIdOf(spki: Buffer): Buffer {
   return createHash('sha256').update(spki).digest().subarray(0, 20);
 }
 
-/** Each has a name of its own, made of its key, so that OpenSSL finds the right one among several that are trusted. */
+/** Derives a unique CA subject from its key, so that OpenSSL picks the right one among several trusted CAs. */
 function nameOfAuthority(spki: Buffer): Buffer {
   return distinguishedName(`mesoctl authority ${keyIdOf(spki).toString('hex').slice(0, 8)}`);
 }
@@ -172,7 +175,7 @@ function signed(key: string, parts: Parts): string {
   return toPem('CERTIFICATE', sequence(body, algorithm, bitString(sign('sha256', body, key))));
 }
 
-/** 126 random bits. The first byte is neither 0 nor negative, as DER wants it of positive numbers. */
+/** Returns a serial number with 126 random bits. The first byte makes it a minimal positive DER integer. */
 function serial(): Buffer {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
@@ -181,7 +184,7 @@ function serial(): Buffer {
 
 function ofAuthority(spki: Buffer): readonly Buffer[] {
   return [
-    extension('2.5.29.19', true, sequence(element(TAG.boolean, Buffer.from([0xff])))), // basicConstraints: an authority
+    extension('2.5.29.19', true, sequence(element(TAG.boolean, Buffer.from([0xff])))), // basicConstraints: a CA
     extension('2.5.29.15', true, bitString(Buffer.from([0x06]), 1)), // keyUsage: keyCertSign, cRLSign
     extension('2.5.29.14', false, element(TAG.octetString, keyIdOf(spki))),
   ];

@@ -31,17 +31,17 @@ export function sequence(...contents: readonly Uint8Array[]): Buffer {
   return element(TAG.sequence, ...contents);
 }
 
-/** The tag [NUMBER] around whole elements. */
+/** Wraps complete elements in the explicit context tag [NUMBER]. */
 export function explicit(number: number, ...contents: readonly Uint8Array[]): Buffer {
   return element(0xa0 | number, ...contents);
 }
 
-/** The tag [NUMBER] instead of that of a string or number. */
+/** Encodes primitive content with the implicit context tag [NUMBER]. */
 export function implicit(number: number, content: Uint8Array): Buffer {
   return element(0x80 | number, content);
 }
 
-/** `1.2.840` and so on; the first two numbers share a byte. */
+/** Encodes a dotted object identifier such as `1.2.840`. The first two numbers share a byte. */
 export function objectId(text: string): Buffer {
   const [first = 0, second = 0, ...rest] = text.split('.').map(Number);
   return element(0x06, Buffer.from([first * 40 + second, ...rest.flatMap(base128)]));
@@ -53,7 +53,7 @@ function base128(number: number): number[] {
   return bytes;
 }
 
-/** As RFC 5280 (4.1.2.5) wants it: two digits for years before 2050. */
+/** Encodes a time as RFC 5280 (4.1.2.5) requires: UTCTime before 2050, then GeneralizedTime. */
 export function time(milliseconds: number): Buffer {
   const text = new Date(milliseconds).toISOString().replace(/[-:T]|\.\d+/g, '');
   return Number(text.slice(0, 4)) < 2050
@@ -61,7 +61,7 @@ export function time(milliseconds: number): Buffer {
     : element(TAG.generalizedTime, Buffer.from(text));
 }
 
-/** A bit string whose last `unused` bits do not count. */
+/** Encodes a bit string whose last `unused` bits are padding. */
 export function bitString(bytes: Uint8Array, unused = 0): Buffer {
   return element(TAG.bitString, Buffer.from([unused]), bytes);
 }

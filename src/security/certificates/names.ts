@@ -1,4 +1,4 @@
-/** Names that a certificate may have: what a node is, host names, IP addresses. */
+/** Subject alternative names of certificates: node URIs, host names and IP addresses. */
 import { present } from '../../base/assert.js';
 import type { NodeRole } from '../identity.js';
 
@@ -6,10 +6,12 @@ export type CertificateName =
   | { readonly kind: 'uri' | 'host'; readonly text: string }
   | { readonly kind: 'address'; readonly bytes: Uint8Array };
 
-/** What nodes ask for when they dial each other. Whoever asks for it, or for a name below it, is shown the certificate of the cluster. */
+/** The TLS server name (SNI) that nodes use with each other. It and its subdomains select the cluster certificate. */
 export const CLUSTER_NAME = 'mesoctl.internal';
 
-/** A host name that all nodes of a role have, wherever they are: tools that go by names can demand it of each, as nodes demand the role. */
+/**
+ * Returns a host name shared by the certificates of all nodes of a role, so that name-based tools can verify the role.
+ */
 export function hostOfRole(role: NodeRole): string {
   return `${role}.${CLUSTER_NAME}`;
 }
@@ -26,7 +28,7 @@ export function isCertificateName(text: string): boolean {
   return read(text) !== undefined;
 }
 
-/** Of a text that `isCertificateName` takes. */
+/** Parses a name that satisfies `isCertificateName`. */
 export function nameOf(text: string): CertificateName {
   return present(read(text), 'names of certificates are checked before');
 }
@@ -34,7 +36,7 @@ export function nameOf(text: string): CertificateName {
 function read(text: string): CertificateName | undefined {
   const bytes = text.includes(':') ? bytesOfV6(text) : bytesOfV4(text);
   if (bytes !== undefined) return { kind: 'address', bytes };
-  // What looks like a wrong address is no host name either: no top-level domain is a number.
+  // Reject malformed IP addresses as host names too, since no top-level domain is numeric.
   return HOST.test(text) && !/(^|\.)\d+$/.test(text) ? { kind: 'host', text } : undefined;
 }
 
@@ -44,7 +46,7 @@ function bytesOfV4(text: string): Uint8Array | undefined {
   return numbers.every((number) => number < 256) ? Uint8Array.from(numbers) : undefined;
 }
 
-/** URLs have one way to write each IPv6 address: eight hexadecimal groups, of which `::` leaves out some. */
+/** Parses an IPv6 address. The URL parser normalizes it to hexadecimal groups with at most one `::`. */
 function bytesOfV6(text: string): Uint8Array | undefined {
   const url = `http://[${text}]`;
   if (!/^[0-9a-f:.]+$/i.test(text) || !URL.canParse(url)) return undefined;

@@ -1,14 +1,14 @@
-/** Certificates and keys among other text, as people keep them: several in one file, with words between them. */
+/** Extracts PEM certificates and keys from files that may hold several, mixed with other text. */
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/g;
 const KEY = /-----BEGIN ((?:EC |RSA )?PRIVATE KEY)-----[A-Za-z0-9+/=\s]+-----END \1-----/;
 
-/** In their order, with plain line ends. */
+/** Returns all certificates in order, with LF line endings. */
 export function certificatesIn(text: string): readonly string[] {
   return (text.match(CERTIFICATE) ?? []).map(asWritten);
 }
 
-/** The first one that is not encrypted. */
+/** Returns the first unencrypted private key, if any. */
 export function keyIn(text: string): string | undefined {
   const pem = KEY.exec(text)?.[0];
   return pem === undefined ? undefined : asWritten(pem);

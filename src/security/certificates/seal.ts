@@ -1,11 +1,11 @@
-/** The key of a new authority for those who have that of the one before: AES-256-GCM under a key that HKDF makes of the old one. */
+/** Encrypts a new CA key for holders of the previous CA key, with AES-256-GCM and an HKDF-derived key. */
 import { createCipheriv, createDecipheriv, createPrivateKey, hkdfSync, randomBytes } from 'node:crypto';
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const PURPOSE = 'mesoctl: key of the next authority';
 
-/** Both are PEM. */
+/** Encrypts `key` with the previous CA key `under`. Both are PEM. */
 export function sealKey(key: string, under: string): Buffer {
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv('aes-256-gcm', keyFrom(under), nonce);
@@ -13,7 +13,7 @@ export function sealKey(key: string, under: string): Buffer {
   return Buffer.concat([nonce, cipher.getAuthTag(), sealed]);
 }
 
-/** undefined: it was sealed under another key, or somebody has changed it. */
+/** Decrypts a sealed key. Returns undefined if `under` is the wrong key or the data was modified. */
 export function openKey(sealed: Uint8Array, under: string): string | undefined {
   const nonce = sealed.subarray(0, NONCE_BYTES);
   const tag = sealed.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES);
@@ -27,7 +27,7 @@ export function openKey(sealed: Uint8Array, under: string): string | undefined {
   }
 }
 
-/** The form of a PEM may change, what is in it does not. */
+/** Derives the AES key from the DER form, so that PEM formatting does not matter. */
 function keyFrom(pem: string): Uint8Array {
   const secret = createPrivateKey(pem).export({ type: 'pkcs8', format: 'der' });
   return new Uint8Array(hkdfSync('sha256', secret, Buffer.alloc(0), PURPOSE, 32));

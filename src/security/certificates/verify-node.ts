@@ -1,6 +1,6 @@
 /**
- * Whether a certificate makes its bearer a node of this cluster. Whoever connects or listens asks this of every connection, by the certificate
- * itself: what TLS libraries say of a resumed session says nothing about certificates.
+ * Verifies that a certificate identifies a node of this cluster. Both sides check the certificate itself on every
+ * connection, because a TLS library's result is unreliable for resumed sessions.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -8,16 +8,16 @@ import type { NodeName } from '../identity.js';
 import { isIssuedBy, isVouchedFor } from './vouchers.js';
 
 export interface VerifyOptions {
-  /** PEM, one certificate each. */
+  /** Trusted CA certificates, one PEM each. */
   readonly authorities: readonly string[];
   readonly nowMs: number;
-  /** Of a client: what the server has shown after its certificate, by which older authorities may vouch for the one that has signed it. */
+  /** Clients only: the rest of the server's chain, which may hold cross-signed certificates from older CAs. */
   readonly vouchers?: readonly X509Certificate[] | undefined;
-  /** A node whose certificate has expired, or was made by a clock that was ahead, may still ask for a new one. */
+  /** Skips the validity period check, so that a node can renew an expired or not yet valid certificate. */
   readonly atAnyTime?: boolean;
 }
 
-/** The first name of a certificate; only its authority could have put it there. */
+/** Matches the first subject alternative name, which only the CA controls. */
 const URI = /^URI:mesoctl:\/\/(master|agent)\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:, |$)/;
 
 export function verifyNode(certificate: X509Certificate, options: VerifyOptions): NodeName | Rejection {
@@ -45,7 +45,7 @@ export function verifyNode(certificate: X509Certificate, options: VerifyOptions)
   return name;
 }
 
-/** Whom a certificate names, whoever signed it: nothing to believe. */
+/** Extracts the node name from a certificate without verifying it. */
 export function nameIn(certificate: X509Certificate): NodeName | undefined {
   const [, role, id] = URI.exec(certificate.subjectAltName ?? '') ?? [];
   return id === undefined ? undefined : { role: role === 'master' ? 'master' : 'agent', id };
@@ -56,12 +56,12 @@ export function fingerprintOf(certificate: X509Certificate): string {
   return certificate.fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
-/** The same of an authority, PEM. */
+/** Returns the SHA-256 fingerprint of a PEM CA certificate. */
 export function fingerprintOfAuthority(authority: string): string {
   return fingerprintOf(authorityOf(authority));
 }
 
-/** Whether `key` is that of `certificate`; false as well for what is neither. */
+/** Whether the private key matches the certificate. Returns false for invalid input. */
 export function isKeyOf(key: string, certificate: string): boolean {
   try {
     return new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
@@ -70,7 +70,7 @@ export function isKeyOf(key: string, certificate: string): boolean {
   }
 }
 
-/** Whether one of them has signed it itself. */
+/** Whether one of the CAs signed the certificate directly. */
 export function isOf(certificate: X509Certificate, authorities: readonly string[]): boolean {
   return isOfOne(certificate, authorities.map(authorityOf));
 }
@@ -83,7 +83,7 @@ function isoOf(date: string): string {
   return new Date(date).toISOString();
 }
 
-/** A cluster has one or two, and thousands of nodes. */
+/** Size of the cache of parsed CAs. A cluster has one or two, used to verify thousands of nodes. */
 const KEPT = 16;
 const read = new Map<string, X509Certificate>();
 

@@ -1,15 +1,15 @@
 /**
- * Ways from an authority that somebody believes to a newer one: certificates by which the older ones vouch for those that followed (`vouch`). Clients go
- * by them, nodes do not: what an authority has signed that was retired makes nobody a node.
+ * Builds and verifies chains of cross-signed certificates (`vouch`), which lead from an old trusted CA to a newer one.
+ * Only clients use them. Nodes do not, so a retired CA cannot authenticate a node.
  */
 import { X509Certificate } from 'node:crypto';
 
-/** Who rotates every month has them for half a year. */
+/** Maximum chain length, enough for half a year of monthly rotations. */
 export const MOST_VOUCHERS = 7;
 
 /**
- * Of `vouchers`, newest first, those that lead from the authority of `certificate` to older ones, without a gap. What ends before the certificate does is
- * left out: once it is over, some clients refuse a server that shows it, whatever else they know.
+ * Selects from `vouchers` (newest first) the unbroken chain from the CA of `certificate` to older CAs. It stops at any
+ * that expires before `certificate`, because some clients reject a server whose chain has an expired member.
  */
 export function vouchersFor(certificate: string, vouchers: readonly string[], most = MOST_VOUCHERS): readonly string[] {
   const way: string[] = [];
@@ -26,7 +26,7 @@ export function vouchersFor(certificate: string, vouchers: readonly string[], mo
   return way;
 }
 
-/** Whether `shown`, in its order, leads from `certificate` to something that one of `authorities` has signed. */
+/** Whether the presented chain `shown` leads from `certificate` to one of the trusted CAs. */
 export function isVouchedFor(
   certificate: X509Certificate,
   shown: readonly X509Certificate[],

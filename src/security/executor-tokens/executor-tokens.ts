@@ -1,7 +1,6 @@
 /**
- * What the program of an executor shows to its agent: a JWT that only this agent can have made. Form and claims are those of Mesos, so that its
- * executors and libraries need know nothing of us. It does not expire, as they cannot ask for another one; it is worth nothing when its container
- * is gone.
+ * Executor authentication tokens: JWTs signed by the agent, with the format and claims of Mesos so that existing
+ * executors work. A token never expires, because executors cannot renew it, but is useless once its container is gone.
  */
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -10,7 +9,7 @@ import type { ExecutorClaims } from '../caller.js';
 const ALGORITHM = 'HS256';
 const MAX_TOKEN_BYTES = 4096;
 
-/** `key`: any bytes, at least one. */
+/** Signs a token for an executor. `key` must not be empty. */
 export function issueExecutorToken(
   { containerId, executorId, frameworkId }: ExecutorClaims,
   key: Uint8Array,
@@ -20,7 +19,7 @@ export function issueExecutorToken(
     .sign(key);
 }
 
-/** Rejected as `unauthenticated`, with the reason. A claim that is not there is ''. */
+/** Verifies a token and returns its claims, with '' for missing ones, or an `unauthenticated` rejection. */
 export async function readExecutorToken(
   text: string,
   { key, nowMs }: { readonly key: Uint8Array; readonly nowMs: number },

@@ -1,6 +1,6 @@
 /**
- * Passwords of people: kept as scrypt makes them, each with salt and costs of its own, so that the costs can grow. One takes 32 MiB and tens of
- * milliseconds of a thread; few are worked on at once, a few wait, and others are told to come again.
+ * Password hashing with scrypt. Each hash stores its salt and cost parameters, so costs can be raised later. One hash
+ * takes 32 MiB and tens of milliseconds, so concurrency and queue length are limited.
  */
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -8,7 +8,7 @@ import { type Rejection, reject } from '../../base/rejection.js';
 export interface KeptPassword {
   readonly salt: Uint8Array;
   readonly hash: Uint8Array;
-  /** Of scrypt: N, r, p. */
+  /** The scrypt parameter N. The next two fields are r and p. */
   readonly cost: number;
   readonly block_size: number;
   readonly parallelism: number;
@@ -17,25 +17,28 @@ export interface KeptPassword {
 const COSTS = { cost: 2 ** 15, block_size: 8, parallelism: 1 } as const;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
-/** What scrypt may take: twice what these costs need. */
+/** Memory limit for scrypt: twice what `COSTS` needs. */
 const MAX_MEMORY_BYTES = 64 * 1024 * 1024;
 const AT_ONCE = 2;
 const WAITING = 16;
-/** Compared with when there is no password, so that an unknown name takes as long as a known one. */
+/** Dummy hash, so that checking an unknown user takes as long as checking a known one. */
 const NOBODYS: KeptPassword = { ...COSTS, salt: new Uint8Array(SALT_BYTES), hash: new Uint8Array(HASH_BYTES) };
 
 export class Passwords {
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  /** `unavailable`: too many others wait. */
+  /** Hashes a password for storage. Returns `unavailable` if the queue is full. */
   async keep(password: string): Promise<KeptPassword | Rejection> {
     const salt = randomBytes(SALT_BYTES);
     const hash = await this.#inTurn(() => work(password, { ...COSTS, salt }));
     return hash instanceof Uint8Array ? { ...COSTS, salt, hash } : hash;
   }
 
-  /** `kept` undefined: there is none. `unavailable`: too many others wait. */
+  /**
+   * Verifies a password against `kept`, which is undefined for an unknown user. Returns `unavailable` if the queue is
+   * full.
+   */
   async isRight(password: string, kept: KeptPassword | undefined): Promise<boolean | Rejection> {
     const compared = kept ?? NOBODYS;
     const hash = await this.#inTurn(() => work(password, compared));
@@ -47,7 +50,7 @@ export class Passwords {
     if (this.#running >= AT_ONCE) {
       if (this.#waiting.length >= WAITING)
         return reject('unavailable', 'Too many are logging in: try again in a moment');
-      // Whoever ends leaves its place to the first that waits.
+      // A finishing hash passes its slot directly to the first waiter.
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     } else this.#running += 1;
     try {
@@ -60,7 +63,7 @@ export class Passwords {
   }
 }
 
-/** The same letters count as the same, however a keyboard puts them together. */
+/** Runs scrypt on the NFC form, so that equivalent Unicode input gives the same hash. */
 function work(password: string, kept: Omit<KeptPassword, 'hash'>): Promise<Uint8Array> {
   const { cost: N, block_size: r, parallelism: p, salt } = kept;
   return new Promise((resolve, fail) => {

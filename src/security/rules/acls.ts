@@ -1,6 +1,6 @@
 /**
- * Reads what --acls says: JSON of Mesos, `{"permissive": true, "ACTION": [{"principals": ENTITY, "OBJECT": ENTITY}]}`. Stricter than Mesos in
- * one thing: a word that nobody knows is refused. Skipped, it would leave open what its writer meant to close.
+ * Parses the Mesos JSON of --acls: `{"permissive": true, "ACTION": [{"principals": ENTITY, "OBJECT": ENTITY}]}`. Unlike
+ * Mesos, it rejects unknown keys, because ignoring a typo could leave an action unprotected.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -8,14 +8,14 @@ import { ENDPOINTS_WITH_RULES, isMesosAction, MESOS_ACTIONS, type MesosActionNam
 import { type Column, namesOf, type Rule } from './matching.js';
 
 export interface Acls {
-  /** Whether what no rule matches is allowed. */
+  /** Whether requests that match no rule are allowed. */
   readonly permissive: boolean;
   readonly rules: ReadonlyMap<MesosActionName, readonly Rule[]>;
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
-/** `value`: of parsed JSON. */
+/** Validates already parsed JSON and converts it to rules. */
 export function parseAcls(value: unknown): Acls | Rejection {
   if (!isObject(value)) return reject('invalid', 'must be a JSON object of actions and their rules');
   const { permissive = true, ...actions } = value;
@@ -43,7 +43,7 @@ function readRules(action: MesosActionName, list: unknown): readonly Rule[] | Re
   return rules;
 }
 
-/** A Rejection 'malformed' is to be told with the place of the rule in front. */
+/** Parses one rule. The caller prefixes a 'malformed' rejection with the rule's position. */
 function readRule(action: MesosActionName, item: unknown): Rule | Rejection {
   const { object } = MESOS_ACTIONS[action];
   const known = ['principals', object];
@@ -59,7 +59,7 @@ function readRule(action: MesosActionName, item: unknown): Rule | Rejection {
   return isRejection(objects) ? objects : (checkObjects(action, objects) ?? { principals, objects });
 }
 
-/** In the words of Mesos. */
+/** Validates a rule's objects, with the error messages of Mesos. */
 function checkObjects(action: MesosActionName, objects: Column): Rejection | undefined {
   if (typeof objects === 'string') return undefined;
   const { rule, whole } = MESOS_ACTIONS[action];
@@ -69,7 +69,10 @@ function checkObjects(action: MesosActionName, objects: Column): Rejection | und
   return path === undefined ? undefined : reject('invalid', `Path: '${path}' is not an authorizable path`);
 }
 
-/** `{"values": [...]}`, `{"type": "ANY"}` or `{"type": "NONE"}`. Values beside a type do not count, as in Mesos. */
+/**
+ * Parses `{"values": [...]}`, `{"type": "ANY"}` or `{"type": "NONE"}`. With ANY or NONE, values are ignored, as in
+ * Mesos.
+ */
 function readColumn(entity: unknown, key: string, hierarchical: boolean): Column | Rejection {
   const shape = `"${key}" must be {"values": [...]}, {"type": "ANY"} or {"type": "NONE"}`;
   if (!isObject(entity) || Object.keys(entity).some((name) => name !== 'type' && name !== 'values'))
@@ -82,7 +85,7 @@ function readColumn(entity: unknown, key: string, hierarchical: boolean): Column
   return namesOf(list, hierarchical);
 }
 
-/** Mesos takes one thing alone for a list of it. */
+/** Mesos accepts a single value in place of a list. */
 function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
 }

@@ -1,14 +1,14 @@
 /**
- * Everything that rules can allow or forbid: the actions of Mesos by the names that --acls has for them, and ours. What an action is done to (its
- * object) is compared by value, but for those marked `whole`: they are allowed or not, whatever they are done to.
+ * All authorizable actions: those of Mesos under their --acls names, and those specific to mesoctl. Rules match an
+ * action's object by value, except for actions marked `whole`, which do not depend on the object.
  */
 
 interface MesosAction {
-  /** How --acls names the object. */
+  /** The JSON key of the object in an --acls rule. */
   readonly object: string;
-  /** What messages call the rule. */
+  /** The rule's name in error messages. */
   readonly rule: string;
-  /** Rules know only any object and none. */
+  /** Set if rules may only use ANY or NONE as the object. */
   readonly whole?: true;
 }
 
@@ -84,10 +84,11 @@ export type MesosActionName = keyof typeof TABLE;
 export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TABLE;
 
 /**
- * Ours; --acls do not know them.
- * `view_masters`: who the masters are, and why something is not offered.
- * `administer`: masters, snapshots, accounts, tokens, certificates.
- * `view_apps`, `change_apps`: use of the services API. Each app or job is then judged by the Mesos actions that it needs.
+ * Actions specific to mesoctl, which --acls cannot name:
+ * - `view_masters`: list the masters and explain missing offers.
+ * - `administer`: manage masters, snapshots, accounts, tokens and certificates.
+ * - `view_apps`, `change_apps`: use the services API. Each app or job is also checked against the Mesos actions that it
+ *   needs.
  */
 export type OwnActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps';
 
@@ -107,7 +108,7 @@ export const ENDPOINTS_WITH_RULES: ReadonlySet<string> = new Set([
   '/monitor/statistics',
 ]);
 
-/** From whoever may all of these, whatever the object, nothing of the cluster is kept. */
+/** A caller that may perform all of these on every object sees the whole cluster unfiltered. */
 export const SEEING_EVERYTHING = [
   'view_frameworks',
   'view_tasks',

@@ -1,31 +1,37 @@
-/** Says whether somebody may do something. Pure and quick: cores ask it within a step, and for each thing of a filtered answer. */
+/**
+ * The authorization interface. Implementations are pure and fast, because cores call them within a step and for each
+ * item of a filtered response.
+ */
 import { reject } from '../../base/rejection.js';
 import type { Caller } from '../caller.js';
 import type { Action } from './actions.js';
 
-/** What something is done to, as far as it is known. Whoever asks says all that applies: an account may be bound by any of it. */
+/** The object of an action. Fill in every field that applies, because an account may be restricted by any of them. */
 export interface ActionObject {
   /** The role, user, principal or path that rules compare (actions.ts says which); '' where a framework has no principal. */
   readonly value?: string | undefined;
-  /** Principal of the framework that it belongs to. */
+  /** Principal of the framework that owns the object. */
   readonly owner?: string | undefined;
-  /** The object's own roles: one for a task, an executor or an app, and all of them for a framework. A bound account needs every one. */
+  /**
+   * The object's roles: one for a task, executor or app, and all roles for a framework. A role-restricted account needs
+   * every one.
+   */
   readonly roles?: readonly string[] | undefined;
-  /** Of a container: the id of the outermost one around it. */
+  /** For a container, the id of its top-level ancestor. */
   readonly rootContainer?: string | undefined;
 }
 
 export interface Approver {
-  /** Without an object: any; only a rule for all of them allows that. */
+  /** Whether the caller may perform `action` on `object`. Without an object, only a rule for any object matches. */
   approves(caller: Caller, action: Action, object?: ActionObject): boolean;
-  /** Whether `approves` says yes for every object there can be. May say no where that is not plain. */
+  /** Whether `approves` is true for every possible object. May conservatively return false. */
   approvesAll(caller: Caller, action: Action): boolean;
 }
 
-/** In the words of Mesos, which clients compare. */
+/** The message matches that of Mesos, because clients compare it. */
 export const FORBIDDEN = reject('forbidden', '403 Forbidden.');
 
-/** Of clusters without rules: loopback, --insecure, no --acls. */
+/** The approver of an unsecured cluster (loopback or --insecure) without --acls. */
 export const ALLOWS_EVERYTHING: Approver = {
   approves: () => true,
   approvesAll: () => true,

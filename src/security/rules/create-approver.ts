@@ -1,4 +1,7 @@
-/** The rules of a daemon: levels of accounts, what --acls say, and the rights of executors. Level and --acls must both say yes. */
+/**
+ * Builds a daemon's approver from account levels, --acls and executor permissions. Both the level and --acls must allow
+ * an action.
+ */
 import { type Caller, type ExecutorClaims, isServices } from '../caller.js';
 import type { Acls } from './acls.js';
 import { type Action, isMesosAction, type MesosActionName } from './actions.js';
@@ -8,15 +11,18 @@ import { decide, decideForAll, type Rule } from './matching.js';
 import { isRootUser } from './root-user.js';
 
 export interface ApproverOptions {
-  /** undefined: they allow everything. */
+  /** If undefined, ACLs restrict nothing. */
   readonly acls?: Acls | undefined;
-  /** Whether this cluster has accounts: only they can administer it then. */
+  /** Whether the cluster has accounts. If so, only accounts may administer it. */
   readonly hasAccounts: boolean;
   /** True with --no-root-submissions: no caller may run a task as root. */
   readonly forbidsRoot?: boolean | undefined;
 }
 
-/** What an executor may do to containers within its own, whatever --acls say; all else it may not, as in Mesos. */
+/**
+ * Actions that an executor may perform on its nested containers, regardless of --acls. All others are denied, as in
+ * Mesos.
+ */
 const OF_EXECUTORS: ReadonlySet<Action> = new Set<Action>([
   'launch_nested_containers_as_user',
   'launch_nested_containers_under_parent_with_user',
@@ -30,7 +36,7 @@ const OF_EXECUTORS: ReadonlySet<Action> = new Set<Action>([
 
 export function createApprover({ acls, forbidsRoot = false, hasAccounts }: ApproverOptions): Approver {
   if (acls === undefined && !hasAccounts && !forbidsRoot) return ALLOWS_EVERYTHING;
-  // What --acls have no word for: without accounts nobody could be given it, so it is as open as the rest.
+  // --acls cannot grant `administer`, so in a cluster without accounts it follows `permissive`.
   const allowsOwn = (action: Action) => action !== 'administer' || (!hasAccounts && acls?.permissive !== false);
 
   return {
@@ -76,7 +82,7 @@ function isAccount(caller: Caller): caller is Account {
   return caller.level !== undefined;
 }
 
-/** Somebody with claims and no name. */
+/** An executor has claims and no principal. */
 function isExecutor(caller: Caller): caller is Caller & { readonly claims: ExecutorClaims } {
   return caller.claims !== undefined && caller.principal === undefined;
 }

@@ -1,16 +1,16 @@
 /**
- * What accounts of the cluster may do by their level, and within the roles and users that they are bound to. Pure; docs/security.md has the
- * table for people. An account that is bound may do nothing of which it is not known that it is within its bounds.
+ * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/security.md
+ * has the table. A restricted account is denied if the object's role or user is unknown.
  */
 import type { Caller, Level } from '../caller.js';
 import { type Action, isMesosAction, MESOS_ACTIONS } from './actions.js';
 import type { ActionObject } from './approver.js';
 import { isRoleOf } from './matching.js';
 
-/** Somebody with an account. */
+/** A caller that has an account. */
 export type Account = Caller & { readonly level: Level };
 
-/** Of frameworks, within the account's bounds. */
+/** Actions of the `framework` level, within the account's restrictions. */
 const OF_FRAMEWORKS: ReadonlySet<Action> = new Set<Action>([
   'register_frameworks',
   'run_tasks',
@@ -29,7 +29,7 @@ const OF_FRAMEWORKS: ReadonlySet<Action> = new Set<Action>([
   'view_resource_providers',
 ]);
 
-/** Of frameworks, on what is their own: their tasks, and containers of these. */
+/** Actions that the `framework` level may perform only on its own frameworks, tasks and containers. */
 const ON_THEIR_OWN: ReadonlySet<Action> = new Set<Action>([
   'view_frameworks',
   'view_tasks',
@@ -48,7 +48,7 @@ const ON_THEIR_OWN: ReadonlySet<Action> = new Set<Action>([
   'launch_nested_container_sessions_under_parent_with_user',
 ]);
 
-/** Whoever does it decides what runs as that user. */
+/** Actions that run code as the object's user, and are therefore restricted by `runAs`. */
 const RUNS_AS: ReadonlySet<Action> = new Set<Action>([
   'run_tasks',
   'attach_containers_input',
@@ -75,7 +75,7 @@ export function levelAllows(account: Account, action: Action, object: ActionObje
   );
 }
 
-/** Whether `levelAllows` says yes whatever the object. */
+/** Whether `levelAllows` is true for every object. */
 export function levelAllowsAll(account: Account, action: Action): boolean {
   if (account.level === 'framework' && ON_THEIR_OWN.has(action)) return false;
   if (account.runAs !== undefined && RUNS_AS.has(action)) return false;
@@ -102,12 +102,15 @@ function onlyReads(action: Action, path: string | undefined): boolean {
   );
 }
 
-/** What belongs to no role (machines, logs, images) a bound account may look at and not change. */
+/**
+ * Checks the account's role restriction. A restricted account may read but not change objects without a role (machines,
+ * logs, images).
+ */
 function isWithinRoles({ roles, principal }: Account, action: Action, object: ActionObject): boolean {
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
-  // Whoever registered it had its roles then.
+  // The owner's roles were checked when it registered the framework.
   if (ON_THEIR_OWN.has(action) && object.owner !== undefined && object.owner === principal) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
   const asked = object.roles ?? ofRule ?? [];

@@ -1,9 +1,9 @@
 /**
- * How rules of --acls decide, as in Mesos: of an action's rules the first that matches in both columns; if there is none, what the file says
- * of everything else. What is not known (nobody asks, or nothing is named) matches rules for anybody and for nobody only. Pure.
+ * Evaluates --acls rules as Mesos does. The first rule that matches both principal and object decides, and otherwise
+ * `permissive` applies. An anonymous principal or unspecified object matches only ANY and NONE. Pure.
  */
 
-/** A column of a rule. `none` matches everything and allows nothing: so something is forbidden. */
+/** The principals or objects of a rule. `none` matches everything and denies it. */
 export type Column = 'any' | 'none' | Names;
 
 export interface Names {
@@ -17,18 +17,18 @@ export interface Rule {
   readonly objects: Column;
 }
 
-/** `areRoles`: values may be patterns. */
+/** Builds a matcher for `values`. Patterns are recognized only if `areRoles`. */
 export function namesOf(values: readonly string[], areRoles: boolean): Names {
   const isPattern = (value: string) => areRoles && value.endsWith('/%');
   return { names: new Set(values.filter((value) => !isPattern(value))), patterns: values.filter(isPattern) };
 }
 
-/** Whether `written`, a role or a pattern of roles, means `role`. */
+/** Whether `role` matches `written`, which is a role or a pattern such as `eng/%`. */
 export function isRoleOf(written: string, role: string): boolean {
   return written === role || (written.endsWith('/%') && role.startsWith(written.slice(0, -1)));
 }
 
-/** undefined: not known. */
+/** Applies the first matching rule, or returns `otherwise`. An undefined principal or object means unknown. */
 export function decide(
   rules: readonly Rule[],
   asked: { readonly principal: string | undefined; readonly object: string | undefined },
@@ -40,7 +40,7 @@ export function decide(
   return rule === undefined ? otherwise : rule.principals !== 'none' && rule.objects !== 'none';
 }
 
-/** Whether `decide` says yes whatever the object. */
+/** Whether `decide` is true for every object. */
 export function decideForAll(rules: readonly Rule[], principal: string | undefined, otherwise: boolean): boolean {
   for (const { principals, objects } of rules) {
     if (!matches(principals, principal) || isEmpty(objects)) continue;

@@ -6,7 +6,10 @@ export function isRootUser(user: string | undefined): boolean {
   return user !== undefined && /^(?:root|0+)(?::|$)/.test(user);
 }
 
-/** Returns whether the account's bounds include root. Docker engine containers and added capabilities need that, whatever their user. */
+/**
+ * Whether the account may run tasks as root. Docker Engine containers and added capabilities require that, regardless
+ * of their user.
+ */
 export function mayActAsRoot({ runAs }: Caller): boolean {
   return runAs === undefined || runAs.some(isRootUser);
 }

@@ -1,8 +1,10 @@
 /**
- * Tickets: what a master says of somebody to one agent, or to the masters, for five minutes. A JWT, signed with the key of the master's own
- * certificate, which it carries along: whoever believes the authority of the cluster needs nothing else, and no token leaves the masters.
+ * Tickets are five-minute JWTs in which a master asserts a caller's identity to one agent or to the masters. Each
+ * embeds the signing master's certificate, so verification needs only the cluster CA, and access tokens never reach
+ * agents.
  *
- * Invariants: only ES256 counts, whatever the header says; a certificate of an agent signs for nobody.
+ * Invariants: only ES256 is accepted, regardless of the header. Tickets signed with an agent's certificate are
+ * rejected.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { decodeProtectedHeader, errors, jwtVerify, SignJWT } from 'jose';
@@ -12,9 +14,9 @@ import { verifyNode } from '../certificates/verify-node.js';
 import type { NodeIdentity } from '../identity.js';
 
 export const TICKET_LIFE_MS = 5 * 60_000;
-/** Of one as text. */
+/** Maximum length of an encoded ticket. */
 export const MAX_TICKET_BYTES = 4096;
-/** What a ticket is for that is for no agent. */
+/** The JWT audience of tickets that are valid at the masters. */
 export const MASTERS = 'masters';
 
 const ALGORITHM = 'ES256';
@@ -25,16 +27,16 @@ export interface Ticket {
 }
 
 export interface TicketReader {
-  /** Whom it must be for: an AgentID, or MASTERS. */
+  /** The required JWT audience: an AgentID or `MASTERS`. */
   readonly audience: string;
   readonly nowMs: number;
-  /** Of the cluster; PEM. */
+  /** The cluster's trusted CA certificates, in PEM. */
   readonly authorities: readonly string[];
-  /** Ids of masters whose certificates count no more. */
+  /** Ids of revoked masters. */
   readonly revoked?: ReadonlySet<string> | undefined;
 }
 
-/** Whether a text is meant as one, by the algorithm that it names. */
+/** Whether a token looks like a ticket, by the algorithm in its header. Does not verify it. */
 export function isTicket(text: string): boolean {
   try {
     return text.length <= MAX_TICKET_BYTES && decodeProtectedHeader(text).alg === ALGORITHM;
@@ -65,7 +67,7 @@ export async function issueTicket(
   return { ticket: await token.sign(signingKeyOf(identity.key)), expiresAtMs: expiresAt * 1000 };
 }
 
-/** Who shows it. Rejected as `unauthenticated`, with the reason. */
+/** Verifies a ticket and returns its caller, or an `unauthenticated` rejection with the reason. */
 export async function readTicket(text: string, reader: TicketReader): Promise<Caller | Rejection> {
   if (text.length > MAX_TICKET_BYTES) return refuse('it is too long');
   let stranger: Rejection | undefined;
@@ -99,7 +101,7 @@ function callerOf(claims: Readonly<Record<string, unknown>>): Caller {
   return {
     proof: 'ticket',
     principal: textOf(sub),
-    // One that this version does not know may nothing at all, rather than whatever an account without a level may.
+    // Reject an unknown level instead of treating the caller as having none, which could grant more.
     level: level === undefined ? undefined : known(level),
     roles: namesOf(roles),
     runAs: namesOf(runAs),
@@ -137,7 +139,7 @@ function refuse(why: string): Rejection {
   return reject('unauthenticated', `The ticket does not count: ${why}`);
 }
 
-/** Reading a key costs several times as much as using it, so the last ones stay read: one's own, and those of the masters. */
+/** Caches of this node's key and the masters' certificates. Parsing a key costs several times more than using it. */
 let ownKey: { readonly pem: string; readonly key: KeyObject } | undefined;
 const signers = new Map<string, { readonly certificate: X509Certificate; readonly publicKey: KeyObject }>();
 const MAX_SIGNERS = 16;
@@ -147,7 +149,7 @@ function signingKeyOf(pem: string): KeyObject {
   return ownKey.key;
 }
 
-/** Whether it counts is asked each time. */
+/** Returns the parsed certificate, with caching. The caller still verifies it every time. */
 function signerOf(der: string): { readonly certificate: X509Certificate; readonly publicKey: KeyObject } {
   const known = signers.get(der);
   if (known !== undefined) return known;
@@ -158,7 +160,7 @@ function signerOf(der: string): { readonly certificate: X509Certificate; readonl
   return signer;
 }
 
-/** As `x5c` wants it. */
+/** Converts a PEM certificate to base64 DER, as `x5c` requires. */
 function derOf(certificate: string): string {
   return new X509Certificate(certificate).raw.toString('base64');
 }

@@ -1,24 +1,24 @@
 /**
- * CRAM-MD5 (RFC 2195), by which old drivers say who they are: the answer to a challenge is its HMAC under the secret. Whoever checks it needs more than a
- * digest, and whoever has that can answer as well.
+ * CRAM-MD5 (RFC 2195) authentication for v0 drivers. The response is the challenge's HMAC under the secret. The
+ * verifier must store the HMAC key, which is also sufficient to authenticate.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
-/** HMAC takes the MD5 of a longer secret for its key (RFC 2104), and from that nobody gets the secret back. */
+/** For a longer secret, the HMAC key is its MD5 (RFC 2104), from which the secret cannot be recovered. */
 const HMAC_BLOCK_BYTES = 64;
 
-/** Frameworks read their secret from a file, and some take its line end along. */
+/** Some frameworks include the trailing newline when they read their secret from a file. */
 const LINE_ENDS = ['', '\n', '\r\n'];
 
 const ANSWER = /^(.+) ([\da-f]{32})$/is;
 
 export interface CramAnswer {
   readonly principal: string;
-  /** Whether it was made with one of these keys. */
+  /** Whether the response was computed with one of these keys. */
   isOf(keys: readonly Uint8Array[]): boolean;
 }
 
-/** What is needed to check answers of whoever has `secret`. */
+/** Returns the HMAC keys that verify responses made with `secret`. */
 export function cramKeysOf(secret: string): Uint8Array[] {
   return LINE_ENDS.map((end) => Buffer.from(secret + end)).map((bytes) =>
     bytes.length > HMAC_BLOCK_BYTES ? createHash('md5').update(bytes).digest() : bytes,
@@ -29,7 +29,7 @@ export function createChallenge(): Uint8Array {
   return Buffer.from(`<${randomBytes(16).toString('hex')}@mesoctl>`);
 }
 
-/** undefined: it has not the form of one. */
+/** Parses a client's response to `challenge`. Returns undefined if it is malformed. */
 export function readCramAnswer(challenge: Uint8Array, answer: Uint8Array): CramAnswer | undefined {
   const [, principal, hex] = ANSWER.exec(Buffer.from(answer).toString()) ?? [];
   if (principal === undefined || hex === undefined) return undefined;

@@ -1,16 +1,18 @@
-/** Tokens where people put them: pasted from mails that broke them, with quotes of a file of variables, or in the wrong place. Pure. */
+/** Cleans up pasted tokens, and redacts secrets that appear where they should not. Pure. */
 import { unquoted } from '../../base/text/unquoted.js';
 
 const SECRET = /\b(mc[tj]_[a-z0-9]{10})\.[\w.-]+/g;
-/** The parser of commands makes blanks of the colons in words that it does not expect. */
+/** Also matches "zk //", because the command parser turns colons in unexpected arguments into spaces. */
 const USER_OF_ZOOKEEPER = /\b(zk[: ]\/\/)\w(?:[^\n/"\\]|\\.)*@/g;
 
-/** No token has white space in it. */
+/** Removes surrounding quotes and all white space, such as line breaks added by email. */
 export function pastedToken(text: string): string {
   return unquoted(text.replace(/\s+/g, ''));
 }
 
-/** What may be printed, and end in logs: of a token the id, by which it can be found and deleted; of a `zk://` no password. */
+/**
+ * Redacts token secrets and `zk://` credentials for output. Token ids remain, so that a token can be found and deleted.
+ */
 export function withoutSecrets(text: string): string {
   return text.replace(SECRET, '$1.***').replace(USER_OF_ZOOKEEPER, '$1***@');
 }

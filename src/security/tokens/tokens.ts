@@ -1,15 +1,15 @@
 /**
- * Tokens as texts: `mct_ID.SECRET` gives access, `mcj_ID.SECRET.PIN` lets a node join. The id is no secret and says which one it is; the PIN is that of
- * the authority (`pinOf`), so that whoever joins knows the masters before it shows them the secret.
+ * Token formats: `mct_ID.SECRET` is an access token and `mcj_ID.SECRET.PIN` a join token. The id is public. PIN
+ * identifies the CA (`pinOf`), so a joining node can verify the master before sending the secret.
  *
- * Secrets are 256 random bits: a plain digest of one is of no use to whoever reads it, and nobody guesses one.
+ * Secrets have at least 256 random bits, so storing a plain digest is safe.
  */
 import { createHash, randomBytes, randomInt, timingSafeEqual } from 'node:crypto';
 
 const ID_LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789';
 const ID_CHARS = 10;
 const SECRET_BYTES = 32;
-/** With these a token is longer than a block of HMAC, so what is kept for CRAM-MD5 is not the token (cram-md5.ts). */
+/** Makes a token longer than an HMAC block, so that the stored CRAM-MD5 key is not the token itself (cram-md5.ts). */
 const DRIVER_SECRET_BYTES = 48;
 const ACCESS = /^mct_([a-z0-9]{10})\.([A-Za-z0-9_-]{43}|[A-Za-z0-9_-]{64})$/;
 const JOIN = /^mcj_([a-z0-9]{10})\.([A-Za-z0-9_-]{43})\.([A-Za-z0-9_-]{43})$/;
@@ -20,13 +20,13 @@ export interface ShownToken {
 }
 
 export interface ShownJoinToken extends ShownToken {
-  /** Of the authority that the masters must have. */
+  /** Pin of the CA that must have signed the master's certificate. */
   readonly pin: string;
 }
 
 export interface NewSecret {
   readonly secret: string;
-  /** What is kept of it. */
+  /** SHA-256 of the secret, which is stored instead of it. */
   readonly digest: Uint8Array;
 }
 
@@ -47,13 +47,13 @@ export function joinToken({ id, secret, pin }: ShownJoinToken): string {
   return `mcj_${id}.${secret}.${pin}`;
 }
 
-/** undefined: it has not the form of one. */
+/** Parses an access token. Returns undefined if it is malformed. */
 export function readAccessToken(text: string): ShownToken | undefined {
   const [, id, secret] = ACCESS.exec(text) ?? [];
   return id === undefined || secret === undefined ? undefined : { id, secret };
 }
 
-/** undefined: it has not the form of one. */
+/** Parses a join token. Returns undefined if it is malformed. */
 export function readJoinToken(text: string): ShownJoinToken | undefined {
   const [, id, secret, pin] = JOIN.exec(text) ?? [];
   return id === undefined || secret === undefined || pin === undefined ? undefined : { id, secret, pin };
@@ -63,12 +63,12 @@ export function digestOf(secret: string): Uint8Array {
   return createHash('sha256').update(secret).digest();
 }
 
-/** To find something by a secret: what is compared byte by byte is no secret then. */
+/** Returns a map key for a secret. Looking up the digest avoids a timing leak of the secret itself. */
 export function digestKeyOf(secret: string): string {
   return Buffer.from(digestOf(secret)).toString('base64');
 }
 
-/** Takes as long whether or not there is anything to compare with, or how much is right. */
+/** Compares a secret with a digest in constant time, even if `digest` is undefined. */
 export function isSecretOf(secret: string, digest: Uint8Array | undefined): boolean {
   const shown = digestOf(secret);
   const isRight = timingSafeEqual(shown, digest?.length === shown.length ? digest : NOTHING);
