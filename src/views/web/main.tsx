@@ -1,4 +1,4 @@
-/** Begins the UI: styles, addresses, the shell. */
+/** Entry point of the web UI: loads styles, redirects legacy Mesos links and renders the application shell. */
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import './style/tokens.css';

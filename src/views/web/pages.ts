@@ -1,6 +1,6 @@
 /**
- * The component of each page. All come with the first script: they are small beside React, no page waits for a second load, and a tab
- * never asks a master of another version for files that only its own had.
+ * Maps each route to its page component. All pages are in the main bundle: they are small compared with React, no page
+ * waits for a second download, and a tab never requests chunks that a master of another version lacks.
  */
 import type { ComponentType } from 'react';
 import Agent from './pages/agent.js';

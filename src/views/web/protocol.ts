@@ -1,11 +1,13 @@
 /**
- * What a browser tab and a master say to each other: JSON texts over one WebSocket at `SOCKET_PATH`. Types for both sides, no code.
+ * The protocol between the web UI and a master: JSON messages over one WebSocket at `SOCKET_PATH`. This file holds the
+ * types and constants that both sides share.
  *
- * A tab opens parts of the cluster's picture. Each comes whole once and then as what changed of it, at most `UPDATES_PER_SECOND` times a
- * second. A part that is opened again under its id is another window of the same: its changes go on from what the tab has. After a lost
- * connection the tab opens everything again. Both sides ignore what they do not know.
+ * A client opens subscriptions, called `part` on the wire. Each gets its full value once and then patches, at most
+ * `UPDATES_PER_SECOND` times per second. Reopening an ID changes that subscription's parameters, and patches continue
+ * from the client's current value. After reconnecting, the client reopens all subscriptions. Both sides ignore unknown
+ * messages and fields.
  *
- * Times are Unix seconds of the master's clock; memory and disk are MB; null is what is not known.
+ * Times are Unix seconds on the master's clock, memory and disk are in MB, and null means unknown.
  */
 
 import type * as mesos from '../../wire/gen/master.js';
@@ -20,34 +22,34 @@ export type { Amounts, EventRow, FieldKind, Severity, TableName };
 
 export const SOCKET_PATH = '/ui/socket';
 /**
- * The same where something in between lets no WebSocket through. GET: the master's messages, a line for each, after one with the tab's key as a
- * JSON string. POST: the tab's messages, a line for each, with the key in the header `TAB_HEADER`.
+ * Fallback endpoint for networks that block WebSockets. GET streams the client's key as a JSON string, followed by one
+ * master message per line. POST takes one client message per line, with the key in the `TAB_HEADER` header.
  */
 export const STREAM_PATH = '/ui/stream';
 export const TAB_HEADER = 'mesoctl-tab';
-/** A file of a sandbox as a download: `?task=KEY&path=PATH`, as `files` names them. */
+/** Endpoint for downloading a sandbox file: `?task=KEY&path=PATH`, with a path from a `files` response. */
 export const DOWNLOAD_PATH = '/ui/download';
 export const PROTOCOL_VERSION = 1;
 export const UPDATES_PER_SECOND = 4;
-/** Of one window of a table; what goes beyond is cut. */
+/** Maximum number of rows in one table subscription. Larger requests are truncated. */
 export const MOST_ROWS = 500;
-/** That a tab has open at a time. */
+/** Maximum number of open subscriptions per client. */
 export const MOST_PARTS = 64;
 
-// ---- from the tab
+// ---- browser to master
 
 export type TabMessage =
   | { readonly type: 'open'; readonly id: number; readonly part: PartRequest }
   | { readonly type: 'close'; readonly id: number }
-  /** Answered once, by `answer` or `refusal` with its id. */
+  /** A one-off request. The master replies once, with an `answer` or `refusal` message that has the same ID. */
   | { readonly type: 'ask'; readonly id: number; readonly question: Question }
-  /** The answer is not wanted any more. */
+  /** Cancels a pending request. */
   | { readonly type: 'forget'; readonly id: number }
-  /** The connection with the leader is lost and waits: try now. */
+  /** Makes the master skip its backoff and reconnect to the leader immediately. */
   | { readonly type: 'retry' }
-  /** A shell in the container of a task, until it ends or the tab closes its id. */
+  /** Opens a shell in a task's container. It runs until it exits or the client closes its ID. */
   | ({ readonly type: 'shell'; readonly id: number; readonly task: string } & TerminalSize)
-  /** What is typed there. */
+  /** Keyboard input for an open shell. */
   | { readonly type: 'keys'; readonly id: number; readonly text: string }
   | ({ readonly type: 'resize'; readonly id: number } & TerminalSize);
 
@@ -56,12 +58,15 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
-// ---- from the master
+// ---- master to browser
 
 export type MasterMessage =
-  /** The first. */
+  /** The first message on every connection. */
   | { readonly type: 'hello'; readonly protocol: number; readonly version: string }
-  /** At least one a second. `now`: the master's clock; `heard`: when the leader was last heard of. `parts`: by id, what changed. */
+  /**
+   * Sent at least once per second. `now` is the master's time, `heard` is the time of the last event from the leader,
+   * and `parts` holds the patches by subscription ID.
+   */
   | {
       readonly type: 'update';
       readonly now: number;
@@ -70,26 +75,29 @@ export type MasterMessage =
     }
   | { readonly type: 'answer'; readonly id: number; readonly value: unknown }
   | { readonly type: 'refusal'; readonly id: number; readonly error: Refusal }
-  /** Of a shell: for its terminal, in order. */
+  /** Terminal output of a shell, delivered in order. */
   | { readonly type: 'output'; readonly id: number; readonly text: string }
-  /** The last of a shell. `status`: null where there is none; then `note` says why. */
+  /** A shell's final message. If there is no exit status, `status` is null and `note` gives the reason. */
   | { readonly type: 'ended'; readonly id: number; readonly status: number | null; readonly note: string };
 
 export interface Refusal {
-  /** Of `base/error.ts`: NOT_FOUND, REFUSED, NO_LEADER, OUTCOME_UNKNOWN... */
+  /** An error code from `base/error.ts`, such as NOT_FOUND, REFUSED, NO_LEADER or OUTCOME_UNKNOWN. */
   readonly code: string;
   readonly message: string;
-  /** What to try. */
+  /** Suggested next steps for the user. */
   readonly suggestions: readonly string[];
 }
 
-/** Fields that are new or have changed, whole; `rows` as the new list is woven of the old one. */
+/** A patch to a subscription value. New or changed fields are sent whole, except `rows`, which is a list patch. */
 export type PartUpdate = Readonly<Record<string, unknown>> & { readonly rows?: Weave<unknown> };
 
-/** A list made of the one before: `[from, count]` are items that stay as they are, anything else is a new item. Items are no arrays. */
+/**
+ * A list encoded against its previous version. `[from, count]` copies a range of old items, and any other element is a
+ * new item. Items therefore must not be arrays.
+ */
 export type Weave<Item> = readonly (readonly [from: number, count: number] | Item)[];
 
-// ---- parts
+// ---- subscriptions
 
 export type PartRequest =
   | { readonly part: 'cluster' }
@@ -110,7 +118,7 @@ export type PartRequest =
   | { readonly part: 'jobs' }
   | JobRequest;
 
-/** What a part is, by the name in its request. */
+/** Maps each subscription name to the type of its value. */
 export interface PartOf {
   readonly cluster: ClusterPart;
   readonly totals: TotalsPart;
@@ -135,45 +143,45 @@ export type PartName = keyof PartOf;
 export type PartFor<Request extends PartRequest> = PartOf[Request['part']];
 
 export interface ClusterPart {
-  /** '' before the first connection. */
+  /** The cluster's name. Empty before the first connection to the leader. */
   readonly name: string;
   readonly id: string;
-  /** `host:port` */
+  /** The leader's `host:port`. */
   readonly leader: string;
-  /** What of the cluster is shown: `role web`; '': all. */
+  /** Label for the part of the cluster that the user may see, such as `role web`. Empty if everything is visible. */
   readonly sight: string;
-  /** The master that serves this tab. */
+  /** `host:port` of the master that serves this client. */
   readonly servedBy: string;
   readonly term: number;
-  /** Of the leader's software. */
+  /** The leader's software version. */
   readonly version: string;
   readonly startedAt: number | null;
   readonly electedAt: number | null;
   readonly connection: ClusterConnection;
 }
 
-/** Of the master that serves this tab with the leader. */
+/** State of the connection between the serving master and the leader. */
 export type ClusterConnection =
   | { readonly kind: 'connecting' }
-  /** Tasks that came, of those that are expected. */
+  /** The snapshot is loading: `received` of `expected` tasks have arrived. */
   | { readonly kind: 'syncing'; readonly received: number; readonly expected: number }
   | { readonly kind: 'live' }
-  /** All that is shown is as it was `since`. */
+  /** The connection is lost. All data reflects the cluster at time `since`. */
   | { readonly kind: 'stale'; readonly reason: string; readonly since: number; readonly retryAt: number };
 
-/** allocated + offered + others + free = total. `others`: have frameworks that are not shown. */
+/** Cluster totals: allocated + offered + others + free = total. `others` belongs to frameworks hidden from the user. */
 export interface TotalsPart {
   readonly total: Amounts;
   readonly allocated: Amounts;
   readonly offered: Amounts;
   readonly others: Amounts;
   readonly free: Amounts;
-  /** By state, those that there are. */
+  /** Number of agents in each state. States without agents are omitted. */
   readonly agents: Readonly<Record<string, number>>;
   readonly agentCount: number;
   readonly frameworks: Readonly<Record<string, number>>;
   readonly frameworkCount: number;
-  /** Live and unreachable ones, as `TASK_RUNNING`. */
+  /** Number of active and unreachable tasks, keyed by state, such as `TASK_RUNNING`. */
   readonly tasks: Readonly<Record<string, number>>;
   readonly taskCount: number;
   readonly offerCount: number;
@@ -181,14 +189,16 @@ export interface TotalsPart {
   readonly oldestOffer: { readonly madeAt: number; readonly frameworkName: string } | null;
 }
 
-/** Series have a point each `secondsPerPoint`, oldest first, at most 120. */
+/** Recent cluster activity. Each series has up to 120 points, one per `secondsPerPoint`, oldest first. */
 export interface HistoryPart {
   readonly secondsPerPoint: number;
   readonly launchesPerSecond: readonly number[];
   readonly offersPerSecond: readonly number[];
-  /** Or since the connection, if that is shorter: `seconds`; 0: nothing was watched yet. */
+  /**
+   * Counts for the last 5 minutes, or since connecting if that is shorter. `seconds` is the period; 0 means no data.
+   */
   readonly last5Minutes: Readonly<Record<'seconds' | 'finished' | 'failed' | 'lost' | 'accepted' | 'declined', number>>;
-  /** Over the last 5 s. */
+  /** Current rates, averaged over the last 5 s. */
   readonly now: { readonly launchesPerSecond: number; readonly offersPerSecond: number };
 }
 
@@ -196,29 +206,29 @@ export interface ProblemsPart {
   readonly total: number;
   /** False until the scheduler has been asked about apps and jobs. */
   readonly isComplete: boolean;
-  /** Worst first. */
+  /** The problems, most severe first. */
   readonly rows: readonly Problem[];
 }
 
 export interface EventsRequest {
   readonly part: 'events';
   readonly count: number;
-  /** Unset: all. */
+  /** The event kinds to include. Undefined includes all. */
   readonly kinds?: readonly EventRow['kind'][] | undefined;
   readonly severities?: readonly Severity[] | undefined;
-  /** Found in the text. */
+  /** Includes only events whose text contains this string. */
   readonly text?: string | undefined;
-  /** The key of a thing: only what is about it. */
+  /** Includes only events of the entity with this row key. */
   readonly about?: string | undefined;
-  /** New ones wait, and are counted. */
+  /** If true, new events are withheld and counted in `held`. */
   readonly hold?: boolean | undefined;
 }
 
 export interface EventsPart {
-  /** That fit, of the newest 1,000 there are. */
+  /** Number of matching events among the newest 1,000. */
   readonly total: number;
   readonly held: number;
-  /** Newest first. */
+  /** The matching events, newest first. */
   readonly rows: readonly EventRow[];
 }
 
@@ -227,55 +237,61 @@ export interface TableRequest {
   readonly table: TableName;
   readonly from: number;
   readonly count: number;
-  /** Unset: problems first, then newest. */
+  /** The sort order. Defaults to problems first, then newest. */
   readonly order?: { readonly column: string; readonly descending: boolean } | undefined;
-  /** As `--filter` has it: `mesoctl help filters`. */
+  /** A filter expression in the syntax of `--filter`. See `mesoctl help filters`. */
   readonly filter?: string | undefined;
-  /** Keys of fields that are printed, as `--columns` has them; unset: all columns of the table. */
+  /** The fields to send as formatted cells, named as in `--columns`. Defaults to all columns of the table. */
   readonly columns?: readonly string[] | undefined;
-  /** Names of values for charts and links, as `--json` has them: `allocated`, `total`, `agent_id`. */
+  /** The fields to send as raw values for charts and links, named as in `--json`: `allocated`, `total`, `agent_id`. */
   readonly facts?: readonly string[] | undefined;
-  /** Of tasks, problems first: those with the same trouble are one row, and below it if it is among these keys. Unset: each is a row. */
+  /**
+   * If set, tasks with the same problem are grouped into one row, and the groups with these keys are expanded. Applies
+   * only to the task table in its default order.
+   */
   readonly openFolds?: readonly string[] | undefined;
-  /** Rows stay where they are while they change, and what would come or go is counted: the pointer is over them. */
+  /** If true, rows keep their positions and update in place, and new rows are only counted. Set during hover. */
   readonly hold?: boolean | undefined;
 }
 
 export interface TablePart {
   readonly table: TableName;
-  /** Of the first of `rows`. */
+  /** Index of `rows[0]` in the filtered table. */
   readonly from: number;
-  /** Rows; a fold is one. */
+  /** Number of rows after filtering and grouping. A collapsed group is one row. */
   readonly size: number;
-  /** Things that fit the filter. */
+  /** Number of entities that match the filter. */
   readonly fitting: number;
-  /** All rows. */
+  /** Number of entities in the table, ignoring the filter. */
   readonly total: number;
   readonly order: { readonly column: string; readonly descending: boolean };
   readonly filter: string;
-  /** What is wrong with the filter; '' if nothing is. */
+  /** The filter's parse error. Empty if the filter is valid. */
   readonly filterError: string;
   readonly held: number;
   readonly rows: readonly TableRow[];
 }
 
 export interface TableRow {
-  /** An id; of tasks `frameworkId/taskId`. */
+  /** The entity's ID, or `frameworkId/taskId` for a task. */
   readonly key: string;
   readonly severity: Severity;
-  /** Why it is not normal, in a word or two; '' if it is. */
+  /** One or two words that explain the severity. Empty if the severity is normal. */
   readonly note: string;
   readonly cells: Readonly<Record<string, Cell>>;
-  /** Times are RFC 3339 here, as `--json` has them. */
+  /** The requested raw values, in the format of `--json`. Unlike elsewhere in this protocol, times are RFC 3339. */
   readonly facts: Readonly<Record<string, unknown>>;
-  /** It stands for so many tasks, with their sums; `key` is none of a task. */
+  /** Set if this row summarizes a group of tasks. Its resources are then sums, and `key` identifies the group. */
   readonly fold?: { readonly tasks: number; readonly isOpen: boolean };
 }
 
-/** As lists and `top` print it. A number is a time, which the browser writes as an age (kind `age`) or as what is left (`left`). */
+/**
+ * A cell's text, as list commands and `top` print it. A number is a timestamp, which the browser renders as an age
+ * (field kind `age`) or as the remaining time (`left`).
+ */
 export type Cell = string | number;
 
-/** One thing, with all its columns and facts. */
+/** Subscribes to one entity, with all of its columns and JSON fields. */
 export interface ThingRequest {
   readonly part: 'thing';
   readonly table: TableName;
@@ -283,30 +299,33 @@ export interface ThingRequest {
 }
 
 export interface ThingPart {
-  /** `gone`: `row` is what was last known; `unknown`: there is none, or it has not come yet (`connection` of the cluster tells). */
+  /**
+   * `gone` means that the entity was removed and `row` is its last known state. `unknown` means that it does not exist
+   * or has not been loaded yet; the cluster's `connection` state distinguishes the two.
+   */
   readonly state: 'here' | 'gone' | 'unknown';
   readonly row: TableRow | null;
 }
 
 export interface MapRequest {
   readonly part: 'map';
-  /** Name of the attribute that agents stand together by; unset: `rack`, or the most common one. */
+  /** The attribute by which to group agents. Defaults to `rack` if present, otherwise to the most common one. */
   readonly by?: string | undefined;
 }
 
 export interface MapPart {
-  /** Names that there are, the most common first. */
+  /** All attribute names, most common first. */
   readonly attributes: readonly string[];
-  /** The attribute that agents stand together by; '': they have none. */
+  /** The attribute by which agents are grouped. Empty if they have no attributes. */
   readonly by: string;
   readonly total: number;
-  /** Sums of all agents, as `rows` has them in groups; the first 100. */
+  /** Totals of the first 100 groups. They cover all agents, including those omitted from `rows`. */
   readonly groups: readonly MapGroup[];
-  /** By group, then host; the first 2,000. */
+  /** Up to 2,000 agents, sorted by group and then by host. */
   readonly rows: readonly MapAgent[];
 }
 
-/** `total`, `allocated`, `offered`: cpus, also those of frameworks that are not shown. */
+/** Totals of one agent group. Amounts are CPUs, and `allocated` includes frameworks hidden from the user. */
 export interface MapGroup {
   readonly group: string;
   readonly agents: number;
@@ -318,66 +337,66 @@ export interface MapGroup {
 export interface MapAgent {
   readonly key: string;
   readonly host: string;
-  /** '' where it has no such attribute. */
+  /** The agent's value of the grouping attribute. Empty if it has none. */
   readonly group: string;
   readonly severity: Severity;
   readonly state: string;
-  /** Allocated part of what it has most of in use, 0 to 1, in hundredths. */
+  /** Allocated fraction of the agent's most used resource, from 0 to 1, rounded to hundredths. */
   readonly share: number;
 }
 
 export interface LogRequest {
   readonly part: 'log';
-  /** Key of the task. */
+  /** Row key of the task. */
   readonly task: string;
   readonly file: 'stdout' | 'stderr';
 }
 
-/** What an agent or the leader logs itself. */
+/** Subscribes to the daemon log of an agent or the leading master. */
 export interface DaemonLogRequest {
   readonly part: 'daemonLog';
-  /** Id of the agent; unset: the master that leads. */
+  /** The agent's ID. Undefined selects the leading master. */
   readonly agent?: string | undefined;
 }
 
-/** The end of a file that may grow: its last 64 KB, and what comes. */
+/** The tail of a log file: its last 64 KB, and whatever is appended afterwards. */
 export interface LogPart {
   readonly status: 'opening' | 'following' | 'ended' | 'failed';
-  /** Why it failed or ended; '' if there is nothing to say. */
+  /** Explanation of `status`, such as the cause of a failure. Empty if there is none. */
   readonly note: string;
-  /** Number of the first of `rows` among those that were read, from 1. */
+  /** 1-based line number of `rows[0]` within the part of the file that was read. */
   readonly firstLine: number;
-  /** Lines that were passed over because they came too fast. */
+  /** Number of lines skipped because they arrived too fast. */
   readonly skipped: number;
-  /** Clean texts, at most 5,000; the last may have no end yet. */
+  /** Up to 5,000 sanitized lines. The last line may be incomplete. */
   readonly rows: readonly string[];
 }
 
-/** What the container of a task uses, measured by its agent. */
+/** Subscribes to the resource usage of a task's container, as measured by its agent. */
 export interface UsageRequest {
   readonly part: 'usage';
-  /** Key of the task. */
+  /** Row key of the task. */
   readonly task: string;
 }
 
 export interface UsagePart {
-  /** '' if there is nothing to say. */
+  /** Error message of the latest measurement. Empty if there is none. */
   readonly note: string;
-  /** Cores. */
+  /** CPU usage, in cores. */
   readonly cpus: number | null;
   readonly memMb: number | null;
   readonly diskMb: number | null;
 }
 
 export interface MastersPart {
-  /** Why they could not be asked; '' if they were. */
+  /** Error message of the latest request for the member list. Empty if it succeeded. */
   readonly error: string;
-  /** Told by the leader, who alone knows how far the others are. */
+  /** Whether the data came from the leader, which is the only master that knows each member's lag. */
   readonly byLeader: boolean;
-  /** `3 voters survive the loss of 1` */
+  /** The failure tolerance as text, such as `3 voters survive the loss of 1`. */
   readonly tolerance: string;
   readonly term: number | null;
-  /** When the leader last gave out a snapshot of what it stores; null: not since it started. */
+  /** When a backup snapshot was last saved from the leader. Null if none was saved since it started. */
   readonly snapshotAt: number | null;
   readonly rows: readonly MasterRow[];
 }
@@ -389,63 +408,63 @@ export interface MasterRow {
   readonly isLeader: boolean;
   readonly role: string;
   readonly raftAddress: string;
-  /** `connected`, `silent 3s`, `not connected`, `unknown from here` */
+  /** The connection state as display text, such as `connected` or `not connected`. */
   readonly state: string;
-  /** Entries of the log that it has not. */
+  /** Number of Raft log entries that this master is behind the leader. */
   readonly lag: number | null;
   readonly durableIndex: number | null;
 }
 
 export interface MaintenancePart {
   readonly error: string;
-  /** By their start. */
+  /** The maintenance windows, sorted by start time. */
   readonly rows: readonly MaintenanceWindow[];
 }
 
 export interface MaintenanceWindow {
   readonly key: string;
   readonly start: number;
-  /** null: it has no end. */
+  /** Duration of the window. Null if it is open-ended. */
   readonly seconds: number | null;
   readonly machines: readonly {
     readonly hostname: string;
     readonly ip: string;
     readonly mode: 'UP' | 'DRAINING' | 'DOWN';
-    /** Keys of the agents on it. */
+    /** IDs of the agents on this machine. */
     readonly agents: readonly string[];
     readonly tasks: number;
   }[];
 }
 
-// ---- questions
+// ---- requests
 
 export type Question =
-  /** Any call of `POST /api/v1`, to the leader, whichever master is asked. In the JSON of the API, but for SUBSCRIBE. */
+  /** Forwards any `POST /api/v1` call except SUBSCRIBE to the leader, in the API's JSON encoding. */
   | { readonly ask: 'mesos'; readonly call: mesos.Call }
-  /** Any call of `POST /api/mesoctl/v1`: WHY, CHECK, KILL_TASK, FRAMEWORK_CALLS... */
+  /** Forwards any `POST /api/mesoctl/v1` call, such as WHY, CHECK, KILL_TASK or FRAMEWORK_CALLS. */
   | { readonly ask: 'mesoctl'; readonly call: mesoctl.Call }
-  /** Why a thing is as it is, in lines; the first is the answer. */
+  /** Explains an entity's state as lines of text, of which the first is the summary. */
   | { readonly ask: 'explain'; readonly table: TableName; readonly key: string }
-  /** What `mesoctl task|agent|framework show --json` says. */
+  /** Returns the same record as `mesoctl task|agent|framework show --json`. */
   | { readonly ask: 'detail'; readonly table: TableName; readonly key: string }
-  /** What a table can be sorted and filtered by. */
+  /** Lists the fields by which a table can be sorted and filtered. */
   | { readonly ask: 'fields'; readonly table: TableName }
-  /** The tasks that a fold stands for, with the cell `state`, in a table with that filter. */
+  /** Lists the tasks of the row group `fold` under the given filter, each with only its `state` cell. */
   | { readonly ask: 'members'; readonly fold: string; readonly filter: string }
-  /** What the container of a task used over its life. */
+  /** Returns the usage history of a task's container. */
   | { readonly ask: 'usage'; readonly task: string }
-  /** The command that launches a task like this one. */
+  /** Returns the CLI command that launches a copy of a task. */
   | { readonly ask: 'launch'; readonly task: string }
-  /** A directory of a task's sandbox; `path` below it, '' itself. */
+  /** Lists a directory of a task's sandbox. `path` is relative to the sandbox, and empty for its root. */
   | { readonly ask: 'files'; readonly task: string; readonly path: string }
-  /** At most 64 KiB of a file from `offset` on, -1: its end. */
+  /** Reads up to 64 KiB of a sandbox file from `offset`. An offset of -1 reads the end of the file. */
   | { readonly ask: 'read'; readonly task: string; readonly path: string; readonly offset: number }
-  /** Answered when it is accepted; what becomes of it is in the parts. */
+  /** Changes an app. The response only confirms acceptance; subscriptions report the progress. */
   | { readonly ask: 'changeApp'; readonly app: string; readonly change: AppChange }
   | { readonly ask: 'changeJob'; readonly job: string; readonly change: JobChange };
 
 export interface AnswerOf {
-  /** 64-bit integers are numbers, bytes are base64. */
+  /** The API response as JSON, with 64-bit integers as numbers and bytes as base64. */
   readonly mesos: mesos.Response;
   readonly mesoctl: mesoctl.Response;
   readonly explain: readonly string[];
@@ -467,37 +486,37 @@ export interface FieldHead {
   readonly heading: string;
   readonly kind: FieldKind;
   readonly aliases: readonly string[];
-  /** All values that there can be; empty: any. */
+  /** The allowed values of an enum field. Empty if any value is allowed. */
   readonly words: readonly string[];
   readonly isColumn: boolean;
 }
 
-/** Of the time since the point before; the oldest comes first. */
+/** Resource usage during the interval since the previous point. Points are sent oldest first. */
 export interface UsagePoint {
   readonly at: number;
-  /** Cores, on average. */
+  /** Average CPU usage, in cores. */
   readonly cpus: number | null;
-  /** The most that was seen. */
+  /** Peak observed memory usage. */
   readonly memMb: number | null;
 }
 
 export interface LaunchAnswer {
-  /** What it runs, as a line for a shell; '': its image says. */
+  /** The task's command as a shell line. Empty if the task runs its image's default command. */
   readonly program: string;
-  /** `mesoctl task launch ...` */
+  /** The complete `mesoctl task launch ...` command line. */
   readonly command: string;
-  /** What is not in that: `the secret TOKEN`. */
+  /** Task settings that `command` cannot reproduce, such as `the secret TOKEN`. */
   readonly lacks: readonly string[];
 }
 
 export interface FileEntry {
   readonly name: string;
-  /** As `files` and `read` take it. */
+  /** Path relative to the sandbox, for use in `files` and `read` requests. */
   readonly path: string;
   readonly isDirectory: boolean;
   readonly sizeBytes: number;
   readonly modifiedAt: number | null;
-  /** `-rw-r--r--` */
+  /** File type and permissions, such as `-rw-r--r--`. */
   readonly mode: string;
   readonly user: string;
 }
@@ -505,8 +524,8 @@ export interface FileEntry {
 export interface FileText {
   readonly offset: number;
   readonly sizeBytes: number;
-  /** Where the next part begins. */
+  /** Offset at which to read the next chunk. */
   readonly next: number;
-  /** null: it is no text. */
+  /** The chunk's content. Null for binary data. */
   readonly text: string | null;
 }

@@ -1,8 +1,8 @@
-/** Where all pages are, and their places in the rail; `pages.ts` has their components. */
+/** The UI's routes and their navigation sidebar entries. `pages.ts` maps routes to components. */
 import type { Problem } from '../facts/rows.js';
 
 export interface PageProps {
-  /** Of the path, decoded: `{ task: 'web.1' }`. */
+  /** Decoded path parameters, such as `{ task: 'web.1' }`. */
   readonly params: Readonly<Record<string, string>>;
 }
 
@@ -13,19 +13,19 @@ export interface Route<Path extends string = string> {
 
 export interface RailEntry {
   readonly name: string;
-  /** Pages with the same number stand together. */
+  /** Sidebar section. Entries with the same number are grouped together. */
   readonly group: number;
-  /** Follows `g`. */
+  /** The key that opens this page when pressed after `g`. */
   readonly goKey: string;
-  /** Lines in a square of 16. */
+  /** SVG path data for a 16x16 icon. */
   readonly icon: string;
-  /** The problems of these tables are counted beside the name. */
+  /** The tables whose problems appear in this entry's badge. */
   readonly tables?: readonly Problem['table'][];
-  /** At the lower edge of phones, which has room for four. */
+  /** Whether the page appears in the bottom navigation bar on phones, which fits four pages. */
   readonly isMain?: boolean;
 }
 
-/** In the order of the rail. */
+/** All routes, in sidebar order. */
 const ALL = [
   {
     path: '/',

@@ -1,6 +1,6 @@
 /**
- * A tab's connection with its master. Keeps the parts that the page shows up to date, connects again by itself, opens everything again then,
- * and leaves what was known in place meanwhile. Knows no React and no DOM: what carries the texts is given to it.
+ * The browser's connection to its master. It keeps subscriptions up to date, reconnects and resubscribes automatically,
+ * and retains the last values meanwhile. It uses neither React nor the DOM; the transport is injected.
  */
 import type {
   AnswerTo,
@@ -15,7 +15,7 @@ import type {
 } from '../protocol.js';
 import { mergePart } from './weave.js';
 
-/** One connection. */
+/** One connection that carries text messages to the master. */
 export interface Wire {
   send(text: string): void;
   close(): void;
@@ -24,17 +24,17 @@ export interface Wire {
 export interface WireEvents {
   onOpen(): void;
   onText(text: string): void;
-  /** Once, whatever the reason; also where it never opened. */
+  /** Called exactly once when the connection closes, even if it never opened. */
   onClose(): void;
 }
 
 export type LinkState =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'open' }
-  /** Unix ms of this machine. */
+  /** The connection was lost. Times are Unix ms on the browser's clock. */
   | { readonly kind: 'lost'; readonly sinceMs: number; readonly retryAtMs: number };
 
-/** A question that was not answered as asked. */
+/** The error with which a request rejects if the master refused it or the connection failed. */
 export class Refused extends Error {
   readonly code: string;
   readonly suggestions: readonly string[];
@@ -46,23 +46,23 @@ export class Refused extends Error {
   }
 }
 
-/** A part that a page shows, until it closes it. */
+/** Handle of an open subscription. */
 export interface LivePart<Request extends PartRequest> {
-  /** undefined: it has not come yet. The same object until something of it changes. */
+  /** The latest value, or undefined until the first one arrives. Its identity changes only when its content does. */
   readonly value: PartFor<Request> | undefined;
-  /** Another window of the same; `value` stays until the new one comes. */
+  /** Changes the subscription's parameters. `value` is retained until the new one arrives. */
   change(request: Request): void;
   close(): void;
 }
 
 export interface ShellEvents {
   onOutput(text: string): void;
-  /** Once. */
+  /** Called once, when the shell exits or the connection is lost. */
   onEnd(end: ShellEnd): void;
 }
 
 export interface ShellEnd {
-  /** null: it has none; `note` says why. */
+  /** The shell's exit status. Null if there is none, in which case `note` gives the reason. */
   readonly status: number | null;
   readonly note: string;
 }
@@ -74,11 +74,11 @@ export interface Shell {
 }
 
 const NO_CONNECTION: ShellEnd = { status: null, note: 'The connection is lost.' };
-/** The master speaks each second. */
+/** Time without a message after which the connection is considered lost. The master sends one every second. */
 const SILENCE_MS = 5_000;
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 10_000;
-/** A message that took longer on its way does not turn the clock back, unless somebody set it. */
+/** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
 const MOST_DELAY_SECONDS = 5;
 
 interface Part {
@@ -107,34 +107,34 @@ export class Link {
   #heard: number | null = null;
   #version = '';
 
-  /** Connects at once. */
+  /** Starts connecting immediately. */
   constructor(connect: (events: WireEvents) => Wire) {
     this.#connect = connect;
     this.#open();
   }
 
-  /** The same object until it changes; `watch` tells when. */
+  /** The connection state. Its identity is stable until it changes; use `watch` to be notified. */
   get state(): LinkState {
     return this.#state;
   }
 
-  /** Of the master's software; '' before the first connection. Another one than before: the page is older than its master. */
+  /** The master's software version. Empty before the first connection. A change means that the page is outdated. */
   get version(): string {
     return this.#version;
   }
 
-  /** Calls back after each change of `state` and `version`. Returns how to end that. */
+  /** Calls `onChange` whenever `state` or `version` changes. Returns an unsubscribe function. */
   watch(onChange: () => void): () => void {
     this.#watchers.add(onChange);
     return () => this.#watchers.delete(onChange);
   }
 
-  /** The master's clock, Unix seconds: what ages are measured against. It goes on without a connection. */
+  /** Estimates the current master time in Unix seconds, for computing ages. Keeps advancing while disconnected. */
   now(): number {
     return Date.now() / 1000 + (this.#offset ?? 0);
   }
 
-  /** Seconds since the leader was last heard of; undefined: it is not, now. */
+  /** Returns the seconds since the last event from the leader, or undefined while disconnected from it. */
   silence(): number | undefined {
     return this.#heard === null || this.#state.kind !== 'open' ? undefined : Math.max(0, this.now() - this.#heard);
   }
@@ -159,7 +159,10 @@ export class Link {
     };
   }
 
-  /** Rejects with `Refused`. A question is not asked again after a lost connection: of a change, nobody knows then whether it was made. */
+  /**
+   * Sends a request and resolves to its response. Rejects with `Refused`. A request is never retried after a lost
+   * connection, because a change may already have been applied.
+   */
   ask<Asking extends Question>(question: Asking, signal?: AbortSignal): Promise<AnswerTo<Asking>> {
     if (this.#state.kind !== 'open')
       return Promise.reject(
@@ -179,7 +182,7 @@ export class Link {
     return answer.finally(() => signal?.removeEventListener('abort', onAbort)) as Promise<AnswerTo<Asking>>;
   }
 
-  /** A shell in the container of a task. It ends with the connection. */
+  /** Opens a shell in a task's container. The shell is terminated if the connection is lost. */
   openShell(task: string, size: TerminalSize, events: ShellEvents): Shell {
     const id = ++this.#lastId;
     this.#shells.set(id, events);
@@ -194,13 +197,13 @@ export class Link {
     };
   }
 
-  /** Ends a wait: of this tab for its master, and of that for the leader. */
+  /** Skips the reconnect backoff: the browser's if it is disconnected, otherwise the master's towards the leader. */
   retry(): void {
     if (this.#state.kind === 'lost') this.#open();
     else this.#send({ type: 'retry' });
   }
 
-  /** Lets go of the connection, as while nobody looks; `retry` comes back. */
+  /** Disconnects until `retry` is called, for example while the tab is hidden. */
   sleep(): void {
     this.#end();
     this.#setState({ kind: 'lost', sinceMs: Date.now(), retryAtMs: Number.POSITIVE_INFINITY });
@@ -243,7 +246,7 @@ export class Link {
   #onLost(): void {
     this.#end();
     const step = Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#failures);
-    // Tabs of a master that ended do not all come at once.
+    // Add jitter, so that all clients of a failed master do not reconnect at the same time.
     const waitMs = step * (0.5 + Math.random() / 2);
     this.#failures += 1;
     const nowMs = Date.now();

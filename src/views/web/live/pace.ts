@@ -1,13 +1,13 @@
 /**
- * When the page draws what changed: at once where that is quick. What takes long leaves three times as long for everything else, so that a
- * busy machine still answers to hands; what changes meanwhile is drawn together.
+ * Throttles rendering. After each render, the next one waits three times as long as that render took, so a slow machine
+ * stays responsive to input. Changes that arrive during the wait are batched.
  */
 const REST = 3;
 
 const due = new Set<() => void>();
 let restUntilMs = 0;
 
-/** Calls `draw` soon, once, however often it is asked for until then. */
+/** Schedules `draw` for the next render. Repeated calls with the same function are coalesced. */
 export function drawSoon(draw: () => void): void {
   if (due.size === 0) setTimeout(drawDue, Math.max(0, restUntilMs - performance.now()));
   due.add(draw);
@@ -18,7 +18,7 @@ function drawDue(): void {
   const all = [...due];
   due.clear();
   for (const draw of all) draw();
-  // React draws in a microtask that it has asked for by now.
+  // React renders in a microtask that is already queued, so this one runs afterwards and includes that time.
   queueMicrotask(() => {
     const endedMs = performance.now();
     restUntilMs = endedMs + REST * (endedMs - startedMs);

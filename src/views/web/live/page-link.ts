@@ -1,16 +1,16 @@
-/** The connection of this page with its master, and what the shell tells of it. A page that nobody looks at lets go of it. */
+/** The page's single connection to its master, and the derived state that the UI shows. A hidden tab disconnects. */
 import { connectBrowser } from './browser-wire.js';
 import { watchFinger } from './finger.js';
 import { Link } from './link.js';
 import { currentDoor, watchSession } from './session.js';
 
 const HIDDEN_MS = 30_000;
-/** A change of master often takes less: nobody need know. */
+/** Delay before a lost connection is reported. A master failover is often faster and needs no warning. */
 const QUIET_MS = 1500;
 
 export const link = new Link(connectBrowser);
 
-/** Of the master's software when this page came. */
+/** The master's software version at the time this page was loaded. */
 let ownVersion = '';
 let isPaused = false;
 let isTouched = false;
@@ -23,13 +23,15 @@ function tellWatchers(): void {
   for (const onChange of watchers) onChange();
 }
 
-/** Calls back when the connection, its loss or the pause change, and when a finger has left. */
+/**
+ * Calls `onChange` when the connection or pause state changes, or a touch finishes. Returns an unsubscribe function.
+ */
 export function watchLink(onChange: () => void): () => void {
   watchers.add(onChange);
   return () => watchers.delete(onChange);
 }
 
-/** All updates wait, because the user wants to read. */
+/** Whether the user has paused all updates. */
 export function isHeldByUser(): boolean {
   return isPaused;
 }
@@ -39,17 +41,17 @@ export function holdUpdates(isWanted: boolean): void {
   tellWatchers();
 }
 
-/** Nothing new is drawn until the tap has landed. */
+/** Whether a touch is in progress. Updates are not rendered until the tap completes. */
 export function isUnderFinger(): boolean {
   return isTouched;
 }
 
-/** For long enough to say so. */
+/** Whether the connection has been down long enough to warn the user. */
 export function isLinkLost(): boolean {
   return isLost;
 }
 
-/** The master was upgraded since this page came from it. */
+/** Whether the master was upgraded after this page was loaded. */
 export function isPageOld(): boolean {
   return ownVersion !== link.version;
 }
@@ -77,7 +79,7 @@ function onVisibility(): void {
   }
 }
 
-/** Whoever has to sign in first needs no connection, and gets one as soon as that is done. */
+/** Whether access is blocked until the user signs in. The connection stays closed until then. */
 let isShut = false;
 watchSession(() => {
   const shuts = currentDoor().kind !== 'open';

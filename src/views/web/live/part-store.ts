@@ -1,4 +1,4 @@
-/** One part of the cluster's picture, as one component shows it: it follows the request, and stands still while the user holds all updates. */
+/** External store for one component's subscription. It tracks the request, and freezes while updates are paused. */
 import type { PartFor, PartRequest } from '../protocol.js';
 import type { LivePart } from './link.js';
 import { drawSoon } from './pace.js';
@@ -8,15 +8,15 @@ export class PartStore<Request extends PartRequest> {
   private part: LivePart<Request> | undefined;
   private request = '';
   private shown: PartFor<Request> | undefined;
-  /** The user looks at another window: what comes next is shown even while all is held. */
+  /** Whether the request has just changed. If so, the next value is shown even while updates are paused. */
   private isNew = false;
   private listener: (() => void) | undefined;
 
-  /** `undefined`: nothing is to be shown. */
+  /** Opens or updates the subscription. An undefined request closes it. */
   follow(request: Request | undefined): void {
     const text = request === undefined ? '' : JSON.stringify(request);
     if (text === this.request) return;
-    // What came is drawn before anything is held: later it would move what somebody points at.
+    // Publish pending data before a hold begins. Publishing it later would move rows under the pointer.
     this.take();
     this.request = text;
     this.isNew = true;

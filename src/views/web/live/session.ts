@@ -1,28 +1,28 @@
 /**
- * Who this browser is signed in as, and whether its master lets it in. The master gave it a cookie, which scripts cannot read and browsers also
- * show to the web servers of tasks; it counts together with a key, which only pages of this very address can read.
+ * The browser's sign-in session and access state. The master sets an HttpOnly cookie, but browsers also send that to
+ * the web servers of tasks. The cookie is therefore valid only together with a key that only this origin can read.
  *
- * In a cluster that is open there is nothing of all this, and nothing is asked.
+ * On a cluster without authentication there is no session, and none of these requests are made.
  */
 
 export interface Session {
   readonly key: string;
-  /** null: somebody without a name, as root of the master's machine. */
+  /** The user's name. Null for a user without one, such as root on the master's host. */
   readonly user?: string | null;
-  /** As of accounts; unset: rules alone say what they may. */
+  /** The account's access level. Undefined if only ACLs determine the user's permissions. */
   readonly level?: string;
-  /** That the account is bound to; unset: none. */
+  /** The roles to which the account is restricted. Undefined if it is unrestricted. */
   readonly roles?: readonly string[];
 }
 
 export type Door =
   | { readonly kind: 'open' }
-  /** Somebody has to sign in. `isOver`: they were. */
+  /** Sign-in is required. `isOver` is true if a previous session has expired. */
   | { readonly kind: 'closed'; readonly isOver: boolean }
-  /** Somebody known may not come in. */
+  /** The user is authenticated but is not authorized to use the UI. */
   | { readonly kind: 'forbidden'; readonly user: string };
 
-/** What is shown to sign in. */
+/** Sign-in credentials: a user name and password, a token, or a one-time code. */
 export type Shown =
   | { readonly user: string; readonly password: string }
   | { readonly token: string }
@@ -43,26 +43,26 @@ export function currentDoor(): Door {
   return door;
 }
 
-/** Calls back after each change of session and door. */
+/** Calls `onChange` whenever the session or the access state changes. Returns an unsubscribe function. */
 export function watchSession(onChange: () => void): () => void {
   watchers.add(onChange);
   return () => watchers.delete(onChange);
 }
 
-/** With what calls of this page say who it is; '' keeps browsers from asking for a password in a window of their own. */
+/** Returns the session key header. It is sent even if empty, which suppresses the browser's own password dialog. */
 export function keyHeaders(): Readonly<Record<string, string>> {
   return { 'Mesoctl-Key': session?.key ?? '' };
 }
 
 /**
- * A pass for one WebSocket or download, since neither can have headers; undefined: none is needed, or none is to be had, and then `currentDoor`
- * says so.
+ * Requests a one-time token for a WebSocket or a download, neither of which can carry custom headers. Resolves to
+ * undefined if no token is needed or access is denied; `currentDoor` distinguishes the two.
  */
 export async function askForPass(): Promise<string | undefined> {
   const asking = session;
   const answer = await fetch(`${API}/pass`, { method: 'POST', headers: keyHeaders() });
   const given = answer.ok ? ((await answer.json()) as { readonly pass: string }) : undefined;
-  // The answer is about whoever asked, and somebody has signed out or in meanwhile.
+  // The user signed in or out during the request, so the response belongs to the wrong session.
   if (session !== asking) return session === undefined ? undefined : askForPass();
   if (given !== undefined) {
     setDoor({ kind: 'open' });
@@ -78,7 +78,7 @@ export async function askForPass(): Promise<string | undefined> {
   return undefined;
 }
 
-/** Returns what was wrong; '' nothing. */
+/** Signs in. Resolves to an error message, or to an empty string on success. */
 export async function signIn(shown: Shown): Promise<string> {
   try {
     const answer = await fetch(`${API}/login`, { method: 'POST', body: JSON.stringify(shown) });
@@ -97,7 +97,7 @@ export async function signOut(): Promise<void> {
   setDoor({ kind: 'closed', isOver: false });
 }
 
-/** Of `mesoctl ui`, once. What stands after # is sent to no server. */
+/** Consumes the one-time sign-in code that `mesoctl ui` puts in the URL fragment, which is never sent to a server. */
 function takeCode(): string | undefined {
   const code = new URLSearchParams(location.hash.slice(1)).get('code');
   if (code === null) return undefined;
@@ -119,7 +119,7 @@ function keep(next: Session | undefined): void {
     if (next === undefined) localStorage.removeItem(KEPT);
     else localStorage.setItem(KEPT, JSON.stringify(next));
   } catch {
-    // No storage in this window: the session lasts as long as the page.
+    // localStorage is unavailable, so the session lasts only until the page is closed.
   }
   for (const onChange of watchers) onChange();
 }

@@ -1,8 +1,8 @@
-/** One long answer and calls, in the place of a WebSocket (`STREAM_PATH`). */
+/** Fallback transport without WebSockets: a streaming GET to receive, and POST requests to send (`STREAM_PATH`). */
 import { STREAM_PATH, TAB_HEADER } from '../protocol.js';
 import type { Wire, WireEvents } from './link.js';
 
-/** `origin`: `http://host:port` of the master. `headers`: that say who asks. */
+/** Opens the fetch transport. `origin` is the master's `http://host:port`, and `headers` authenticate the user. */
 export function connectByFetch(
   origin: string,
   { onOpen, onText, onClose }: WireEvents,
@@ -44,7 +44,7 @@ export function connectByFetch(
     }
   }
 
-  /** One after the other, because their order counts. */
+  /** Sends queued messages with one request at a time, to preserve their order. */
   async function post(): Promise<void> {
     isPosting = true;
     while (waiting.length > 0 && key !== undefined && !ending.signal.aborted) {

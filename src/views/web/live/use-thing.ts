@@ -1,11 +1,11 @@
-/** One thing of the cluster, for its page. */
+/** Hook that subscribes to one entity for its detail page. */
 import { useState } from 'react';
 import type { TableName, ThingPart } from '../protocol.js';
 import { usePart } from './hooks.js';
 
 /**
- * undefined: whether there is one is not known yet. What was known stays while the master of this page begins anew: what is typed there, or
- * runs in a terminal, goes on.
+ * Returns the entity, or undefined until it is known whether it exists. Keeps the previous value while the master
+ * resynchronizes, so that form input and terminal sessions on the page survive.
  */
 export function useThing(table: TableName, key: string): ThingPart | undefined {
   const thing = usePart({ part: 'thing', table, key });

@@ -1,13 +1,13 @@
-/** For answers that grow old and are not worth a stream: when to ask anew. Not while somebody reads in them, or has paused. */
+/** Hook for refetching data that has no subscription. Suspended on hover, on focus, and while updates are paused. */
 import { useEffect, useState } from 'react';
 import { useIsPaused } from './hooks.js';
 
 const TURN_MS = 10_000;
 
 interface Turns {
-  /** Another number every ten seconds: the version of `useAnswer`. */
+  /** A counter that increments every ten seconds. Pass it to `useAnswer` as the version. */
   readonly turn: number;
-  /** For the element that holds the answer. */
+  /** Event handlers to spread onto the element that displays the data, to detect hover and focus. */
   readonly reader: Readonly<Record<'onPointerEnter' | 'onPointerLeave' | 'onFocus' | 'onBlur', () => void>>;
 }
 

@@ -1,9 +1,9 @@
-/** Puts what changed of a part into what was known of it. Rows that did not change stay the same objects. Pure. */
+/** Applies the master's patches to a subscription value. Unchanged rows keep their object identity. Pure. */
 import type { PartUpdate, Weave } from '../protocol.js';
 
 type Part = Readonly<Record<string, unknown>>;
 
-/** `before` undefined: the update is the whole part. */
+/** Returns `before` with `update` applied. If `before` is undefined, the update is the complete value. */
 export function mergePart(before: Part | undefined, update: PartUpdate): Part {
   const { rows, ...fields } = update;
   if (rows === undefined) return { ...before, ...fields };

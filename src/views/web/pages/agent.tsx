@@ -1,4 +1,4 @@
-/** One agent: how it stands, what it has and who has that, what runs on it, what happened to it; and taking it out of service. */
+/** Agent detail page: status, resources by role, tasks, recent events, and actions that take it out of service. */
 import { formatCounted, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { hasSome } from '../../facts/amounts.js';
@@ -22,7 +22,7 @@ import { TASK_COLUMNS, TASK_FACTS } from '../table/task-columns.js';
 import { AgentActions } from './agent/agent-actions.js';
 import { AgentRoles, type RoleAmounts } from './agent/agent-roles.js';
 
-/** As `mesoctl agent show --json` has them. */
+/** An agent's fields, in the format of `mesoctl agent show --json`. */
 interface AgentFacts {
   readonly id: string;
   readonly hostname: string | null;
@@ -124,7 +124,7 @@ function KnownAgent({ thing, row, cluster }: KnownAgentProps) {
   );
 }
 
-/** States that are not normal, as sentences. */
+/** The phrase that follows the agent's name in the heading, for each abnormal state. */
 const STANDINGS: Readonly<Record<string, string>> = {
   FULL: 'has no room',
   UNREACHABLE: 'does not answer',

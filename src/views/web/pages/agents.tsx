@@ -1,4 +1,4 @@
-/** All agents: which do not answer or take no work, and what is free; as a table, or as a map. */
+/** Agent list page, as a table or a map. The heading summarizes unavailable agents and free resources. */
 import { formatCount, formatCounted, formatScalar, formatSize } from '../../../base/text/format.js';
 import { hasSome } from '../../facts/amounts.js';
 import { usePart } from '../live/hooks.js';
@@ -120,7 +120,7 @@ interface Trouble {
   readonly several: string;
 }
 
-/** Worst first. */
+/** The abnormal agent states with their heading phrases, most severe first. */
 const TROUBLES: readonly Trouble[] = [
   { state: 'UNREACHABLE', severity: 'unknown', one: 'does not answer', several: 'do not answer' },
   { state: 'DISCONNECTED', severity: 'unknown', one: 'has lost its link', several: 'have lost their links' },
@@ -145,7 +145,7 @@ function choicesOf(totals: TotalsPart): readonly Choice[] {
 
 const MOST_NAMES = 50;
 
-/** Hosts of agents that are not normal, by state. */
+/** Returns the hostnames of the agents in abnormal states, grouped by state. */
 function useNames(): ReadonlyMap<string, readonly string[]> {
   const part = usePart({
     part: 'table',
@@ -159,7 +159,7 @@ function useNames(): ReadonlyMap<string, readonly string[]> {
   return new Map([...groups].map(([state, rows]) => [state, rows.map(({ cells }) => String(cells.host))]));
 }
 
-/** `node-009 does not answer, 3 agents drain` */
+/** Builds the page heading, which summarizes the agents in each abnormal state. */
 function headOf(totals: TotalsPart, names: ReadonlyMap<string, readonly string[]>) {
   const { agentCount, agents, free } = totals;
   const troubles = TROUBLES.filter(({ state }) => (agents[state] ?? 0) > 0);

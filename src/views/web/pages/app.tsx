@@ -1,4 +1,4 @@
-/** One app: its instances with their logs and shells, the change that is under way, its versions; and every change of it. */
+/** App detail page: instances with log and shell links, the current rollout, versions and actions. */
 import './apps/apps.css';
 import { formatCount, formatScalar, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
@@ -75,7 +75,7 @@ function KnownApp({ part, row, cluster, command }: KnownAppProps) {
   );
 }
 
-/** New instances are full, old ones empty; whatever is on its way has a dashed edge. */
+/** Rollout progress as one square per instance: filled for new, empty for old, and dashed while in transition. */
 function Rollout({ part, row }: { readonly part: AppPart; readonly row: AppRow }) {
   const { rollout, rows } = part;
   if (rollout === null) return null;
@@ -98,7 +98,7 @@ function Rollout({ part, row }: { readonly part: AppPart; readonly row: AppRow }
   );
 }
 
-/** New ones first, those that are ready before the others. */
+/** Sorts new instances before old ones, and ready instances first within each version. */
 function compareSquares(a: InstanceRow, b: InstanceRow): number {
   const place = ({ isOld, severity }: InstanceRow) => 2 * Number(isOld) + Number(severity !== 'normal');
   return place(a) - place(b);

@@ -1,4 +1,4 @@
-/** All apps and jobs: what waits, what is being changed, and why. */
+/** List page for apps and jobs, with their states and the reasons for waits and rollouts. */
 import { formatCount, formatCounted, formatScalar } from '../../../base/text/format.js';
 import { FIRST_APP, FIRST_JOB, headOfApps } from '../../facts/app-words.js';
 import type { AppRow, JobRow } from '../../facts/service-rows.js';
@@ -102,7 +102,7 @@ const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
   { heading: 'Changed', place: 'd', style: 'num', cell: ({ changedAt }) => <Age at={changedAt} /> },
 ];
 
-/** What is under way, or else what went wrong last. */
+/** Shows an app's status note, followed by its last failure. */
 function Note({ row: { failure, note, severity } }: { readonly row: AppRow }) {
   const last = failure !== null && (
     <>

@@ -1,22 +1,28 @@
-/** What pages say of the cluster as a whole. After a change of leader agents come back one by one; until then nobody knows what runs on them. */
+/**
+ * Summary texts about the whole cluster. After a leader change, agents re-register gradually, and their tasks are
+ * unknown until they do.
+ */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
 import type { ClusterPart, TotalsPart } from '../protocol.js';
 
 type Agents = Pick<TotalsPart, 'agentCount' | 'agents'>;
 
-/** Agents that the leader hears of now. */
+/** Returns the number of agents that are currently connected to the leader. */
 export function countAnswering({ agentCount, agents }: Agents): number {
   return agentCount - (agents.UNREACHABLE ?? 0) - (agents.DISCONNECTED ?? 0) - (agents.RECOVERED ?? 0);
 }
 
-/** undefined: all have come back, or are known to be away. */
+/** Returns a notice about agents that have not yet re-registered with a new leader, or undefined if there are none. */
 export function whoIsMissing({ agents }: Pick<Agents, 'agents'>): string | undefined {
   const missing = agents.RECOVERED ?? 0;
   if (missing === 0) return undefined;
   return `${formatCounted(missing, 'agent')} ${missing === 1 ? 'has' : 'have'} not come to the new leader yet. What runs there goes on, and is not listed.`;
 }
 
-/** `sight`: what of it is shown; '': all. `isComplete`: `problems` includes those of apps and jobs. */
+/**
+ * Builds the overview page's heading. `sight` labels the visible part of the cluster and is empty if all is visible.
+ * `isComplete` says whether `problems` already includes those of apps and jobs.
+ */
 export function describeCluster(
   { name, sight }: Pick<ClusterPart, 'name' | 'sight'>,
   totals: Agents & Pick<TotalsPart, 'tasks'>,

@@ -1,4 +1,4 @@
-/** What happened, newest first. While somebody reads, new events wait; at the top of the page they come in by themselves. */
+/** Event log page, newest first. New events appear live at the top, but are held while the user hovers or scrolls. */
 import './events.css';
 import { useEffect, useRef, useState } from 'react';
 import { formatCount, formatCounted } from '../../../base/text/format.js';
@@ -121,7 +121,7 @@ export default function Events() {
   );
 }
 
-/** `problems`: those of all events that are known. */
+/** Builds the page heading from all problem events, regardless of the page's filters. */
 function headOf(problems: EventsPart | undefined) {
   const newest = problems?.rows[0];
   if (problems === undefined || newest === undefined) return { title: 'Nothing bad happened lately' };
@@ -135,7 +135,7 @@ function headOf(problems: EventsPart | undefined) {
   };
 }
 
-/** Those on the screen, as they are known here: `mesoctl events --json` has the whole things. */
+/** Serializes the displayed event summaries as JSON Lines. `mesoctl events --json` has the full events. */
 function jsonLines(events: readonly EventRow[]): string {
   return events
     .map(({ key, kind, severity, text, time }) =>
@@ -167,7 +167,7 @@ function useFlag(name: string): readonly [boolean, (value: boolean) => void] {
   return [value !== '', (next) => setValue(next ? 'yes' : '')];
 }
 
-/** Whether the first rows have left the screen: what comes above them would move what is read. */
+/** Returns whether the first rows are scrolled out of view, in which case inserted rows would shift the content. */
 function useIsScrolled(): boolean {
   const [isScrolled, setScrolled] = useState(false);
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** One framework: why it gets no offers, what it has and holds, what it answered and called, and its end. */
+/** Framework detail page: why it gets no offers, its allocation, offer statistics, recent calls, and teardown. */
 import { formatCounted } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { Age, Left } from '../live/age.js';

@@ -1,4 +1,4 @@
-/** All frameworks, problems first: what they run, what part of the cluster they have, and which offers they keep to themselves. */
+/** Framework list page, problems first, with task counts, dominant shares and outstanding offers. */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
 import { Left } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
@@ -47,7 +47,7 @@ const COLUMNS: readonly LiveColumn[] = [
 ];
 const FACTS = ['dominant_share', 'name', 'suppressed_roles', 'failover_deadline', 'back_pressured'];
 
-/** What its state means for its tasks and offers. */
+/** Explains how a framework's state affects its tasks and offers. */
 function noteOf({ cells, facts, severity }: TableRow) {
   if (facts.failover_deadline !== null && severity === 'normal') return 'left on its own by task launch --detach';
   if (facts.failover_deadline !== null && typeof cells.failover === 'number')

@@ -1,4 +1,4 @@
-/** One job: its runs with what they wrote, when it is due; and what may be done to it. */
+/** Job detail page: runs with log links, the next scheduled time, and actions. */
 import { formatSpan } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { titleOfJob, whenAskedText } from '../../facts/app-words.js';

@@ -1,4 +1,4 @@
-/** When which machines are out of service, what still runs on them, and agents that take no work for another reason. */
+/** Maintenance page: scheduled windows, tasks remaining on their machines, and other agents that accept no tasks. */
 import { useTicking } from '../live/age.js';
 import { masterNow, usePart } from '../live/hooks.js';
 import { Panel } from '../parts/panel.js';
@@ -58,7 +58,7 @@ const COLUMNS = [
   fieldColumn('age', 'For', 'd', { style: 'num', label: 'for' }),
 ];
 
-/** Drained or deactivated by hand, or full: no window says so. */
+/** Lists agents that are draining, drained, deactivated or full, which the maintenance schedule does not show. */
 function OutOfService() {
   const part = usePart({
     part: 'table',

@@ -1,4 +1,4 @@
-/** The masters of the cluster: who leads, who follows how closely, how many may fail; and changing that. */
+/** Masters page: the leader, each follower's replication lag, failure tolerance, and membership actions. */
 import { formatCount, formatTime } from '../../../base/text/format.js';
 import { Age, Clock } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
@@ -94,7 +94,7 @@ function columnsFor({ rows }: MastersPart, cluster: string): readonly GridColumn
   ];
 }
 
-/** As far as the master of this page has seen it. */
+/** Lists the leader changes that the master serving this page has observed. */
 function Leaders({ cluster }: { readonly cluster: ClusterPart | undefined }) {
   const part = usePart({ part: 'events', kinds: ['master'], count: MOST_LEADERS });
   if (cluster === undefined || part === undefined) return <Loading />;
@@ -147,7 +147,7 @@ function ClusterFacts({ cluster, part: { byLeader, snapshotAt, term } }: Cluster
   );
 }
 
-/** A copy of what the masters store, for the day on which all of them are lost. */
+/** Shows the age of the last saved snapshot, which is the backup for recovering from the loss of all masters. */
 function Snapshot({ at }: { readonly at: number | null }) {
   if (at === null)
     return (

@@ -1,4 +1,4 @@
-/** Offers that are held: by whom, of which agent, and for how long of the time that there is. */
+/** Page of outstanding offers: their frameworks, agents, ages and time until expiry. */
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
 import { amountsInWords } from '../../facts/amounts.js';
 import { useTicking } from '../live/age.js';
@@ -44,7 +44,7 @@ const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('role', 'Role', 'x', { style: 'lo name' }),
   fieldColumn('age', 'Held for', 'b', {
     style: 'num',
-    // Its holder is marked, once.
+    // Use only bold text here, because the table above already flags the framework.
     cell: (row) => (row.severity === 'normal' ? cellText(row, 'age') : <strong>{cellText(row, 'age')}</strong>),
   }),
   { heading: 'Of its time', place: 'e', style: 'bar', cell: (row) => <TimeBand row={row} /> },
@@ -52,7 +52,7 @@ const COLUMNS: readonly LiveColumn[] = [
 ];
 const FACTS = ['framework_id', 'agent_id', 'made_at', 'expires_at'];
 
-/** How much of the time until the master takes it back has passed. */
+/** Progress bar for the elapsed fraction of an offer's timeout. */
 function TimeBand({ row }: { readonly row: TableRow }) {
   const { made_at, expires_at } = row.facts as Readonly<Record<'made_at' | 'expires_at', string | null>>;
   const madeAt = secondsOf(made_at) ?? 0;

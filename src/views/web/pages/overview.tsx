@@ -1,4 +1,4 @@
-/** Is the cluster healthy, if not what and why; where its resources are; what happened in the last minutes. */
+/** Overview page: cluster health and problems, resource allocation, and recent activity. */
 import { useState } from 'react';
 import { formatCount, formatCounted, formatPercent, formatRate } from '../../../base/text/format.js';
 import { usePart } from '../live/hooks.js';
@@ -21,7 +21,7 @@ import { TASK_COLUMNS } from '../table/task-columns.js';
 import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
 import { describeCluster } from './cluster-words.js';
 
-/** At first; a button shows more. */
+/** Number of problems shown until the user expands the list. */
 const FIRST_ISSUES = 5;
 const MOST_ISSUES = 100;
 const MOST_SQUARES = 520;
@@ -89,7 +89,7 @@ function Agents() {
   );
 }
 
-/** Of a cluster that has more agents than one can look at: those that are not normal. */
+/** Lists the agents in abnormal states. Replaces the agent map on clusters that are too large for it. */
 function TroubledAgents({ total }: { readonly total: number }) {
   const part = usePart({
     part: 'table',
@@ -120,7 +120,7 @@ const AGENT_COLUMNS = [
 const AGENTS_LINK = <Link to="/agents">as a table</Link>;
 
 const POINTS = 120;
-/** Points that one bar stands for. */
+/** Number of history points averaged into one bar. */
 const JOINED = 2;
 
 function LastMinutes() {
@@ -159,7 +159,7 @@ function Rate({ title, values, now }: RateProps) {
   );
 }
 
-/** Means of neighbours, the newest whole. */
+/** Averages adjacent points into bars. Starts from the end, so that the newest bar is always complete. */
 function joined(values: readonly number[]): readonly number[] {
   const means: number[] = [];
   for (let end = values.length; end > 0; end -= JOINED) {

@@ -1,4 +1,4 @@
-/** One role: how it stands to its quota, why it gets no offers, who is in it; and its quota, to be changed. */
+/** Role detail page: usage against quota, why it gets no offers, its frameworks, and the quota editor. */
 import { useState } from 'react';
 import { formatPercent, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
@@ -15,7 +15,7 @@ import { RoleAmounts } from './role/role-amounts.js';
 import { RoleFrameworks } from './role/role-frameworks.js';
 import { roleFacts, standingOfRole, withOffers } from './role/standing.js';
 
-/** A role that nobody uses has a page too: it can be given a quota before somebody does. */
+/** Also renders for an unused role, so that its quota can be set in advance. */
 export default function Role({ params: { role: name = '' } }: PageProps) {
   const thing = useThing('roles', name);
   const cluster = usePart({ part: 'cluster' });

@@ -1,4 +1,4 @@
-/** All roles, the worst tree first: what they have against their fair share, what is guaranteed to them, and where they end. */
+/** Role list page, most severe tree first, with actual and fair shares, guarantees and limits. */
 import { useMemo, useState } from 'react';
 import { formatCount, formatPercent } from '../../../base/text/format.js';
 import { usePart } from '../live/hooks.js';
@@ -29,7 +29,7 @@ const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('share', 'Share', 'd', { style: 'num', label: 'share' }),
 ];
 
-/** What stands above it is known from the rows above. */
+/** Renders a role name with its parent path dimmed, because the rows above already show the parents. */
 function RoleName({ name }: { readonly name: string }) {
   const slash = name.lastIndexOf('/') + 1;
   return (
@@ -52,7 +52,7 @@ function fairColumn(scale: number): LiveColumn {
   return { field: 'fair', heading: 'against its fair share', place: 'e', style: 'wide', cell };
 }
 
-/** Where the bands end: at the largest share there is, in steps, so that they seldom all change at once. */
+/** Possible maximums of the share bars. The scale follows the largest share in steps, so bars rarely rescale. */
 const SCALES = [0.02, 0.05, 0.1, 0.2, 0.35, 0.5, 0.75];
 
 function useScale(): number {
@@ -131,7 +131,7 @@ function headOf(troubled: TablePart | undefined, total: number | undefined) {
   };
 }
 
-/** A quota can be there before anybody uses the role. */
+/** Button that opens the page of an unlisted role, so that its quota can be set before it is used. */
 function OtherRole() {
   const [name, setName] = useState('');
   const open = async () => {

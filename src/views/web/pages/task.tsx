@@ -1,4 +1,4 @@
-/** One task: how it stands and why, its life, what it uses, what it wrote, its files, and a shell in its container. */
+/** Task detail page: status and cause, state history, resource usage, logs, sandbox files and a terminal. */
 import './task/task.css';
 import { formatSpan, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
@@ -56,7 +56,7 @@ interface KnownTaskProps {
 function KnownTask({ thing, row, cluster }: KnownTaskProps) {
   const facts = row.facts as unknown as TaskFacts;
   const isGone = thing.state === 'gone';
-  // Each status is a new story: it is asked for again.
+  // Refetch the details whenever the task's state or health changes.
   const version = (secondsOf(facts.since) ?? 0) + (facts.healthy === false ? 0.5 : 0);
   const answer = useAnswer(isGone ? undefined : { ask: 'detail', table: 'tasks', key: row.key }, version);
   const detail = answer.state === 'answered' ? (answer.value as unknown as TaskDetail) : undefined;
@@ -96,7 +96,7 @@ function KnownTask({ thing, row, cluster }: KnownTaskProps) {
   );
 }
 
-/** What follows the name of a task whose state needs words. */
+/** The phrase that follows the task ID in the heading, by task state. */
 const STANDINGS: Readonly<Record<string, string>> = {
   TASK_FAILED: 'failed',
   TASK_ERROR: 'could not be launched',
@@ -115,7 +115,7 @@ const STANDINGS: Readonly<Record<string, string>> = {
 
 const CAUSES: Readonly<Record<string, string>> = { OOM: 'out of memory', killing: '', agent: '', failed: '', lost: '' };
 
-/** `web.11d0 failed: out of memory` */
+/** Builds the page heading, such as `web.11d0 failed: out of memory`. */
 function titleOf({ note }: TableRow, { id, state }: TaskFacts): string {
   const standing = STANDINGS[state] ?? (note === '' ? '' : 'runs');
   const cause = CAUSES[note] ?? note;
@@ -173,7 +173,7 @@ function Kill({ id, taskKey, cluster }: KillProps) {
 interface TaskFactListProps {
   readonly facts: TaskFacts;
   readonly detail: TaskDetail | undefined;
-  /** What it runs; '': that is not known. */
+  /** The task's command. Empty if unknown. */
   readonly program: string;
 }
 

@@ -1,4 +1,4 @@
-/** All tasks, problems first: filtered as `mesoctl task list --filter` is, and killed after a question. */
+/** Task list page, problems first. Supports the filters of `mesoctl task list --filter`, and killing marked tasks. */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { TaskState } from '../../../wire/gen/mesos.js';
@@ -95,7 +95,7 @@ function choicesOf(totals: TotalsPart | undefined, total: number | undefined): r
 }
 
 function NoTasks({ totals }: { readonly totals: TotalsPart | undefined }) {
-  // The head of the page says why.
+  // The page heading already explains that agents are still re-registering.
   if (totals !== undefined && whoIsMissing(totals) !== undefined) return <Say title="No tasks are known yet" />;
   return (
     <Say title="No tasks">
@@ -104,7 +104,7 @@ function NoTasks({ totals }: { readonly totals: TotalsPart | undefined }) {
   );
 }
 
-/** What has ended cannot be killed: it is said, not asked for. */
+/** Button that kills the marked tasks. Tasks that have already terminated are mentioned but skipped. */
 function Kill({ marks }: { readonly marks: Marks }) {
   const cluster = usePart({ part: 'cluster' });
   const marked = [...marks.rows.values()];
@@ -136,7 +136,7 @@ function Kill({ marks }: { readonly marks: Marks }) {
   );
 }
 
-/** One refusal does not save the others; those that were refused stay marked. */
+/** Kills each task, continuing after errors, and then throws the first error. Tasks whose kill failed stay marked. */
 async function killAll(tasks: readonly TableRow[], marks: Marks): Promise<string> {
   const refusals: unknown[] = [];
   for (const task of tasks) {

@@ -1,4 +1,7 @@
-/** Agents as squares, by what they stand together by (a rack). The fill is the larger share allocated; what is not normal has its glyph. */
+/**
+ * Draws agents as squares, grouped by an attribute such as the rack. The fill height is the agent's dominant allocated
+ * share, and a glyph marks an abnormal state.
+ */
 import type { CSSProperties } from 'react';
 import { formatPercent } from '../../../base/text/format.js';
 import type { MapAgent } from '../protocol.js';
@@ -8,16 +11,19 @@ import { ThingLink } from './thing-link.js';
 interface AgentMapProps {
   readonly agents: readonly MapAgent[];
   readonly isBig?: boolean;
-  /** The pointer or the focus is on an agent: its key. */
+  /** Called with an agent's key when its square is hovered or focused. */
   readonly onPoint?: (key: string) => void;
 }
 
-/** Places in a line; small groups share one. */
+/** Width of a row, in squares. Small groups share a row. */
 const IN_LINE = 29;
-/** That the name of a group takes, with the gap before it. */
+/** Width of a group's label and the gap before it, in squares. */
 const OF_NAME = 3;
 
-/** Groups beside each other, and squares in each of their lines: wide enough for a glyph, however many there are, and no slabs if there are few. */
+/**
+ * Computes the number of groups per row (`across`) and of squares per group row. Squares stay large enough for a glyph
+ * on big clusters, without becoming oversized on small ones.
+ */
 export function arrange(groupSizes: readonly number[]): { readonly across: number; readonly squares: number } {
   const largest = Math.max(1, ...groupSizes);
   const most = Math.max(1, Math.floor(IN_LINE / (largest + OF_NAME)));

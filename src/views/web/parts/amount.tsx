@@ -1,10 +1,10 @@
-/** Numbers with their units, which stand back: `128 G`, `73/128 G`. */
+/** Components that render amounts with dimmed units: `128 G`, `73/128 G`. */
 import type { ReactNode } from 'react';
 import { formatScalar, formatSize } from '../../../base/text/format.js';
 
 const WITH_UNIT = /^([\d.,]+)([A-Z]|%)$/;
 
-/** Texts of lists as they are; sizes with their unit apart. */
+/** Renders a size such as `128G` with its unit spaced and dimmed. Returns any other text unchanged. */
 export function withUnit(text: string): ReactNode {
   const [, number, unit] = WITH_UNIT.exec(text) ?? [];
   if (number === undefined || unit === '%') return text;
@@ -16,12 +16,12 @@ export function withUnit(text: string): ReactNode {
   );
 }
 
-/** MB. */
+/** Renders a size, given in MB, with a suitable unit. */
 export function Size({ mb }: { readonly mb: number }) {
   return withUnit(formatSize(mb));
 }
 
-/** `27/32`: how much of it. */
+/** Renders a number out of a total, such as `27/32`. */
 export function PartOf({ part, whole }: { readonly part: number; readonly whole: number }) {
   return (
     <>
@@ -31,7 +31,7 @@ export function PartOf({ part, whole }: { readonly part: number; readonly whole:
   );
 }
 
-/** `118/128 G`, MB. */
+/** Renders a size out of a total, such as `118/128 G`. Both inputs are in MB. */
 export function SizeOf({ part, whole }: { readonly part: number; readonly whole: number }) {
   const text = formatSize(whole);
   const unit = text.at(-1) ?? '';

@@ -1,10 +1,10 @@
-/** A button that changes something, after a question. */
+/** Buttons that open a confirmation dialog before making a change. */
 import { type ComponentProps, type ReactNode, useState } from 'react';
 import { type Takes, useBan } from '../shell/account.js';
 import { Question } from './question.js';
 
 interface AskingButtonProps extends Omit<ComponentProps<typeof Question>, 'onClose'> {
-  /** On the button; what follows is asked: `Kill…` */
+  /** The button's label, with an ellipsis to indicate that a dialog follows: `Kill…` */
   readonly name: string;
 }
 
@@ -19,7 +19,7 @@ export function AskingButton({ name, ...question }: AskingButtonProps) {
 interface QuestionButtonProps {
   readonly name: string;
   readonly takes?: Takes | undefined;
-  /** The question, there as long as it is asked: what is chosen in it is forgotten then. */
+  /** Renders the dialog. It is mounted only while open, so its form state resets when it closes. */
   readonly children: (onClose: () => void) => ReactNode;
 }
 

@@ -1,4 +1,7 @@
-/** Parts of a whole, drawn one way everywhere: solid allocated, striped offered, dotted reserved and idle, pale of others, empty free. */
+/**
+ * Stacked capacity bar with the same fills on all pages: solid for allocated, striped for offered, dotted for reserved
+ * but idle, pale for hidden frameworks, and empty for free.
+ */
 import { formatPercent } from '../../../base/text/format.js';
 
 export interface BandParts {
@@ -6,15 +9,15 @@ export interface BandParts {
   readonly allocated: number;
   readonly offered?: number | undefined;
   readonly reserved?: number | undefined;
-  /** Of frameworks that are not shown. */
+  /** Amount used by frameworks that the user may not see. */
   readonly others?: number | undefined;
 }
 
 interface BandProps extends BandParts {
   readonly size?: 'big' | 'thin' | undefined;
-  /** A line at this amount: a fair share, a guarantee, a limit. */
+  /** Amount at which to draw a marker line, such as a fair share, a guarantee or a limit. */
   readonly mark?: number | undefined;
-  /** What a screen reader and the pointer are told; without it, the shares of the parts. */
+  /** Accessible label and tooltip. Defaults to the percentage of each segment. */
   readonly label?: string | undefined;
 }
 
@@ -76,12 +79,12 @@ const KEYS = {
   free: 'b-free',
 } as const;
 
-/** Of a capacity; `others`: something of it has somebody whose frameworks are not shown. */
+/** Returns the legend entries for a capacity bar. `others` adds the entry for hidden frameworks. */
 export function capacityKeys(others: boolean): readonly (keyof typeof KEYS)[] {
   return ['allocated', 'offered', ...(others ? (['others'] as const) : []), 'free'];
 }
 
-/** What the textures stand for. */
+/** Legend for the fill patterns of capacity bars. */
 export function Legend({ parts }: { readonly parts: readonly (keyof typeof KEYS)[] }) {
   return (
     <ul className="legend">
@@ -97,7 +100,7 @@ export function Legend({ parts }: { readonly parts: readonly (keyof typeof KEYS)
   );
 }
 
-/** The textures themselves, once in the document. */
+/** SVG definitions of the fill patterns. Render this once per document. */
 export function Textures() {
   return (
     <svg className="defs" aria-hidden="true">

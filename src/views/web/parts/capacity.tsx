@@ -1,4 +1,7 @@
-/** Resources of an agent or of all, one a line: allocated + offered + others + free = total. What is reserved is a part of the total, whoever uses it. */
+/**
+ * Resource table of an agent or the cluster, in which allocated + offered + others + free = total. Reserved resources
+ * are part of the total and overlap the other columns.
+ */
 import { formatPercent } from '../../../base/text/format.js';
 import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../facts/amounts.js';
 import type { GridColumn } from '../table/columns.js';
@@ -15,12 +18,12 @@ export const RESOURCE_NAMES: Readonly<Record<ResourceKind['name'], string>> = {
 
 interface CapacityProps {
   readonly caption: string;
-  /** What the bands are of, as the heading of their column: `All registered agents`. */
+  /** Heading of the bar column, which names what the bars cover: `All registered agents`. */
   readonly whole: string;
   readonly total: Amounts;
   readonly allocated: Amounts;
   readonly offered: Amounts;
-  /** Of frameworks that are not shown; unset: all are. */
+  /** Resources used by frameworks that the user may not see. Undefined if all are visible. */
   readonly others?: Amounts | undefined;
   readonly free: Amounts;
   readonly reserved?: Amounts;

@@ -1,13 +1,13 @@
-/** Small bars from zero, oldest left, one for each value. Its numbers stand beside it as text. */
+/** Small zero-based bar chart with the oldest value on the left. The caller shows the numbers next to it as text. */
 interface BarsProps {
   readonly values: readonly number[];
-  /** What it shows, for those who cannot see it. */
+  /** Accessible label for screen readers. */
   readonly label: string;
-  /** How many bars there is room for; those not known yet are missing on the left. */
+  /** Number of bar positions. With fewer values, the leftmost positions stay empty. */
   readonly room: number;
 }
 
-/** As `.chart` has it. */
+/** Chart height in px. Must match the `.chart` CSS rule. */
 const HEIGHT = 32;
 
 export function Bars({ values, label, room }: BarsProps) {

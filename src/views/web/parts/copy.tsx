@@ -1,8 +1,8 @@
-/** Puts a text on the clipboard, as the command of a page. */
+/** Copies text, such as a page's CLI command, to the clipboard. */
 import { useState } from 'react';
 
 interface CopyButtonProps {
-  /** Made when it is wanted, where that is work. */
+  /** The text to copy, or a function that produces it on click if that is expensive. */
   readonly text: string | (() => string);
   readonly name?: string;
   readonly className?: string;
@@ -26,19 +26,19 @@ export function CopyButton({ text, name = 'Copy', className = 'tool' }: CopyButt
   );
 }
 
-/** Rejects where the browser does not let pages do it. */
+/** Copies `text` to the clipboard. Rejects if the browser does not allow it. */
 export async function copy(text: string): Promise<void> {
   if (isSecureContext) await navigator.clipboard.writeText(text);
   else copySelected(text);
 }
 
-/** Pages that came by plain HTTP from another machine have no clipboard, but may copy what is selected. */
+/** Fallback for pages served over plain HTTP, which lack the Clipboard API but may copy the current selection. */
 function copySelected(text: string): void {
   const focused = document.activeElement;
   const field = document.createElement('textarea');
   field.value = text;
   field.className = 'sr';
-  // Beside an open question nothing can be selected.
+  // While a modal dialog is open, elements outside it cannot be selected.
   (document.querySelector('dialog[open]') ?? document.body).append(field);
   field.select();
   const isDone = document.execCommand('copy');

@@ -1,15 +1,15 @@
-/** One amount over time, from zero, with its limit. Its numbers stand beside it as text and in a table of the page. */
+/** Zero-based line chart of one metric over time, with its limit. The numbers also appear as text and in a table. */
 import { formatClock, formatTime } from '../../../base/text/format.js';
 
 export interface CurvePoint {
-  /** Unix seconds. */
+  /** Sample time, in Unix seconds. */
   readonly at: number;
   readonly value: number;
 }
 
 interface CurveProps {
   readonly name: string;
-  /** At least two, oldest first. */
+  /** The samples, oldest first. At least two are required. */
   readonly points: readonly CurvePoint[];
   readonly bound: Bound | undefined;
   readonly format: (value: number) => string;
@@ -17,13 +17,13 @@ interface CurveProps {
 
 export interface Bound {
   readonly value: number;
-  /** What happens there: a limit holds, more than a promise may be had. */
+  /** Whether the value is a hard `limit`, or a request (`promised`) that usage may exceed. */
   readonly kind: 'limit' | 'promised';
 }
 
 const WIDTH = 1000;
 const HEIGHT = 100;
-/** Above the largest value and the limit. */
+/** Headroom factor of the y axis above the largest value or the limit. */
 const AIR = 1.15;
 const LABELS = 5;
 
@@ -67,7 +67,7 @@ export function Curve({ name, points, bound, format }: CurveProps) {
   );
 }
 
-/** As exact as the time that is shown. */
+/** Formats an axis label with a precision that suits the chart's time span. */
 function timeText(at: number, seconds: number): string {
   if (seconds < 600) return formatClock(at);
   return seconds < 86_400 ? formatClock(at).slice(0, 5) : formatTime(at).slice(5, 16);

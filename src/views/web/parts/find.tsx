@@ -1,4 +1,4 @@
-/** A field for words to look for, which browsers neither complete nor correct. */
+/** Search input with autocomplete and spell checking disabled. */
 import type { ComponentProps } from 'react';
 
 interface FindProps extends Omit<ComponentProps<'input'>, 'onChange'> {

@@ -1,4 +1,4 @@
-/** What happened to one thing since the master of this page began to look, newest first. */
+/** Panel with one entity's events since the serving master began watching the cluster, newest first. */
 import { Clock } from '../live/age.js';
 import { usePart } from '../live/hooks.js';
 import { Panel } from './panel.js';
@@ -6,7 +6,7 @@ import { Glyph } from './state.js';
 
 const MOST = 12;
 
-/** `about`: its row's key. */
+/** Lists recent events of the entity whose row key is `about`. */
 export function History({ about }: { readonly about: string }) {
   const part = usePart({ part: 'events', about, count: MOST });
   if (part === undefined || part.rows.length === 0) return null;

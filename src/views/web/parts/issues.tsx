@@ -1,4 +1,4 @@
-/** What needs attention now, worst first: what it is, since when, why, and where to look. */
+/** List of current problems, most severe first, each with its age, an expandable explanation and a link. */
 import { type ReactNode, useState } from 'react';
 import type { Problem, TableName } from '../../facts/rows.js';
 import { Age } from '../live/age.js';
@@ -19,7 +19,7 @@ const NOUNS = {
 
 interface IssuesProps {
   readonly problems: readonly Problem[];
-  /** Below them: how to see more. */
+  /** Footer content, such as a button that shows more problems. */
   readonly children?: ReactNode;
 }
 

@@ -1,7 +1,7 @@
-/** Kills a task, whoever launched it. */
+/** Kills a task of any framework with the KILL_TASK extension call. */
 import { ask } from '../live/hooks.js';
 
-/** `key`: of its row. Throws `Refused`. */
+/** Kills the task with row key `key`. Rejects with `Refused`. */
 export async function killTask(key: string): Promise<void> {
   const slash = key.indexOf('/');
   const framework_id = { value: key.slice(0, slash) };

@@ -1,6 +1,6 @@
 /**
- * The end of a file that grows. It follows at its end only: who scrolls up, reads. Lines stand in blocks that never change once they are
- * full, so that a selection in them lasts and thousands of lines cost little.
+ * Viewer for a log tail. It auto-scrolls only while at the bottom. Lines are rendered in blocks that never change once
+ * full, which preserves text selections and keeps thousands of lines cheap.
  */
 import { memo, type ReactNode, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
@@ -13,9 +13,9 @@ const BLOCK = 100;
 
 interface LogViewProps {
   readonly part: LogPart | undefined;
-  /** `stdout` */
+  /** The log's display name, such as `stdout`. */
   readonly name: string;
-  /** What else can be chosen. */
+  /** Additional toolbar controls. */
   readonly children?: ReactNode;
 }
 
@@ -41,7 +41,7 @@ export function LogView({ part, name, children }: LogViewProps) {
   );
 }
 
-/** Esc is that of the page otherwise. */
+/** Binds Esc to leaving full-screen mode while mounted, overriding the page's own binding. */
 function Leaving({ onLeave }: { readonly onLeave: () => void }) {
   useKeys({ Escape: onLeave });
   return null;
@@ -50,7 +50,7 @@ function Leaving({ onLeave }: { readonly onLeave: () => void }) {
 interface LinesProps {
   readonly part: LogPart | undefined;
   readonly name: string;
-  /** In small letters. */
+  /** The search text, in lowercase. */
   readonly wanted: string;
   readonly isWrapped: boolean;
 }
@@ -88,7 +88,7 @@ const Block = memo(function Block({ text }: { readonly text: string }) {
   return <pre>{text}</pre>;
 });
 
-/** By the number of the block in the file. */
+/** Groups the matching lines into blocks, keyed by the block's position in the file. */
 function blocksOf({ firstLine, rows }: LogPart, wanted: string): readonly (readonly [number: number, text: string])[] {
   const blocks = new Map<number, string[]>();
   for (const [index, line] of rows.entries()) {

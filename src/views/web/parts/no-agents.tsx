@@ -1,4 +1,4 @@
-/** What a cluster without agents is told. */
+/** Empty state for a cluster without agents, with the command that adds one. */
 import { sh } from '../../../base/text/shell-word.js';
 import { Say } from './say.js';
 

@@ -1,11 +1,11 @@
-/** Buttons side by side, of which at most one is pressed. */
+/** Segmented control: a row of buttons of which at most one is selected. */
 interface OneOfProps<Name extends string> {
-  /** What is chosen, for those who cannot see it. */
+  /** Accessible label of the button group. */
   readonly label: string;
   readonly names: readonly Name[];
   readonly chosen: string;
   readonly onChoose: (name: Name) => void;
-  /** On each button; unset: its name. */
+  /** Returns a button's label. Defaults to its name. */
   readonly children?: (name: Name) => string;
 }
 

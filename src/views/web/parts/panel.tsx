@@ -1,11 +1,11 @@
-/** A part of a page with a heading of its own: `wide` is how many of twelve columns it takes inside `<div className="cols">`. */
+/** A page section with a heading. `wide` is its width in the twelve-column grid of `<div className="cols">`. */
 import { type ReactNode, useId } from 'react';
 
 interface PanelProps {
   readonly title: string;
-  /** A few words beside the heading. */
+  /** Short subtitle next to the heading. */
   readonly about?: ReactNode;
-  /** At the right end of the heading's line: a legend, a link. */
+  /** Right-aligned header content, such as a legend or a link. */
   readonly side?: ReactNode;
   readonly wide?: 4 | 5 | 7 | 8 | undefined;
   readonly className?: string;
@@ -26,7 +26,7 @@ export function Panel({ title, about, side, wide, className = '', children }: Pa
   );
 }
 
-/** Names and what they are, one a line; a fact without a value is left out. */
+/** Renders name-value pairs as a description list, omitting empty values. */
 export function Facts({ facts }: { readonly facts: readonly (readonly [name: string, value: ReactNode])[] }) {
   const known = facts.filter(([, value]) => value != null && value !== '' && value !== false);
   return (

@@ -1,6 +1,6 @@
 /**
- * A question before something is changed: what will be hit, on which cluster. What cannot be undone asks for a name to be typed. A refusal
- * is told here, with what to try; what was done is told by the status line of the page.
+ * Confirmation dialog that names the targets of a change and the cluster. Irreversible changes require typing a name.
+ * Errors and their suggestions appear in the dialog; success is reported in the page's status line.
  */
 import { type FormEvent, type ReactNode, useEffect, useId, useRef, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
@@ -12,19 +12,19 @@ import { Glyph } from './state.js';
 const MOST_NAMES = 10;
 
 interface QuestionProps {
-  /** `Kill 31 tasks on prod?` */
+  /** The question to confirm, such as `Kill 31 tasks on prod?` */
   readonly title: string;
   readonly children?: ReactNode;
-  /** What will be hit; the first ten are named. */
+  /** Names of the affected items. The first ten are listed. */
   readonly names?: readonly string[];
-  /** To be typed, for what cannot be undone. */
+  /** Text that the user must type to confirm an irreversible change. */
   readonly typed?: string;
-  /** Unset: level operate. */
+  /** The permission that the change requires. Defaults to `operate`. */
   readonly takes?: Takes;
-  /** On the button: `Kill 31 tasks`. */
+  /** Label of the confirm button, such as `Kill 31 tasks`. */
   readonly action: string;
   readonly isHarmless?: boolean;
-  /** Resolves with what was done, in one line. */
+  /** Performs the change. Resolves to a one-line success message. */
   readonly onYes: () => Promise<string>;
   readonly onClose: () => void;
 }

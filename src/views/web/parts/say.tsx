@@ -1,4 +1,4 @@
-/** What stands where data would: nothing there (why, and how to get some), an error, a thing that is gone, or not here yet. */
+/** Placeholders for missing content: empty states, errors, removed entities and the loading skeleton. */
 import type { ReactNode } from 'react';
 import type { Severity } from '../../facts/rows.js';
 import { Glyph } from './state.js';
@@ -6,7 +6,7 @@ import { Glyph } from './state.js';
 interface SayProps {
   readonly title: string;
   readonly severity?: Severity;
-  /** Reason and next step. */
+  /** The explanation and the suggested next step. */
   readonly children?: ReactNode;
   readonly actions?: ReactNode;
 }
@@ -26,7 +26,7 @@ export function Say({ title, severity = 'normal', children, actions }: SayProps)
   );
 }
 
-/** Shown only after 300 ms: most answers are there before. */
+/** Loading skeleton. It appears only after 300 ms, because most responses arrive sooner. */
 export function Loading({ lines = 5 }: { readonly lines?: number }) {
   return (
     <div role="status">

@@ -1,4 +1,4 @@
-/** A state: a glyph and its word. What is normal has neither colour nor glyph. */
+/** Components that show a state as a severity glyph and a label. Normal states have no colour and no glyph. */
 import type { ReactNode } from 'react';
 import { glyphOf } from '../../facts/glyphs.js';
 import type { Severity } from '../../facts/rows.js';
@@ -21,7 +21,7 @@ export function Mark({ severity, children }: { readonly severity: Severity; read
   );
 }
 
-/** `TASK_RUNNING` and `RUNNING` as `Running`, `DRAINING` as `Draining`. */
+/** Formats a state for display: `TASK_RUNNING` and `RUNNING` both become `Running`. */
 export function stateWord(state: string): string {
   const word = state.replace(/^TASK_/, '').replaceAll('_', ' ');
   return capital(word.toLowerCase());

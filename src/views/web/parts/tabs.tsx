@@ -1,10 +1,10 @@
-/** Parts of a page of which one is shown at a time; which one is in the address. [ and ] change it. */
+/** Tabbed page section. The selected tab is stored in the URL, and the `[` and `]` keys switch tabs. */
 import type { ReactNode } from 'react';
 import { useKeys } from '../shell/keys.js';
 import { useQuery } from '../shell/router.js';
 import { OneOf } from './one-of.js';
 
-/** `tabs`: what draws each, by its name; the first is shown at first. */
+/** `tabs` maps each tab's name to its render function. The first tab is the default. */
 export function Tabs({ tabs }: { readonly tabs: Readonly<Record<string, () => ReactNode>> }) {
   const names = Object.keys(tabs);
   const [chosen, setChosen] = useQuery('tab');

@@ -1,11 +1,11 @@
-/** A link to a thing of the cluster; its bare name where no page shows such things. */
+/** Link to an entity's detail page. Renders plain text if that kind of entity has no page. */
 import type { ReactNode } from 'react';
 import type { TableName } from '../protocol.js';
 import { hasPage, Link, thingPath } from '../shell/router.js';
 
 interface ThingLinkProps {
   readonly table: TableName;
-  /** Its row's key. */
+  /** The entity's row key. */
   readonly id: string;
   readonly className?: string;
   readonly title?: string;
@@ -22,7 +22,7 @@ export function ThingLink({ table, id, children, ...rest }: ThingLinkProps) {
   );
 }
 
-/** Ids of tasks are their framework's and their own; a task's own may hold slashes. */
+/** Returns the path of an entity's page. Task keys are split at the first slash, as task IDs may contain slashes. */
 export function pathOfThing(table: TableName, key: string): string {
   if (table !== 'tasks') return thingPath(table, key);
   const slash = key.indexOf('/');

@@ -1,4 +1,7 @@
-/** Why a framework or a role gets no offers now, agent by agent, as `mesoctl why` has it. Asked anew until somebody reads in it. */
+/**
+ * Panel that explains per agent why a framework or role gets no offers, like `mesoctl why`. It refreshes periodically,
+ * except while hovered or focused.
+ */
 import type { ReactNode } from 'react';
 import { formatCount, formatCounted } from '../../../base/text/format.js';
 import type { Call_Why, Response_Finding, Response_Why } from '../../../wire/gen/mesoctl-api.js';
@@ -10,7 +13,7 @@ import { capital, Mark } from './state.js';
 import { ThingLink } from './thing-link.js';
 import { type Cause, Why } from './why.js';
 
-/** That the leader names, the nearest to an offer first. */
+/** Maximum number of per-agent results to request. The leader returns the agents closest to an offer first. */
 const MOST_FINDINGS = 300;
 const MOST_NAMES = 12;
 
@@ -47,7 +50,7 @@ export function WhyNot({ title, question }: WhyNotProps) {
   );
 }
 
-/** What concerns all agents alike comes first, in sentences. */
+/** Renders the reasons: first those that apply to all agents, then the breakdown by agent. */
 function Reasons({ why }: { readonly why: Response_Why }) {
   const { summary, first_step, commands = [], reasons = [], agents = 0 } = why;
   const general = reasons.filter((reason) => (reason.agents ?? 0) === 0).map(({ message }) => capital(message));
@@ -86,7 +89,7 @@ function causesOf({ reasons = [], findings = [], available = 0 }: Response_Why):
   return [...inTheWay, free];
 }
 
-/** `18 agents were declined before: emulated-2 was ...`: the number stands beside it. */
+/** Splits a reason at its colon into title and detail. Strips the leading agent count, which is shown separately. */
 function wordsOf(message: string): Pick<Cause, 'title' | 'about'> {
   const text = message.replace(/^[\d,]+ agents? (?=[a-z])/, '');
   const colon = text.indexOf(': ');

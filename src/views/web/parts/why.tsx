@@ -1,10 +1,10 @@
-/** Causes in order, first what can be changed, with counts that add up to `total`; each opens to what it names. */
+/** Expandable list of causes, actionable ones first, whose counts add up to `total`. */
 import type { ReactNode } from 'react';
 import { formatCount } from '../../../base/text/format.js';
 import { Band } from './band.js';
 
 export interface Cause {
-  /** What stays the same when its words change. */
+  /** Stable React key that does not change with the text. */
   readonly id: string;
   readonly count: number;
   readonly title: string;

@@ -1,12 +1,12 @@
-// Loaded in <head>, before anything is drawn. The first paint has the right colours (the switch is in shell/theme.tsx), and the way to the
-// master opens while the pages are still on theirs: live/browser-wire.ts takes it over, with what came meanwhile.
+// Runs in <head>, before the first paint. It applies the saved theme (see shell/theme.tsx) and opens the WebSocket
+// while the main bundle loads. live/browser-wire.ts adopts the socket and its buffered messages.
 try {
   const theme = localStorage.getItem('theme');
   if (theme === 'light' || theme === 'dark') document.documentElement.dataset.theme = theme;
 } catch {
-  // No storage in this window: colours are those of the system.
+  // localStorage is unavailable, so use the system theme.
 }
-// Whoever is signed in needs a pass for it, and live/session.ts gets one.
+// A signed-in user's socket needs a one-time token, which live/session.ts requests later.
 if (!isSignedIn()) {
   const socket = new WebSocket(`${location.origin.replace('http', 'ws')}/ui/socket`);
   const texts = [];

@@ -1,4 +1,4 @@
-/** Who is signed in, and out of it. Nothing where nobody has to be. */
+/** Session hooks and the sign-out button. The button is hidden on clusters without authentication. */
 import { useSyncExternalStore } from 'react';
 import { currentSession, type Session, signOut, watchSession } from '../live/session.js';
 
@@ -23,10 +23,13 @@ export function Account({ className }: { readonly className: string }) {
   );
 }
 
-/** What a change takes. `machines`: level operate, and an account that is bound to no roles, since these belong to none. */
+/**
+ * The permission that a change requires. `machines` means level `operate` on an account without role restrictions,
+ * because machines belong to no role.
+ */
 export type Takes = 'operate' | 'machines' | 'admin';
 
-/** Why somebody may not change it, before they try; '' they may, or the master will tell. */
+/** Returns why the user lacks a permission. Empty if the user has it, or if only the master can decide. */
 export function useBan(takes: Takes = 'operate'): string {
   const session = useSession();
   const who = session?.user ?? 'You';

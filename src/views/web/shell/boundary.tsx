@@ -1,4 +1,7 @@
-/** A page that fails says so in its place; the rest of the UI lives on. A master of another version has no parts for an older page. */
+/**
+ * Error boundary that replaces a failed page with an error message and keeps the rest of the UI running. A page can
+ * fail if a master of another version does not provide the data that it expects.
+ */
 import { Component, type ReactNode } from 'react';
 import { Say } from '../parts/say.js';
 

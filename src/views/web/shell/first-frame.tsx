@@ -1,6 +1,6 @@
 /**
- * What stands before any script has run: the shell without data. The build writes it into index.html (tools/web.mjs); the shell takes its
- * place and looks the same.
+ * The application shell without data, shown before any script runs. The build prerenders it into index.html
+ * (tools/web.mjs), and the real shell, which looks the same, replaces it.
  */
 import { Loading } from '../parts/say.js';
 import { Rail } from './rail.js';

@@ -1,4 +1,4 @@
-/** How old the data are and which master they come from. Old data stay, and are called old. */
+/** Shows how fresh the data is and which master provides it. Stale data stays visible and is labelled as stale. */
 import { formatAge } from '../../../base/text/format.js';
 import { useTicking } from '../live/age.js';
 import { masterNow, retry, useIsLost, useIsPageOld } from '../live/hooks.js';
@@ -11,7 +11,7 @@ interface FreshnessProps {
   readonly cluster: ClusterPart | undefined;
 }
 
-/** Since when nothing was heard, Unix seconds of the master. */
+/** Returns when the data became stale, in Unix seconds on the master's clock. Undefined if it is not stale. */
 function staleSince(cluster: ClusterPart | undefined): number | undefined {
   if (link.state.kind === 'lost') return masterNow() - (Date.now() - link.state.sinceMs) / 1000;
   return cluster?.connection.kind === 'stale' ? cluster.connection.since : undefined;
@@ -30,7 +30,7 @@ export function Freshness({ cluster }: FreshnessProps) {
   );
 }
 
-/** Why the data are old, and what happens next. */
+/** Banner that explains why the data is stale and offers a retry. */
 export function StaleBanner({ cluster }: FreshnessProps) {
   const isLost = useIsLost();
   const isPageOld = useIsPageOld();

@@ -1,4 +1,4 @@
-/** All keys, and the switch that turns them off for those whom single keys disturb. */
+/** Dialog that lists the keyboard shortcuts, with an accessibility switch that disables single-key shortcuts. */
 import { useEffect, useRef, useState } from 'react';
 import { ROUTES } from '../routes.js';
 import { areKeysOn, turnKeys } from './keys.js';

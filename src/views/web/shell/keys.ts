@@ -1,4 +1,4 @@
-/** Keys: each part of a page says which it knows; the newest part that knows a key has it. Off while something is typed. */
+/** Keyboard shortcuts. Components register key maps, and the most recent one wins. Disabled in text inputs. */
 import { useEffect, useRef } from 'react';
 
 export type KeyMap = Readonly<Record<string, () => void>>;
@@ -10,7 +10,9 @@ const PREFIX_MS = 1500;
 const maps: { current: KeyMap }[] = [];
 let prefixAt = Number.NEGATIVE_INFINITY;
 
-/** Names are those of `KeyboardEvent.key`; `g t` is g, then t. */
+/**
+ * Registers shortcuts while the component is mounted. Names follow `KeyboardEvent.key`; `g t` is a two-key sequence.
+ */
 export function useKeys(map: KeyMap): void {
   const newest = useRef(map);
   newest.current = map;

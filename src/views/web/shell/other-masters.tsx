@@ -1,6 +1,6 @@
 /**
- * Where this page goes on when its own master is gone. Behind one name for all masters it does so by itself: the next connection finds
- * another. Otherwise a page may talk to nobody but the host it came from, so it is for the user to go, and for us to know where.
+ * Links to the other masters, for when the serving master is down. If all masters share one hostname, reconnecting
+ * fails over automatically. Otherwise the page may connect only to its own origin, so the user must follow a link.
  */
 import { useRef } from 'react';
 import { useAnswer } from '../live/hooks.js';
@@ -10,7 +10,7 @@ import { useAddress } from './router.js';
 
 const MEMBERS = { ask: 'mesoctl', call: { type: 'MEMBERS' } } as const;
 
-/** `host:port` of the others, as they were when a leader last told. */
+/** Returns the `host:port` of each other master, from the last member list received. */
 export function useOtherMasters(cluster: ClusterPart | undefined): readonly string[] {
   const answer = useAnswer(cluster?.connection.kind === 'live' ? MEMBERS : undefined, cluster?.term);
   const known = useRef<readonly string[]>([]);
@@ -19,7 +19,7 @@ export function useOtherMasters(cluster: ClusterPart | undefined): readonly stri
   return known.current.filter((address) => address !== cluster?.servedBy);
 }
 
-/** The same page at each of them. `m` opens the first. */
+/** Links to the current page on each other master. The `m` key opens the first link. */
 export function OtherMasters({ addresses }: { readonly addresses: readonly string[] }) {
   const first = useRef<HTMLAnchorElement>(null);
   const page = useAddress();
@@ -42,7 +42,7 @@ export function OtherMasters({ addresses }: { readonly addresses: readonly strin
   );
 }
 
-/** The page came through a port of this machine: it may not know the masters' names. */
+/** Whether the page was loaded through a local tunnel, in which case the masters' names may not resolve. */
 function isTunnel(addresses: readonly string[]): boolean {
   return isLocal(location.host) && !addresses.some(isLocal);
 }

@@ -1,6 +1,6 @@
 /**
- * What can be done on a page, at the end of its heading; on a phone, where there are three and more, in a sheet at the lower edge. The key `.`
- * leads there: with a row of a table under the hand, to what can be done with that.
+ * A page's action buttons, shown next to its heading. On phones, three or more move into a bottom sheet. The `.` key
+ * focuses them, and first marks the focused table row, if any.
  */
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 
@@ -8,7 +8,7 @@ export function PageActions({ children }: { readonly children: ReactNode }) {
   const box = useRef<HTMLDivElement>(null);
   const [isOpen, setOpen] = useState(false);
   useEffect(() => {
-    // A question that was answered, or not: the sheet has done its work. `close` does not bubble.
+    // Close the sheet when one of its dialogs closes. The `close` event does not bubble, so capture it.
     const close = () => setOpen(false);
     const element = box.current;
     element?.addEventListener('close', close, { capture: true });
@@ -27,7 +27,7 @@ export function PageActions({ children }: { readonly children: ReactNode }) {
 export function goToActions(): void {
   const box = document.activeElement?.closest('tr')?.querySelector<HTMLInputElement>('input[type="checkbox"]');
   if (box?.checked === false) box.click();
-  // The buttons for what is marked come with the next picture.
+  // The buttons for marked rows appear only in the next frame.
   requestAnimationFrame(() => {
     const actions = [...document.querySelectorAll<HTMLElement>('.head .acts :is(button, a)')];
     const shown = actions.filter((action) => action.offsetParent !== null);

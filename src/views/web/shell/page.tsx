@@ -1,4 +1,4 @@
-/** The frame of every page: the answer as its heading, reason and next step below it, what can be done, and the same as a command. */
+/** Common page layout: a heading with the status, a lead with cause and next step, actions, and the CLI equivalent. */
 import { type ReactNode, useEffect, useSyncExternalStore } from 'react';
 import { replaceTurning } from '../../../base/text/turning.js';
 import type { Severity } from '../../facts/rows.js';
@@ -6,14 +6,14 @@ import { Glyph } from '../parts/state.js';
 import { PageActions } from './page-actions.js';
 
 interface PageProps {
-  /** The answer ("web.11d0 failed 12 s ago: out of memory"); the name of the thing only if nothing is wrong with it. */
+  /** The heading. It states the problem ("web.11d0 failed: out of memory"), or just the name if there is none. */
   readonly title: string;
   readonly severity?: Severity;
   readonly lead?: ReactNode;
-  /** Links to what it belongs to. */
+  /** Breadcrumb links to the parent pages. */
   readonly crumbs?: ReactNode;
   readonly actions?: ReactNode;
-  /** What shows or does the same in a terminal; the status line has it. */
+  /** The equivalent CLI command, which is shown in the status line. */
   readonly command: string;
   readonly children: ReactNode;
 }
@@ -42,7 +42,7 @@ export function Page({ title: words, severity = 'normal', lead, crumbs, actions,
 interface PageFacts {
   readonly title: string;
   readonly command: string;
-  /** What came of the last action, until it is read or ten seconds have passed. */
+  /** Result message of the last action. Cleared after ten seconds. */
   readonly outcome: string;
 }
 
@@ -57,14 +57,14 @@ function tell(news: Partial<PageFacts>): void {
   for (const listener of listeners) listener();
 }
 
-/** One line with the new fact: `killing web.7f3a on node-17`. */
+/** Shows an action's result for ten seconds, such as `killing web.7f3a on node-17`. */
 export function tellOutcome(outcome: string): void {
   tell({ outcome });
   clearTimeout(outcomeTimer);
   outcomeTimer = setTimeout(() => tell({ outcome: '' }), OUTCOME_MS);
 }
 
-/** For the shell: what the page on the screen says of itself. */
+/** Returns the current page's title, CLI command and last action result, for the application shell. */
 export function usePageFacts(): PageFacts {
   return useSyncExternalStore(subscribe, () => facts);
 }

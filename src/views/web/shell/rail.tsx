@@ -1,4 +1,4 @@
-/** The pages, with what is wrong in each; on phones four of them at the lower edge, and all in a sheet. */
+/** Navigation sidebar with problem badges. Phones show four pages in a bottom bar, and all pages in a sheet. */
 import { type ReactNode, useState } from 'react';
 import { formatCounted } from '../../../base/text/format.js';
 import { glyphOf } from '../../facts/glyphs.js';
@@ -15,7 +15,7 @@ interface RailProps {
   readonly problems: ProblemsPart | undefined;
 }
 
-/** `children`: on phones the sheet has them too, because the bar has no room. */
+/** Renders the navigation. `children` are controls for the sheet on phones, where they do not fit in the top bar. */
 export function Rail({ problems, children }: RailProps & { readonly children?: ReactNode }) {
   const [isOpen, setOpen] = useState(false);
   const close = () => setOpen(false);
@@ -67,7 +67,7 @@ function PageLink({ entry: { path, rail }, problems, onClick }: PageLinkProps) {
   );
 }
 
-/** The overview counts all problems; the others have the glyph of their worst. */
+/** Problem badge. The overview entry shows the total count; other entries show the glyph of their worst problem. */
 function Count({ entry, problems }: { readonly entry: RailEntry } & RailProps) {
   if (problems === undefined || problems.total === 0) return null;
   const { tables } = entry;

@@ -1,4 +1,4 @@
-/** Addresses of the UI: paths below /ui, and what is filtered, ordered or opened as the query. Paths here are without /ui. */
+/** Client-side router. Pages live under /ui, and the query holds filters, order and tabs. Paths here omit /ui. */
 import { type AnchorHTMLAttributes, type MouseEvent, useSyncExternalStore } from 'react';
 import { ROUTES } from '../routes.js';
 
@@ -18,17 +18,17 @@ export function currentPath(): string {
   return location.pathname.slice(BASE.length) || '/';
 }
 
-/** '' in the frame that the build makes (first-frame.tsx). */
+/** Returns the current path. It is empty during build-time prerendering (first-frame.tsx). */
 export function usePath(): string {
   return useSyncExternalStore(subscribe, currentPath, () => '');
 }
 
-/** Path and query, as they stand after the host. */
+/** Returns the current URL's full path and query string. */
 export function useAddress(): string {
   return useSyncExternalStore(subscribe, () => location.pathname + location.search);
 }
 
-/** `isSame`: it replaces the entry of the history, for what changes with every key. */
+/** Navigates to `to`. `isSame` replaces the current history entry, for state that changes with every keystroke. */
 export function navigate(to: string, isSame = false): void {
   const url = BASE + to;
   if (url === location.pathname + location.search) return;
@@ -37,13 +37,13 @@ export function navigate(to: string, isSame = false): void {
   for (const listener of listeners) listener();
 }
 
-/** A word of the query, '' if it is not there, and how to change it. */
+/** Returns a query parameter's value (empty if absent) and its setter. */
 export function useQuery(name: string): readonly [string, (value: string) => void] {
   const value = useSyncExternalStore(subscribe, () => new URLSearchParams(location.search).get(name) ?? '');
   return [value, (next) => navigate(currentPath() + changeQuery({ [name]: next }), true)];
 }
 
-/** The query as it is with these changes; '' takes a word out. */
+/** Returns the current query string with `changes` applied. An empty value removes a parameter. */
 export function changeQuery(changes: Readonly<Record<string, string>>): string {
   const query = new URLSearchParams(location.search);
   for (const [name, value] of Object.entries(changes)) {
@@ -53,7 +53,7 @@ export function changeQuery(changes: Readonly<Record<string, string>>): string {
   return queryOf(query);
 }
 
-/** `/tasks?filter=state%3Dfailed` */
+/** Builds a path with an encoded query, such as `/tasks?filter=state%3Dfailed`. */
 export function pathTo(path: string, query: Readonly<Record<string, string>> = {}): string {
   return path + queryOf(new URLSearchParams(query));
 }
@@ -62,7 +62,7 @@ function queryOf(query: URLSearchParams): string {
   return query.size === 0 ? '' : `?${query}`;
 }
 
-/** `agentPath('S1')`, and so on: ids may hold any character. */
+/** Builds a detail page path, such as `/agents/S1`. IDs are percent-encoded, as they may contain any character. */
 export function thingPath(kind: string, ...ids: readonly string[]): string {
   return `/${[kind, ...ids.map(encodeURIComponent)].join('/')}`;
 }
@@ -71,7 +71,9 @@ interface LinkProps extends AnchorHTMLAttributes<HTMLAnchorElement> {
   readonly to: string;
 }
 
-/** A link within the UI: nothing is loaded anew, unless another tab is asked for. */
+/**
+ * Internal link that navigates without a page load. Modified clicks, such as for a new tab, are left to the browser.
+ */
 export function Link({ to, onClick, ...rest }: LinkProps) {
   const follow = (event: MouseEvent<HTMLAnchorElement>) => {
     onClick?.(event);
@@ -83,7 +85,7 @@ export function Link({ to, onClick, ...rest }: LinkProps) {
   return <a {...rest} href={BASE + to} onClick={follow} />;
 }
 
-/** What `pattern` (`/tasks/:framework/:task`) finds in `path`; undefined: it does not fit. */
+/** Matches `path` against a pattern such as `/tasks/:framework/:task`. Returns the parameters, or undefined. */
 export function matchPath(pattern: string, path: string): Readonly<Record<string, string>> | undefined {
   const wanted = pattern.split('/');
   const parts = path.replace(/(.)\/$/, '$1').split('/');
@@ -111,7 +113,7 @@ export function hasPage(path: string): boolean {
   return ROUTES.some(({ path: pattern }) => matchPath(pattern, path) !== undefined);
 }
 
-/** Where links of Mesos' own pages lead: `#/agents/ID`, `#/frameworks/ID`, `#/agents/ID/frameworks/ID/executors/ID`. */
+/** Maps a Mesos UI link to a path here: `#/agents/ID`, `#/frameworks/ID`, `#/agents/ID/frameworks/ID/executors/ID`. */
 export function pathOfOldLink(hash: string): string | undefined {
   const [, kind, id, , framework] = /^#!?\/(\w+)(?:\/([^/?]+)(?:\/(\w+)\/([^/?]+))?)?/.exec(hash) ?? [];
   if (kind === undefined) return undefined;

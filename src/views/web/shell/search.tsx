@@ -1,4 +1,4 @@
-/** Looks for a word in ids, hosts and names of everything there is. `/` leads here, arrows choose, Enter opens. */
+/** Global search over IDs, hosts and names. `/` focuses it, the arrow keys select a result, and Enter opens it. */
 import { type KeyboardEvent, useId, useRef, useState } from 'react';
 import { usePart } from '../live/hooks.js';
 import { Glyph } from '../parts/state.js';

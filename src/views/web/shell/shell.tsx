@@ -1,4 +1,6 @@
-/** Around every page: the rail, the bar with cluster, search and freshness, the status line with the page as a command. */
+/**
+ * Application shell: the sidebar, the top bar (cluster, search, freshness) and the status line with the CLI command.
+ */
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react';
 import { formatCounted } from '../../../base/text/format.js';
 import { turnPause, useIsPaused, usePart } from '../live/hooks.js';
@@ -22,9 +24,9 @@ import { Search } from './search.js';
 import { SignIn } from './sign-in.js';
 import { ThemeSwitch } from './theme.js';
 
-/** Of problems; those that count in the rail. */
+/** Number of problems fetched for the sidebar badges. */
 const COUNTED = 100;
-/** A screen reader is told of problems at most this often. */
+/** Minimum interval between screen reader announcements of the problem count. */
 const TOLD_EACH_MS = 10_000;
 
 export function Shell() {
@@ -122,7 +124,7 @@ function CurrentPage() {
     if (previous.current === path) return;
     previous.current = path;
     scrollTo(0, 0);
-    // Where the reading begins, for those who use no pointer.
+    // Move focus to the new page's content, for keyboard and screen reader users.
     document.getElementById('main')?.focus({ preventScroll: true });
   }, [path]);
   for (const { path: pattern } of ROUTES) {
@@ -154,7 +156,7 @@ function useTitle(cluster: ClusterPart | undefined, problems: ProblemsPart | und
   }, [title, name, count]);
 }
 
-/** One polite line when the number of problems changes, and not more often than one can listen. */
+/** Announces changes of the problem count to screen readers, through a throttled ARIA live region. */
 function ProblemNews({ problems }: { readonly problems: ProblemsPart | undefined }) {
   const [told, setTold] = useState('');
   const toldAt = useRef(Number.NEGATIVE_INFINITY);

@@ -1,4 +1,4 @@
-/** Where a master wants to know who asks: the only page until it does. What was wanted stays in the address, and comes after it. */
+/** Sign-in page, which replaces the UI until the user authenticates. The URL is kept, so the requested page follows. */
 import { type FormEvent, useEffect, useRef, useState } from 'react';
 import { type Door, signIn, signOut } from '../live/session.js';
 import { Glyph } from '../parts/state.js';

@@ -1,4 +1,4 @@
-/** Colours: those of the system, light or dark. public/first.js sets the same before the first paint. */
+/** Theme switch for system, light and dark colours. public/first.js applies the saved choice before the first paint. */
 import { useState } from 'react';
 
 const THEMES = ['auto', 'light', 'dark'] as const;
@@ -15,7 +15,7 @@ function choose(theme: Theme): void {
   try {
     localStorage.setItem('theme', theme);
   } catch {
-    // No storage in this window: the choice lasts as long as the page.
+    // localStorage is unavailable, so the choice lasts only until the page is closed.
   }
 }
 

@@ -1,4 +1,4 @@
-/** Columns of tables, and the cells that the master has worded. */
+/** Table column definitions, and renderers for the cells that the master formats. */
 import { createElement, type ReactNode } from 'react';
 import { Age, Left } from '../live/age.js';
 import { withUnit } from '../parts/amount.js';
@@ -7,25 +7,27 @@ import { inTable } from './foreign-text.js';
 
 export interface GridColumn<R> {
   readonly heading: string;
-  /** For those who cannot see it only: a chart says itself what it is. */
+  /** Whether the heading is for screen readers only, as for a self-explanatory chart column. */
   readonly isHeadingHidden?: boolean;
-  /** On a phone's card: `a` its title, `b` beside it, `e` a line of its own, `c` and `d` below; `x` is not there. */
+  /** Position in the phone card layout: `a` title, `b` next to it, `e` its own line, `c` and `d` below, `x` hidden. */
   readonly place: 'a' | 'b' | 'c' | 'd' | 'e' | 'x';
-  /** Its name on the card, where the value alone says too little. */
+  /** Label shown in the phone card layout, for values that are unclear without a heading. */
   readonly label?: string;
-  /** `num` aligns right, `flex` takes long text, `name` holds foreign names, `bar` a chart, `lo` only on wide screens. */
+  /**
+   * CSS classes: `num` right-aligned, `flex` long text, `name` untrusted names, `bar` chart, `lo` wide screens only.
+   */
   readonly style?: string;
   readonly cell: (row: R) => ReactNode;
 }
 
 export interface LiveColumn extends GridColumn<TableRow> {
-  /** The field that it is sorted by; the master sends its text. Unset: it is made of `facts`. */
+  /** The field to sort by and to request as a cell. Undefined if the column is rendered from the row's `facts`. */
   readonly field?: string;
 }
 
 type Options = Omit<LiveColumn, 'heading' | 'place' | 'cell' | 'field'> & Partial<Pick<LiveColumn, 'cell'>>;
 
-/** A column of `mesoctl ... list`, as that prints it. */
+/** Defines a column that shows a field as `mesoctl ... list` prints it. */
 export function fieldColumn(
   field: string,
   heading: string,
@@ -35,14 +37,14 @@ export function fieldColumn(
   return { field, heading, place, cell: (row) => cellText(row, field), ...options };
 }
 
-/** Texts are those of lists; '' where they print `-`. Times count in the browser. */
+/** Renders a cell as list commands print it, except that `-` is blank. Timestamps become live ages. */
 export function cellText({ cells }: TableRow, field: string): ReactNode {
   const cell = cells[field];
   if (cell === undefined || cell === '-') return '';
   return typeof cell === 'number' ? createElement(Age, { at: cell }) : withUnit(inTable(cell));
 }
 
-/** As `cellText`, for a time that is still to come. */
+/** Like `cellText`, but renders a timestamp as the remaining time. */
 export function leftText(row: TableRow, field: string): ReactNode {
   const cell = row.cells[field];
   return typeof cell === 'number' ? createElement(Left, { at: cell }) : cellText(row, field);

@@ -1,4 +1,4 @@
-/** What a table shows: frequent choices as buttons, and the filter itself, which is that of the command line. `f` leads to it. */
+/** Filter controls of a table: preset buttons, and an input with the CLI's filter syntax that the `f` key focuses. */
 import { type ReactNode, useId, useRef } from 'react';
 import { formatCount } from '../../../base/text/format.js';
 import { useAnswer } from '../live/hooks.js';
@@ -17,9 +17,9 @@ export interface Choice {
 interface FilterBarProps {
   readonly table: TableName;
   readonly filter: string;
-  /** What is wrong with it. */
+  /** The filter's parse error. Empty if the filter is valid. */
   readonly error: string;
-  /** What can be asked of this table: `cpu>2, age<5m`. */
+  /** Example filters for the input's placeholder, such as `cpu>2, age<5m`. */
   readonly example?: string;
   readonly choices: readonly Choice[];
   readonly onChange: (filter: string) => void;
@@ -70,7 +70,7 @@ export function FilterBar({
           onFind={onChange}
           onKeyDown={(event) => {
             if (event.key !== 'Escape') return;
-            // Browsers would empty it.
+            // By default, browsers clear a search input on Escape.
             event.preventDefault();
             event.currentTarget.blur();
           }}

@@ -1,8 +1,8 @@
-/** A row that stands for many equal ones: a click or Enter shows them below it. */
+/** Toggle for a row that groups similar tasks. A click or Enter expands the group. */
 import { createContext, use } from 'react';
 import type { TableRow } from '../protocol.js';
 
-/** Opens and closes the fold with that key. */
+/** React context that provides the function to expand or collapse a row group by its key. */
 export const TurnFold = createContext<(key: string) => void>(() => undefined);
 
 export function Fold({ row: { cells, key }, isOpen }: { readonly row: TableRow; readonly isOpen: boolean }) {

@@ -1,12 +1,12 @@
-/** Texts that anybody may have written, as tables show them. */
+/** Prepares untrusted text for display in tables. */
 import { replaceTurning } from '../../../base/text/turning.js';
 
-/** Its own page has all of it. */
+/** Maximum text length in a cell. The entity's detail page shows the full text. */
 const MOST_CHARS = 200;
 
-/** Not longer than a row bears, and nothing in it turns what stands beside it around. */
+/** Truncates text for a cell, and replaces bidirectional control characters, which could reorder adjacent text. */
 export function inTable(text: string): string {
   const cut = text.length > MOST_CHARS ? `${text.slice(0, MOST_CHARS)}…` : text;
-  // As `top` does.
+  // Use the same replacement character as `top`.
   return replaceTurning(cut, '?');
 }

@@ -1,4 +1,7 @@
-/** A table as every page draws it; below 720 px its rows are cards. Its roles are written out, because cards take them from the elements. */
+/**
+ * Base table components. Below 720 px, rows become cards. ARIA roles are explicit, because the card layout's CSS
+ * removes the elements' implicit table roles.
+ */
 import type { ReactNode, Ref } from 'react';
 import type { GridColumn } from './columns.js';
 
@@ -11,7 +14,7 @@ interface GridProps<R> {
   readonly ref?: Ref<HTMLTableElement>;
 }
 
-/** All rows at once: for tables that are short by nature. */
+/** Table that renders all of its rows. Use it only for lists that are always short. */
 export function Grid<R>({ caption, columns, rows, keyOf, className = '', ref }: GridProps<R>) {
   return (
     <div className="table-box">

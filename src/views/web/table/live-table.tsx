@@ -1,6 +1,6 @@
 /**
- * A table of the cluster, however long: the master sorts, filters and sends what is on the screen. Its order is in the address. Keys: j k
- * go from row to row, Enter opens one, x marks it.
+ * Virtualized table for any number of rows. The master sorts and filters, and sends only the visible range. The sort
+ * order is stored in the URL. `j` and `k` move between rows, Enter opens a row, and `x` marks it.
  */
 import {
   type KeyboardEvent,
@@ -32,29 +32,29 @@ import { FIRST_WINDOW, useWindow } from './use-window.js';
 import { rowsOf, upperEdge, WindowedBody } from './windowed-body.js';
 
 export interface TableView {
-  /** undefined: nothing came yet. */
+  /** The table data. Undefined until the first update arrives. */
   readonly part: TablePart | undefined;
   readonly table: RefObject<HTMLTableElement | null>;
   readonly rowHeight: number;
   readonly columns: readonly LiveColumn[];
   readonly turnFold: (key: string) => void;
   readonly plain: PlainList;
-  /** Lets in what waits while the list stands still. */
+  /** Shows the changes that were withheld while the list was frozen. */
   showNews(): void;
 }
 
 export interface TableViewOptions {
   readonly table: TableName;
   readonly columns: readonly LiveColumn[];
-  /** What cells need besides: names of `--json`, as `allocated`. */
+  /** Raw values that cell renderers need, named as in `--json`, such as `allocated`. */
   readonly facts?: readonly string[];
-  /** As `--filter` has it. */
+  /** A filter expression in the syntax of `--filter`. */
   readonly filter?: string;
-  /** Tasks with the same trouble are one row. */
+  /** Whether to group tasks with the same problem into one row. */
   readonly isFolded?: boolean;
 }
 
-/** Follows a table. Both the page, for its counts, and `LiveTable` look at what it gives. */
+/** Subscribes to the visible range of a table. Pass the result to `LiveTable`; the page can also read its counts. */
 export function useTable({ table, columns, facts = [], filter = '', isFolded = false }: TableViewOptions): TableView {
   const element = useRef<HTMLTableElement>(null);
   const [shown, setShown] = useState(FIRST_WINDOW);
@@ -95,9 +95,9 @@ const MOST_OPEN = 20;
 interface LiveTableProps {
   readonly view: TableView;
   readonly caption: string;
-  /** Instead of a table without rows: why, and what to do. */
+  /** Content shown if there are no rows. It should give the reason and a next step. */
   readonly empty: ReactNode;
-  /** Rows can be marked, for an action on several. */
+  /** If set, rows get checkboxes for bulk actions. */
   readonly marks?: Marks | undefined;
 }
 
@@ -158,7 +158,7 @@ const Row = memo(function Row({ row, index, columns, marks, isKept }: RowProps) 
   const element = useRef<HTMLTableRowElement>(null);
   useTint(element, `${row.severity} ${row.cells.state}`);
   const isMarked = marks?.has(row) ?? false;
-  // A row that only moved is not drawn anew.
+  // Memoize the cells, so that they are not re-rendered if only the row's index changed.
   const cells = useMemo(() => <Cells columns={columns} row={row} />, [columns, row]);
   return (
     <tr
@@ -186,12 +186,12 @@ const Row = memo(function Row({ row, index, columns, marks, isKept }: RowProps) 
   );
 });
 
-/** Not for what is focused in it: that knows the key itself. */
+/** Opens a focused row on Enter. Ignores events from controls in the row, which handle Enter themselves. */
 function openRow({ key, target, currentTarget }: KeyboardEvent<HTMLTableRowElement>): void {
   if (key === 'Enter' && target === currentTarget) currentTarget.querySelector<HTMLElement>('a, .fold')?.click();
 }
 
-/** A row whose state changed is tinted for a moment; numbers change too often for that. */
+/** Briefly highlights a row when its state changes. Numbers change too often to be highlighted. */
 function useTint(element: RefObject<HTMLTableRowElement | null>, state: string): void {
   const before = useRef(state);
   useEffect(() => {
@@ -210,7 +210,7 @@ function SortableHead({ column, order }: { readonly column: LiveColumn; readonly
   if (field === undefined) return <HeadCell column={column} />;
   const isSorted = sort !== '' && order.column === field;
   const isLargestFirst = column.style?.includes('num') === true;
-  // One way, the other, and back to problems first.
+  // Clicks cycle through one direction, the reverse, and the default order (problems first).
   const ways = isLargestFirst ? [`-${field}`, field, ''] : [field, `-${field}`, ''];
   const next = ways[(ways.indexOf(sort) + 1) % ways.length] ?? '';
   const direction = order.descending ? 'descending' : 'ascending';
@@ -244,7 +244,7 @@ function useRowKeys(table: RefObject<HTMLTableElement | null>, marks: Marks | un
   });
 }
 
-/** `40 of 2,290 tasks, problems first`. `noun`: of several. */
+/** Shows the row count, such as `40 of 2,290 tasks, problems first`. `noun` must be plural. */
 export function ShownCount({ view, noun }: { readonly view: TableView; readonly noun: string }) {
   const { part, plain, showNews } = view;
   if (part === undefined) return null;

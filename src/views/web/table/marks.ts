@@ -1,4 +1,4 @@
-/** Rows that are marked for an action on several. They stay marked when they leave the screen; a fold marks all that it stands for now. */
+/** Row selection for bulk actions. Marks survive scrolling, and marking a group marks all of its current members. */
 import { useMemo, useState } from 'react';
 import { ask, messageOfRefusal } from '../live/hooks.js';
 import type { TableRow } from '../protocol.js';
@@ -13,10 +13,10 @@ export interface Marks {
 
 type Members = ReadonlyMap<string, readonly string[]>;
 
-/** `filter`: of the table. */
+/** Returns the set of marked rows. `filter` is the table's filter, which is needed to resolve a group's members. */
 export function useMarks(filter: string): Marks {
   const [rows, setRows] = useState<ReadonlyMap<string, TableRow>>(new Map());
-  /** Of folds that were marked. */
+  /** Member keys of the groups that were marked, by group key. */
   const [members, setMembers] = useState<Members>(new Map());
   return useMemo(() => {
     const has = (row: TableRow) =>

@@ -1,8 +1,8 @@
-/** In the place of a table that its filter leaves empty: the way back. */
+/** Empty state for a filter without matches, with a button that clears the filter. */
 import { Say } from '../parts/say.js';
 
 interface NothingFitsProps {
-  /** `task` */
+  /** Singular name of the listed entities, such as `task`. */
   readonly noun: string;
   readonly filter: string;
   readonly onClear: () => void;

@@ -1,6 +1,7 @@
 /**
- * Long tables as numbered pages of plain rows: for screen readers, and whoever is disturbed by rows that come while one scrolls. Its rows stay
- * until others are asked for. Once chosen it holds for all tables of this browser; the number is in the address.
+ * Paginated mode for long tables, for screen readers and for users who dislike rows loading during scrolling. Rows stay
+ * fixed until the user refreshes them. The setting applies to all tables in this browser, and the page number is stored
+ * in the URL.
  */
 import { type RefObject, useEffect, useRef, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
@@ -13,7 +14,7 @@ const PLAIN = 'plain';
 
 export interface PlainList {
   readonly isOn: boolean;
-  /** Of its first row. */
+  /** Index of the current page's first row. */
   readonly from: number;
   turn(isOn: boolean): void;
 }
@@ -33,7 +34,7 @@ export function usePlainList(): PlainList {
   };
 }
 
-/** Another page is read from its beginning. */
+/** Focuses the table when the page number changes, so that reading starts at the top. */
 export function usePageStart(table: RefObject<HTMLTableElement | null>, { from }: PlainList): void {
   const before = useRef(from);
   useEffect(() => {
@@ -43,7 +44,7 @@ export function usePageStart(table: RefObject<HTMLTableElement | null>, { from }
   }, [table, from]);
 }
 
-/** The way to the other pages, before the table and after it. */
+/** Links to the previous and next page, shown above and below the table. */
 export function PageLinks({ part: { from, rows, size }, label }: { readonly part: TablePart; readonly label: string }) {
   const last = Math.ceil(size / PAGE_ROWS);
   if (last < 2) return null;

@@ -1,4 +1,4 @@
-/** Columns of tasks, for every page that lists some. Their cells need `TASK_FACTS`. */
+/** Task columns shared by all pages that list tasks. Rows must include the fields in `TASK_FACTS`. */
 import { ThingLink } from '../parts/thing-link.js';
 import type { TableRow } from '../protocol.js';
 import { cellText, fieldColumn } from './columns.js';
@@ -36,11 +36,11 @@ export const TASK_COLUMNS = {
   since: fieldColumn('since', 'Since', 'd', { style: 'num' }),
 } as const;
 
-/** The word that names the cause, and what was said of it. */
+/** Returns a task's cause label, followed by its status message. */
 function causeOf(row: TableRow): string {
   const { agent_id, message } = row.facts;
   if (row.severity === 'normal' && row.note === '') return '';
-  // An agent that is none: the fold is of several.
+  // A null agent ID means that this group row spans several agents, so use the plural.
   if (row.cells.state === 'UNREACHABLE') return `${row.cells.host} ${agent_id === null ? 'do' : 'does'} not answer`;
   return [row.note, typeof message === 'string' ? message : ''].filter((text) => text !== '').join(': ');
 }

@@ -1,4 +1,4 @@
-/** Columns that lists of several pages have. */
+/** Columns shared by the tables of several pages. */
 import { Mark, stateWord } from '../parts/state.js';
 import { ThingLink } from '../parts/thing-link.js';
 import { cellText, fieldColumn } from './columns.js';
@@ -7,7 +7,7 @@ export const STATE_COLUMN = fieldColumn('state', 'State', 'b', {
   cell: (row) => <Mark severity={row.severity}>{stateWord(String(row.cells.state))}</Mark>,
 });
 
-/** Of a list of agents. */
+/** The first column of an agent table: the hostname, linked to the agent's page. */
 export const AGENT_COLUMN = fieldColumn('host', 'Agent', 'a', {
   style: 'name',
   cell: (row) => (

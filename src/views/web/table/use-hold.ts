@@ -1,4 +1,4 @@
-/** Whether somebody points at a table, is in it with the keyboard, or has selected text in it: then its rows stay where they are. */
+/** Hook that returns whether a table's rows should be frozen: while it is hovered, focused or has selected text. */
 import { type RefObject, useEffect, useState } from 'react';
 import { watchFocus } from './watch-focus.js';
 

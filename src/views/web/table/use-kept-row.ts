@@ -1,6 +1,5 @@
 /**
- * The row that has the focus stays in the document when it leaves the screen: who works by keys must not be thrown back to the
- * beginning.
+ * Keeps the focused row in the DOM after it leaves the rendered range, so keyboard users do not lose their position.
  */
 import { type RefObject, useEffect, useRef, useState } from 'react';
 import type { TablePart, TableRow } from '../protocol.js';
@@ -11,7 +10,7 @@ export interface KeptRow {
   readonly index: number;
 }
 
-/** undefined: none has the focus, or it is among those of `part`. */
+/** Returns the focused row if it is no longer among the loaded rows, and otherwise undefined. */
 export function useKeptRow(
   table: RefObject<HTMLTableElement | null>,
   part: TablePart | undefined,

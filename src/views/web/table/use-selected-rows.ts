@@ -1,9 +1,9 @@
-/** Rows in which text is selected stay as they were: a browser forgets what was selected in a text that changes. */
+/** Freezes rows that contain selected text, because browsers drop a selection when its text changes. */
 import { type RefObject, useEffect, useRef, useState } from 'react';
 import type { TableRow } from '../protocol.js';
 import { rowsOf } from './windowed-body.js';
 
-/** `rows` as they are to be drawn. */
+/** Returns `rows`, with the previously rendered version of each row that contains selected text. */
 export function useSelectedRows(
   table: RefObject<HTMLTableElement | null>,
   rows: readonly TableRow[],

@@ -1,4 +1,4 @@
-/** Columns may grow for what comes, and never shrink again while there is room for all: rows that come and go do not make them dance. */
+/** Hook that lets columns grow but not shrink while the table fits, so that changing rows do not shift the layout. */
 import { type RefObject, useLayoutEffect, useRef } from 'react';
 
 export function useSteadyWidths(table: RefObject<HTMLTableElement | null>): void {
@@ -15,7 +15,7 @@ export function useSteadyWidths(table: RefObject<HTMLTableElement | null>): void
     };
     if (width !== room.current || isTooWide()) letGo();
     room.current = width;
-    // All are read before one is written, and only those that would shrink are: mostly the browser lays the table out once.
+    // Read all widths before writing any, and write only those that shrank, so that one layout pass usually suffices.
     const widths = heads.map((head) => head.offsetWidth);
     const before = widest.current;
     widest.current = widths.map((now, index) => Math.max(now, before[index] ?? 0));

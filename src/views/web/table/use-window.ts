@@ -1,6 +1,6 @@
 /**
- * Which rows of a long table are asked for: those on the screen and most of a screen above and below, in steps: so few that they are drawn at
- * once, so many that it is asked seldom.
+ * Computes the row range to request for a virtualized table: the visible rows, plus most of a screen above and below.
+ * The range moves in steps. It is small enough to render quickly and large enough to change rarely.
  */
 import { type RefObject, useEffect } from 'react';
 import { MOST_ROWS } from '../protocol.js';
@@ -15,12 +15,15 @@ export interface RowWindow {
   readonly rowHeight: number;
 }
 
-/** A screen of them: what lies below comes when these are drawn. */
+/** The initial range, about one screen of rows. More are requested after these are rendered. */
 export const FIRST_WINDOW: RowWindow = { from: 0, count: 4 * STEP, rowHeight: USUAL_HEIGHT };
 
 type Change = (change: (before: RowWindow) => RowWindow) => void;
 
-/** `from`: index of the first row that is in the document; `size`: of the table, undefined while it is not known. */
+/**
+ * Updates the requested row range on scroll and resize. `from` is the index of the first rendered row. `size` is the
+ * table's row count, or undefined while it is unknown.
+ */
 export function useWindow(
   table: RefObject<HTMLTableElement | null>,
   from: number,
@@ -49,14 +52,14 @@ export function useWindow(
   }, [table, from, size, change]);
 }
 
-/** `before`, as long as it reaches far enough: rows under the pointer are held only while the window is the same. */
+/** Computes the row range. Returns `before` while that still suffices, as a new range would unfreeze hovered rows. */
 function windowOf(body: HTMLTableSectionElement, from: number, before: RowWindow): RowWindow {
   const usual = before.rowHeight;
   const rows = rowsOf(body);
   const first = rows[0]?.getBoundingClientRect();
   const last = rows.at(-1)?.getBoundingClientRect();
   const measured = first === undefined || last === undefined ? usual : (last.bottom - first.top) / rows.length;
-  // A few tall rows change nothing: room for 100,000 rows must not grow and shrink with them.
+  // Ignore small deviations, so that a few tall rows do not resize the spacers that stand in for 100,000 rows.
   const rowHeight = Math.abs(measured - usual) > 0.2 * usual ? measured : usual;
   const top = first === undefined ? 0 : from - first.top / measured;
   const screen = innerHeight / rowHeight;

@@ -1,4 +1,4 @@
-/** Calls back with what has the focus whenever that changes; undefined: nothing of this page. Returns how to end it. */
+/** Calls `onChange` with the newly focused element, or undefined if there is none. Returns an unsubscribe function. */
 export function watchFocus(onChange: (focused: Element | undefined) => void): () => void {
   const tell = ({ type, target, relatedTarget }: FocusEvent) => {
     const focused = type === 'focusin' ? target : relatedTarget;

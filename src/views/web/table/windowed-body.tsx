@@ -1,19 +1,20 @@
 /**
- * The rows of a long table that are on the screen and around it, with room for the others above and below. What is read stays where it is:
- * whatever comes, goes or changes its height above, the row at the upper edge does not move. At the table's beginning new rows are let in.
+ * Virtualized table body: the rows near the viewport, with spacers for the rest. Scroll anchoring keeps the top visible
+ * row in position when rows above it are added, removed or resized. Anchoring is off at the top of the table, so that
+ * new rows become visible.
  */
 import { Component, createRef, type ReactElement, type ReactNode } from 'react';
 
 interface WindowedBodyProps {
-  /** `tr` elements with `data-key`; `from` is the index of the first. */
+  /** The rendered `tr` elements, each with a `data-key`. `from` is the index of the first one. */
   readonly rows: readonly ReactElement[];
   readonly from: number;
   readonly size: number;
-  /** One that is not among them and stays, marked by `data-kept`. */
+  /** The focused row, if it is not in `rows`. It stays mounted and has a `data-kept` attribute. */
   readonly kept: { readonly index: number; readonly row: ReactElement } | undefined;
-  /** There is no room for others. */
+  /** Whether to omit the spacers, as in paginated mode. */
   readonly isWhole: boolean;
-  /** Of a usual row. */
+  /** Height of a typical row in px, used to size the spacers. */
   readonly rowHeight: number;
   readonly columns: number;
 }
@@ -47,10 +48,10 @@ export class WindowedBody extends Component<WindowedBodyProps> {
   override render(): ReactNode {
     const { from, rows, size, kept } = this.props;
     const end = from + rows.length;
-    // Its thing has gone elsewhere, or is no more, and others have taken its place.
+    // The focused row's index can lie inside the range if its entity moved or was removed.
     const isAmong = kept !== undefined && kept.index >= from && kept.index < end;
     const shown = isAmong ? rows.toSpliced(kept.index - from, 0, kept.row) : rows;
-    // One list, so that a row that stays is the same element before and after.
+    // Use a single child array, so that React reuses the focused row's DOM element.
     const all = [...this.space('above', 0, from), ...shown, ...this.space('below', end, size)];
     return (
       <tbody role="rowgroup" ref={this.body}>
@@ -59,7 +60,7 @@ export class WindowedBody extends Component<WindowedBodyProps> {
     );
   }
 
-  /** Room for the rows from one index to another, and in it the one that is kept. */
+  /** Renders a spacer for the rows in [from, to), split around the retained focused row if it lies in that range. */
   private space(where: string, from: number, to: number): readonly ReactElement[] {
     const { columns, rowHeight, kept, isWhole } = this.props;
     if (isWhole || to <= from) return [];
@@ -73,12 +74,12 @@ export class WindowedBody extends Component<WindowedBodyProps> {
   }
 }
 
-/** Without the one that is kept. */
+/** Returns the rendered row elements, excluding the retained focused row. */
 export function rowsOf(parent: Element | null): readonly HTMLTableRowElement[] {
   return parent === null ? [] : [...parent.querySelectorAll<HTMLTableRowElement>('tr[data-key]:not([data-kept])')];
 }
 
-/** Below the bar and the heads of columns. */
+/** Returns the viewport offset below the sticky top bar and column headings, in px. */
 export function upperEdge(): number {
   return Number.parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop) || 0;
 }

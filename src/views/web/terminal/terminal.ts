@@ -1,6 +1,6 @@
 /**
- * A shell in the container of a task: the document `/ui/terminal?task=KEY`, framed by the task's page. It is apart from the other pages
- * because xterm writes styles into its document, which theirs forbid.
+ * Browser terminal for a shell in a task's container, served at `/ui/terminal?task=KEY` and embedded in the task page.
+ * It is a separate document because xterm injects styles, which the other pages' Content-Security-Policy forbids.
  */
 import '@xterm/xterm/css/xterm.css';
 import '../style/tokens.css';
@@ -16,10 +16,10 @@ const terminal = new Terminal({
   fontFamily: 'ui-monospace, Menlo, Consolas, monospace',
   fontSize: 13,
   theme: { background: backgroundColor, foreground: color, cursor: color, selectionBackground: '#7d8a9766' },
-  // Reads its lines to a screen reader.
+  // Expose the terminal's output to screen readers.
   screenReaderMode: true,
 });
-/** A thumb that scrolls must not type: there a button says when it may. */
+/** Whether this is a touch device. There, input stays disabled until a button is pressed, so scrolling cannot type. */
 const isTouched = matchMedia('(pointer: coarse)').matches;
 const fit = new FitAddon();
 const link = new Link(connectBrowser);
@@ -43,7 +43,7 @@ function endText({ status, note }: ShellEnd): string {
   return status === null ? note : `The shell has ended with status ${status}.`;
 }
 
-/** Back to the page around: Tab belongs to the shell. */
+/** Moves focus back to the embedding page. Tab cannot do that, because the shell consumes it. */
 function leave(): void {
   const hint = frameElement?.previousElementSibling;
   if (hint instanceof parent.window.HTMLElement) hint.focus();

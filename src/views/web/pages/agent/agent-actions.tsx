@@ -1,4 +1,4 @@
-/** Takes an agent out of service and back. Each change is asked about first; the master judges it. */
+/** Buttons to drain, deactivate, reactivate or mark an agent gone. The user confirms each; the master validates it. */
 import { type ReactNode, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
@@ -11,7 +11,7 @@ interface AgentActionsProps {
   readonly id: string;
   readonly name: string;
   readonly state: string;
-  /** Live ones on it. */
+  /** Number of active tasks on the agent. */
   readonly tasks: number;
   readonly cluster: string;
 }

@@ -1,4 +1,4 @@
-/** What each role has of an agent. */
+/** Panel with each role's allocated, offered and reserved resources on an agent. */
 import { formatScalar, formatSize } from '../../../../base/text/format.js';
 import { Panel } from '../../parts/panel.js';
 import { ThingLink } from '../../parts/thing-link.js';
@@ -29,7 +29,7 @@ const COLUMNS: readonly GridColumn<RoleAmounts>[] = [
   { heading: 'Reserved', place: 'd', style: 'num', label: 'reserved', cell: ({ reserved }) => words(reserved) },
 ];
 
-/** `2 / 8G`: cpus and memory. */
+/** Formats CPUs and memory as `2 / 8G`. */
 function words({ cpus, mem_mb }: Amounts): string {
   return cpus <= 0 && mem_mb <= 0 ? '' : `${formatScalar(cpus)} / ${formatSize(mem_mb)}`;
 }

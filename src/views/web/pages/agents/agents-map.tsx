@@ -1,4 +1,4 @@
-/** All agents at a glance, by an attribute: who is full, who is empty, what is not normal; and the sums of each group. */
+/** Map view of all agents, grouped by an attribute. Shows each agent's allocation and state, and totals per group. */
 import './agents-map.css';
 import { useState } from 'react';
 import { formatCount } from '../../../../base/text/format.js';

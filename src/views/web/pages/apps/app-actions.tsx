@@ -1,4 +1,4 @@
-/** Every change of an app, each after a question. The page shows what becomes of it. */
+/** Buttons and confirmation dialogs for app changes. The page's subscription shows their progress. */
 import { type ComponentProps, useState } from 'react';
 import { appChangeOutcome, appChangeWords, MOST_INSTANCES } from '../../../facts/change-words.js';
 import type { AppChange, AppRow, AppVersion, RolloutStep } from '../../../facts/service-rows.js';
@@ -57,7 +57,7 @@ export function AppActions({ row, part, cluster }: AppProps) {
 }
 
 interface ForcibleQuestionProps extends Omit<ComponentProps<typeof Question>, 'onYes'> {
-  /** Another change is under way: this one is refused unless it ends that. */
+  /** Whether a deployment is in progress. If so, this change is rejected unless it is forced. */
   readonly isLocked: boolean;
   readonly onYes: (force: boolean) => Promise<string>;
 }
@@ -138,7 +138,7 @@ export function RollBack({ row, part, cluster, version: { version } }: RollBackP
   );
 }
 
-/** What may be done to a change that is under way. */
+/** Buttons that promote, pause, resume or abort a rollout. */
 export function RolloutSteps({ row, steps }: { readonly row: AppRow; readonly steps: readonly RolloutStep[] }) {
   return steps.map((step) => {
     const { about, name, what } = appChangeWords(row, { action: step });

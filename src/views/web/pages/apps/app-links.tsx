@@ -3,7 +3,7 @@ import type { ReactNode } from 'react';
 import { pathOfThing } from '../../parts/thing-link.js';
 import { Link, thingPath } from '../../shell/router.js';
 
-/** `id`: `/shop/web`; the address is without its first slash. */
+/** Links to an app's page. The URL omits the leading slash of `id` (`/shop/web`). */
 export function AppLink({ id }: { readonly id: string }) {
   return <Link to={thingPath('apps', id.slice(1))}>{id}</Link>;
 }
@@ -12,7 +12,7 @@ export function JobLink({ id }: { readonly id: string }) {
   return <Link to={thingPath('jobs', id)}>{id}</Link>;
 }
 
-/** `task`: key of its row; '': there is no page, and it is a bare name. */
+/** Links to the task with row key `task`. Renders plain text if the key is empty. */
 export function TaskLink({ task, children }: { readonly task: string; readonly children: ReactNode }) {
   return task === '' ? (
     <span className="id">{children}</span>
@@ -23,7 +23,7 @@ export function TaskLink({ task, children }: { readonly task: string; readonly c
   );
 }
 
-/** What a task writes, and a shell in it: its page has both. */
+/** Links to a task's log and, if it is running, to its terminal. */
 export function TaskDoors({ task, isLive }: { readonly task: string; readonly isLive: boolean }) {
   if (task === '') return null;
   const path = pathOfThing('tasks', task);

@@ -1,10 +1,10 @@
-/** What may be done to a job and to its runs, each after a question. */
+/** Buttons and confirmation dialogs for actions on a job and its runs. */
 import { jobChangeWords } from '../../../facts/change-words.js';
 import type { JobChange, JobRow, RunRow } from '../../../facts/service-rows.js';
 import { ask } from '../../live/hooks.js';
 import { AskingButton } from '../../parts/asking-button.js';
 
-/** The button that says yes. */
+/** Label of the confirm button for each action. */
 const YES: Readonly<Record<JobChange['action'], string>> = {
   run: 'Run it now',
   stop: 'Stop it',
@@ -21,7 +21,7 @@ interface ChangeProps {
   readonly cluster: string;
 }
 
-/** It has a key: a question that is open never turns into its opposite. */
+/** Button for one job action. It is keyed by action, so that an open Suspend dialog never turns into Resume. */
 function Change({ job, change, cluster }: ChangeProps) {
   const { action } = change;
   const { about, name, outcome, what } = jobChangeWords(job, change);
@@ -61,7 +61,7 @@ export function JobActions({ row: { isSuspended, key, schedule }, cluster }: Job
 }
 
 interface RunActionProps {
-  /** Of the job. */
+  /** The job's ID. */
   readonly id: string;
   readonly run: RunRow;
   readonly cluster: string;

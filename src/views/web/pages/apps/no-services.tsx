@@ -1,4 +1,4 @@
-/** What stands on pages of apps where nobody can be asked for them. */
+/** Placeholders for app and job pages when the services scheduler is absent or unreachable. */
 import { NO_SERVICES, START_SERVICES } from '../../../facts/app-words.js';
 import { Loading, Say } from '../../parts/say.js';
 import { Page } from '../../shell/page.js';
@@ -14,7 +14,7 @@ interface NoServicesProps {
   readonly command: string;
 }
 
-/** Of a page that shows nothing else. */
+/** Full-page placeholder for when there is no app or job data to show. */
 export function NoServices({ part, title, command }: NoServicesProps) {
   if (part === undefined) return <Loading lines={8} />;
   return (
@@ -30,7 +30,7 @@ export function NoServices({ part, title, command }: NoServicesProps) {
   );
 }
 
-/** What was known before stays below it. */
+/** Error banner for a failed scheduler request. Previously loaded data stays visible below it. */
 export function NotAsked({ error }: { readonly error: string }) {
   if (error === '') return null;
   return (

@@ -1,4 +1,4 @@
-/** What a framework's scheduler called lately and what became of it, newest first. */
+/** Panel with a framework's recent scheduler calls and their outcomes, newest first. */
 import { formatCount, formatCounted, shortId } from '../../../../base/text/format.js';
 import type { Response_SchedulerCall } from '../../../../wire/gen/mesoctl-api.js';
 import { callReasons, callSubjectText } from '../../../facts/call-text.js';

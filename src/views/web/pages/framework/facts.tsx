@@ -1,4 +1,4 @@
-/** What is known of a framework, and what became of the offers it got. */
+/** Panels with a framework's properties and its offer accept and decline rates. */
 import { formatAge, formatCount, formatCounted, formatPercent, formatTime } from '../../../../base/text/format.js';
 import { amountsInWords } from '../../../facts/amounts.js';
 import { Age } from '../../live/age.js';
@@ -10,7 +10,7 @@ import { ThingLink } from '../../parts/thing-link.js';
 import type { Amounts } from '../../protocol.js';
 import { Link, pathTo } from '../../shell/router.js';
 
-/** As `mesoctl framework show --json` has them. */
+/** A framework's fields, in the format of `mesoctl framework show --json`. */
 export interface FrameworkFacts {
   readonly id: string;
   readonly state: string;
@@ -86,7 +86,7 @@ function Roles({ names }: { readonly names: readonly string[] }) {
   ));
 }
 
-/** Anybody can register a framework: only web addresses are links. */
+/** Renders a framework's web UI address. The value is untrusted, so only http and https URLs become links. */
 function OwnPages({ url }: { readonly url: string }) {
   if (!/^https?:\/\//i.test(url)) return url;
   return (

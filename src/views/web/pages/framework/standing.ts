@@ -1,7 +1,7 @@
-/** How a framework stands, in a few words after its name. */
+/** A framework's display name and status phrase, for page headings. */
 import type { TableRow } from '../../protocol.js';
 
-/** Rows have the fact `name`. */
+/** Returns the framework's name, or its ID if it has none. The row must include the JSON field `name`. */
 export function frameworkName({ key, facts }: TableRow): string {
   return typeof facts.name === 'string' && facts.name !== '' ? facts.name : key;
 }

@@ -1,4 +1,4 @@
-/** Ends a framework with everything it runs. */
+/** Button and confirmation dialog that tear down a framework and kill its tasks. */
 import { formatCounted } from '../../../../base/text/format.js';
 import { ask } from '../../live/hooks.js';
 import { AskingButton } from '../../parts/asking-button.js';
@@ -6,7 +6,7 @@ import { AskingButton } from '../../parts/asking-button.js';
 interface TeardownProps {
   readonly id: string;
   readonly name: string;
-  /** Live ones. */
+  /** Number of the framework's active tasks. */
   readonly tasks: number;
   readonly cluster: string;
 }

@@ -1,4 +1,4 @@
-/** The next days with their windows of maintenance, one a line. */
+/** Timeline of the next few days, with one row per maintenance window. */
 import { Fragment } from 'react';
 import { formatCounted } from '../../../../base/text/format.js';
 import { useTicking } from '../../live/age.js';
@@ -10,7 +10,7 @@ import './calendar.css';
 
 const DAYS = 5;
 const DAY = 86_400;
-/** Percent: an hour would be a hair. */
+/** Minimum bar width in percent, so that a short window remains visible. */
 const LEAST_WIDTH = 0.8;
 const MOST_WINDOWS = 15;
 
@@ -42,7 +42,7 @@ export function Calendar({ windows }: { readonly windows: readonly MaintenanceWi
 
 interface LineProps {
   readonly window: MaintenanceWindow;
-  /** Of the picture. */
+  /** Start of the timeline, in Unix seconds. */
   readonly from: number;
   readonly now: number;
 }

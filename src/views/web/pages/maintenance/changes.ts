@@ -1,4 +1,4 @@
-/** Changes of maintenance. Masters keep the schedule as a whole: it is read, changed and sent back, other windows as they were. */
+/** Maintenance API calls. The master replaces the schedule as a whole, so edits read, modify and write it back. */
 import type { Schedule } from '../../../../wire/gen/maintenance.js';
 import type { MachineID } from '../../../../wire/gen/mesos.js';
 import { withoutMachines, withWindow } from '../../../facts/maintenance-schedule.js';
@@ -22,7 +22,10 @@ export async function unschedule(machines: readonly Machine[]): Promise<void> {
   await write(withoutMachines(await read(), machines.map(idOf)));
 }
 
-/** `names`: hostnames, ips or ids of agents. Rejects with `Refused`, also for one that is not there, or not only once. */
+/**
+ * Schedules maintenance for agents given by hostname, IP address or ID. Rejects with `Refused` if a request fails or a
+ * name is unknown or ambiguous.
+ */
 export async function schedule(
   names: readonly string[],
   window: { readonly startMs: number; readonly durationMs: number | undefined },
@@ -52,7 +55,7 @@ async function read(): Promise<Schedule> {
 }
 
 async function write(changed: Schedule): Promise<void> {
-  // Nanoseconds are longer than numbers of JavaScript; their text is exact.
+  // Send nanosecond values as strings, because they exceed the precision of JavaScript numbers.
   const text = JSON.stringify(changed, (key, value: unknown) => (key === 'nanoseconds' ? String(value) : value));
   const update_maintenance_schedule = { schedule: JSON.parse(text) as Schedule };
   await ask({ ask: 'mesos', call: { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule } });

@@ -1,4 +1,4 @@
-/** Plans when machines are out of service. */
+/** Button and dialog for scheduling a maintenance window. */
 import { useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
@@ -74,7 +74,7 @@ function PlanQuestion({ cluster, onClose }: { readonly cluster: string; readonly
   );
 }
 
-/** As the field takes it: in the zone of the browser. */
+/** Returns the next full hour as a `datetime-local` input value, in the browser's time zone. */
 function nextHour(): string {
   const at = new Date(Math.ceil(Date.now() / HOUR_MS) * HOUR_MS);
   return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);

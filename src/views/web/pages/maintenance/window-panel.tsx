@@ -1,4 +1,4 @@
-/** One window of maintenance: its machines, what still runs on them, and what can be done with them. */
+/** Panel for one maintenance window: its machines, their remaining tasks, and actions. */
 import { useState } from 'react';
 import { formatCount, formatCounted } from '../../../../base/text/format.js';
 import { useTicking } from '../../live/age.js';

@@ -1,4 +1,4 @@
-/** Windows of maintenance in words, in the zone of the browser. Pure. */
+/** Formats maintenance windows as text, in the browser's time zone. Pure. */
 import { formatAge, formatCount, formatCounted } from '../../../../base/text/format.js';
 import type { MaintenanceWindow } from '../../protocol.js';
 
@@ -10,7 +10,7 @@ export function machineName({ hostname, ip }: Machine): string {
   return hostname || ip;
 }
 
-/** `node-17, node-18 and node-19`, `node-17, node-18 and 3 more` */
+/** Lists machine names: `node-17, node-18 and node-19`, or `node-17, node-18 and 3 more`. */
 export function machinesText(machines: readonly Machine[]): string {
   const names = machines.map(machineName);
   const more = names.length - FIRST_NAMES;
@@ -18,7 +18,7 @@ export function machinesText(machines: readonly Machine[]): string {
   return `${names.slice(0, FIRST_NAMES).join(', ')} and ${formatCount(more)} more`;
 }
 
-/** `today 15:00 to 17:00`, `Mon 28 Dec 15:00, no end` */
+/** Formats a window's time range: `today 15:00 to 17:00`, or `Mon 28 Dec 15:00, no end`. */
 export function whenText({ start, seconds }: Pick<MaintenanceWindow, 'start' | 'seconds'>, now: number): string {
   const begin = `${dayText(start, now)} ${clockText(start)}`;
   if (seconds === null) return `${begin}, no end`;
@@ -45,7 +45,7 @@ function clockText(at: number): string {
   return `${two(time.getHours())}:${two(time.getMinutes())}`;
 }
 
-/** What matters most now: machines that are down, that are due, that come next. */
+/** Returns the page heading. It reports machines that are down, otherwise a due window, otherwise the next one. */
 export function headline(windows: readonly MaintenanceWindow[], now: number): string {
   const down = windows.flatMap(({ machines }) => machines.filter(({ mode }) => mode === 'DOWN'));
   if (down.length > 0) return `${formatCounted(down.length, 'machine')} ${down.length === 1 ? 'is' : 'are'} down`;

@@ -1,4 +1,6 @@
-/** Who leads, and who votes: handed over, added, removed. What takes long says so; the leader judges each change. */
+/**
+ * Dialogs that transfer leadership and add or remove masters. Slow changes show progress; the leader validates each.
+ */
 
 import { useState } from 'react';
 import { sh } from '../../../../base/text/shell-word.js';
@@ -9,7 +11,7 @@ import type { MasterRow } from '../../protocol.js';
 
 interface MemberActionsProps {
   readonly master: MasterRow;
-  /** How many there are. */
+  /** Number of masters in the cluster. */
   readonly count: number;
   readonly cluster: string;
 }
@@ -70,7 +72,7 @@ export function MemberActions({ master, count, cluster }: MemberActionsProps) {
 
 interface AddMasterProps {
   readonly cluster: string;
-  /** HOST:PORT of a master's --raft-port, to join by. */
+  /** Raft address (HOST:PORT) of an existing master, for the new master's `--join` flag. */
   readonly contact: string;
 }
 

@@ -1,4 +1,4 @@
-/** A role's quota while somebody edits it: what it would be, what that means, and the command that does the same. Pure. */
+/** Logic of the quota editor: parses the input, describes its effects and builds the equivalent CLI command. Pure. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { thousandths } from '../../../../base/text/format.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
@@ -6,7 +6,7 @@ import { formatAmount, formatExactAmounts, parseAmount } from '../../../../offer
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import { type Amounts, amountsOf, type Quota } from '../../../facts/quota.js';
 
-/** Texts of those fields that were touched, by name of the resource; '': nothing of it is guaranteed, or limited. */
+/** Input text of the edited fields, by resource name. An empty string removes that guarantee or limit. */
 export type Typed = Readonly<Record<keyof Quota, Readonly<Record<string, string>>>>;
 
 export const UNTOUCHED: Typed = { guarantees: {}, limits: {} };
@@ -32,12 +32,14 @@ function amountsFrom(before: Amounts, typed: Readonly<Record<string, string>>): 
   return amounts;
 }
 
-/** As it is typed: exact. */
+/** Formats an amount for an input field, without rounding. */
 export function amountText(name: string, amount: number | undefined): string {
   return amount === undefined ? '' : (formatExactAmounts(name, amount)[0] ?? '');
 }
 
-/** `mesoctl quota set web --limit cpus=8,mem=none`; '': nothing would change. */
+/**
+ * Returns the equivalent command, such as `mesoctl quota set web --limit cpus=8,mem=none`. Empty if nothing changes.
+ */
 export function commandOf(role: string, before: Quota, wanted: Quota): string {
   const flags = [
     ...flagOf('--guarantee', before.guarantees, wanted.guarantees),
@@ -63,15 +65,15 @@ interface Situation {
   readonly role: string;
   readonly before: Quota;
   readonly wanted: Quota;
-  /** What the role has, offers included. */
+  /** The role's allocated plus offered resources. */
   readonly has: Amounts;
-  /** Of the cluster. */
+  /** The cluster's total resources. */
   readonly total: Amounts;
-  /** All there are. */
+  /** The current quota configs of all roles. */
   readonly configs: readonly QuotaConfig[];
 }
 
-/** What else people will want to know of it, besides whether the leader takes it. */
+/** Describes the consequences of a quota change: unmet guarantees, and total guarantees compared with capacity. */
 export function effectsOf({ role, before, wanted, has, total, configs }: Situation): readonly string[] {
   const missing = Object.entries(wanted.guarantees).flatMap(([name, amount]) => {
     const lacks = amount - (has[name] ?? 0);
@@ -97,7 +99,7 @@ export function effectsOf({ role, before, wanted, has, total, configs }: Situati
   return [...missing, 'What runs goes on.', ...together];
 }
 
-/** What a role guarantees to those below it is a part of its own guarantee. */
+/** Sums guarantees without counting nested roles twice, since a parent's guarantee includes its children's. */
 function sumOf(guarantees: readonly { readonly role: string; readonly amount: number }[]): number {
   const given = guarantees.filter(({ amount }) => amount > 0);
   const top = given.filter(({ role }) => !given.some((other) => role.startsWith(`${other.role}/`)));

@@ -1,4 +1,4 @@
-/** Changes a role's quota: what is typed is judged by the leader at once, and set by a button that names the cluster. */
+/** Form for editing a role's quota. The leader validates input as it is typed; the submit button names the cluster. */
 import { type FormEvent, useEffect, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
@@ -25,11 +25,11 @@ import './quota-editor.css';
 interface QuotaEditorProps {
   readonly role: string;
   readonly cluster: string;
-  /** What the role has, offers included. */
+  /** The role's allocated plus offered resources. */
   readonly has: facts.Amounts | undefined;
-  /** Of the cluster. */
+  /** The cluster's total resources. */
   readonly total: facts.Amounts | undefined;
-  /** Told the command that would do the same; '': nothing would change. */
+  /** Called with the CLI command that matches the current input, or an empty string if nothing changes. */
   readonly onCommand: (command: string) => void;
 }
 
@@ -127,14 +127,14 @@ function quotaOf(config: QuotaConfig | undefined): Quota {
   return { guarantees: amountsOf(config?.guarantees), limits: amountsOf(config?.limits) };
 }
 
-/** By the names that resources have in quotas. */
+/** Converts amounts to the resource names that quotas use, such as `mem` for `mem_mb`. */
 function named(amounts: facts.Amounts | undefined): Amounts {
   if (amounts === undefined) return {};
   const { cpus, gpus, mem_mb, disk_mb } = amounts;
   return { cpus, mem: mem_mb, disk: disk_mb, gpus };
 }
 
-/** Those that the cluster has, and whatever has a quota already. */
+/** Returns the resources to offer in the form: those that the cluster has, and any that already have a quota. */
 function namesOf({ guarantees, limits }: Quota, total: facts.Amounts | undefined): readonly string[] {
   const there = Object.entries(named(total)).flatMap(([name, amount]) => (amount > 0 ? [name] : []));
   return [...new Set(['cpus', 'mem', ...there, ...Object.keys(guarantees), ...Object.keys(limits)])];
@@ -166,9 +166,9 @@ function AmountField({ bound, name, before, typed, onType }: AmountFieldProps) {
 }
 
 interface Verdict {
-  /** Of the leader; '': it would be done. */
+  /** The leader's rejection message. Empty if it would accept the change. */
   readonly refusal: string;
-  /** It would be done if it is insisted on. */
+  /** Whether the leader would accept the change only with `force`. */
   readonly needsForce: boolean;
 }
 
@@ -199,7 +199,7 @@ function Complaint({ text }: { readonly text: string }) {
   );
 }
 
-/** Somebody who types is not judged at every letter. */
+/** Debounce delay before the input is validated. */
 const PAUSE_MS = 400;
 
 function useVerdict(role: string, wanted: Quota | undefined): Verdict | undefined {

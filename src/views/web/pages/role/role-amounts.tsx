@@ -1,4 +1,4 @@
-/** What a role and all below it have of each resource, against what is guaranteed to them and where they end. */
+/** Panel that compares the resources of a role and its descendants with its quota guarantee and limit. */
 import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../../facts/amounts.js';
 import { withUnit } from '../../parts/amount.js';
 import { Band, Legend } from '../../parts/band.js';
@@ -47,7 +47,7 @@ export function RoleAmounts({ name: role, facts }: { readonly name: string; read
   );
 }
 
-/** Ends at the limit, or where what it has or is guaranteed ends; the line is the guarantee. */
+/** Usage bar with a marker at the guarantee. Scaled to the limit, or else to the larger of usage and guarantee. */
 function QuotaBand({ kind: { name, format }, facts }: { readonly kind: ResourceKind; readonly facts: RoleFacts }) {
   const has = facts.allocated[name];
   const offered = facts.offered[name];

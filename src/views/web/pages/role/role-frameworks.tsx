@@ -1,4 +1,4 @@
-/** Frameworks in a role or below it. */
+/** Panel that lists the frameworks in a role or its descendants. */
 import { usePart } from '../../live/hooks.js';
 import { Panel } from '../../parts/panel.js';
 import { ThingLink } from '../../parts/thing-link.js';
@@ -36,7 +36,7 @@ export function RoleFrameworks({ name }: { readonly name: string }) {
     columns: ['state', 'roles', 'tasks', 'offers', 'share'],
     facts: ['name', 'roles'],
   });
-  // The filter also finds names that only hold this one.
+  // The server-side filter matches substrings, so drop roles that merely contain this name.
   const rows = (part?.rows ?? []).filter(({ facts }) =>
     (facts.roles as readonly string[]).some((role) => role === name || role.startsWith(`${name}/`)),
   );

@@ -1,11 +1,11 @@
-/** How a role stands, in a few words after its name, with how much it is about. Its rows have `ROLE_FACTS`. */
+/** Status phrases that compare a role's usage with its quota. Rows must include the fields in `ROLE_FACTS`. */
 import { formatPercent } from '../../../../base/text/format.js';
 import { type Amounts, RESOURCE_KINDS } from '../../../facts/amounts.js';
 import type { TableRow } from '../../protocol.js';
 
 export const ROLE_FACTS = ['allocated', 'offered', 'guarantee', 'limit', 'dominant_share', 'fair_share'];
 
-/** As `mesoctl role list --json` has them. */
+/** A role's fields, in the format of `mesoctl role list --json`. */
 export interface RoleFacts {
   readonly weight: number;
   readonly frameworks: number;
@@ -46,7 +46,7 @@ export function withOffers({ allocated, offered }: RoleFacts): Amounts {
   return has;
 }
 
-/** Of the first resource that there is more of: `156 cpus`, `40G of memory`. */
+/** Formats the difference for the first resource in which `more` exceeds `less`: `156 cpus`, `40G of memory`. */
 function excessOf(more: Amounts | null, less: Amounts | null): string {
   for (const { name, word, format } of RESOURCE_KINDS) {
     const excess = (more?.[name] ?? 0) - (less?.[name] ?? Number.POSITIVE_INFINITY);

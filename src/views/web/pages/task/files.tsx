@@ -1,4 +1,4 @@
-/** The sandbox of a task: its directories, and its texts a part at a time. They come through the master; nothing of them is ever run. */
+/** Sandbox file browser that reads text files in chunks. The master proxies the content, which is never executed. */
 import { type AnchorHTMLAttributes, type MouseEvent, useState } from 'react';
 import { formatBytes } from '../../../../base/text/format.js';
 import { Age } from '../../live/age.js';
@@ -10,7 +10,7 @@ import { changeQuery, currentPath, Link, useQuery } from '../../shell/router.js'
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 
-/** What is read at a time. */
+/** Size of one chunk of a file. */
 const PART_BYTES = 64 * 1024;
 const END = -1;
 
@@ -19,7 +19,7 @@ interface SaveLinkProps extends AnchorHTMLAttributes<HTMLAnchorElement> {
   readonly path: string;
 }
 
-/** Saves a file of a sandbox. */
+/** Download link for a sandbox file. */
 export function SaveLink({ taskKey, path, ...rest }: SaveLinkProps) {
   const url = `${DOWNLOAD_PATH}?${new URLSearchParams({ task: taskKey, path })}`;
   const save = async () => {
@@ -27,7 +27,7 @@ export function SaveLink({ taskKey, path, ...rest }: SaveLinkProps) {
     if (pass !== undefined) location.assign(`${url}&pass=${pass}`);
   };
   const onClick = (event: MouseEvent) => {
-    // Where nobody has to say who they are, the browser does all of it.
+    // Without a session, no one-time token is needed and the plain link works.
     if (currentSession() === undefined) return;
     event.preventDefault();
     void save();
@@ -54,7 +54,7 @@ function placePath(place: { readonly path: string; readonly file: string }): str
   return currentPath() + changeQuery(place);
 }
 
-/** Each directory on the way down, as a link. */
+/** Breadcrumbs that link to each directory of the current path. */
 function Way({ directory, file }: { readonly directory: string; readonly file: string }) {
   const names = directory.split('/').filter((name) => name !== '');
   return (

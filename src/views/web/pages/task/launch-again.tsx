@@ -1,4 +1,7 @@
-/** The command that launches a task like one that has ended, to be copied: whose task it would be is the shell's matter, not this page's. */
+/**
+ * Dialog with a command that relaunches a terminated task. The page only copies it, because the user's CLI determines
+ * who owns the new task.
+ */
 import { AskingButton } from '../../parts/asking-button.js';
 import { copy } from '../../parts/copy.js';
 import type { LaunchAnswer } from '../../protocol.js';

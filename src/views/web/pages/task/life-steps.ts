@@ -1,15 +1,18 @@
-/** The states that a task went through, of its statuses and of what the master knows besides. Pure. */
+/** Derives a task's state history from its status updates and the master's record of it. Pure. */
 import { secondsOf } from '../../parts/fact-time.js';
 import type { TaskDetail, TaskFacts } from './task-facts.js';
 
 interface Step {
   readonly state: TaskFacts['state'];
-  /** Unix seconds. */
+  /** When the task entered the state, in Unix seconds. */
   readonly at: number;
   readonly healthy: boolean | null;
 }
 
-/** Statuses that say the same again, as of a check, are one step. The master's own first state has no status. */
+/**
+ * Returns the task's states in order. Merges consecutive updates with the same state, such as check results, and adds
+ * the initial TASK_STAGING, for which the master sends no update.
+ */
 export function stepsOf(
   { state, since, launched_at, healthy }: Pick<TaskFacts, 'state' | 'since' | 'launched_at' | 'healthy'>,
   statuses: TaskDetail['statuses'],

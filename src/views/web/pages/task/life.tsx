@@ -1,4 +1,4 @@
-/** The states of a task in order: when each began and how long it lasted. */
+/** Timeline of a task's states, with the start time and duration of each. */
 import { formatAge, formatClock, formatSpan } from '../../../../base/text/format.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { useTicking } from '../../live/age.js';

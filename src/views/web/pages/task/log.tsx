@@ -1,4 +1,4 @@
-/** What a task writes, as it grows. */
+/** Live view of a task's stdout or stderr. */
 import { usePart } from '../../live/hooks.js';
 import { LogView } from '../../parts/log-view.js';
 import { OneOf } from '../../parts/one-of.js';

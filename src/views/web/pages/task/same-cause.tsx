@@ -1,4 +1,4 @@
-/** Tasks of the same framework that failed for the same cause: one mishap, or a pattern. */
+/** Panel that lists other tasks of the same framework with the same failure cause, to reveal patterns. */
 import { formatCount } from '../../../../base/text/format.js';
 import { Age } from '../../live/age.js';
 import { usePart } from '../../live/hooks.js';

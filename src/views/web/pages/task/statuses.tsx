@@ -1,4 +1,4 @@
-/** What was reported of a task, newest first. */
+/** Table of a task's status updates, newest first. */
 import { Clock } from '../../live/age.js';
 import { secondsOf } from '../../parts/fact-time.js';
 import { Loading, Say } from '../../parts/say.js';

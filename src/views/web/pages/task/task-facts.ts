@@ -1,4 +1,4 @@
-/** What `mesoctl task show --json` says of a task, as far as its page shows it. Times are RFC 3339. */
+/** Types for the fields of `mesoctl task show --json` that the task page uses. Times are RFC 3339. */
 import type { TaskState } from '../../../../wire/gen/mesos.js';
 import type { Amounts } from '../../protocol.js';
 
@@ -15,7 +15,7 @@ export interface TaskFacts {
   readonly hostname: string | null;
   readonly executor_id: string | null;
   readonly resources: Amounts;
-  /** null: the resources are the limits. */
+  /** The task's resource limits. Null if they equal `resources`. */
   readonly limits: Partial<Amounts> | null;
   readonly reason: string | null;
   readonly source: string | null;
@@ -27,11 +27,11 @@ export interface TaskFacts {
   readonly published: readonly { readonly host_port: number; readonly container_port: number }[];
 }
 
-/** Besides; asked of the master when the page opens and with each new status. */
+/** Additional task fields, fetched from the master when the page opens and after each state change. */
 export interface TaskDetail {
   readonly user: string | null;
   readonly labels: readonly { readonly key: string; readonly value: string | null }[];
-  /** Oldest first. */
+  /** The task's status updates, oldest first. */
   readonly statuses: readonly TaskStatus[];
 }
 

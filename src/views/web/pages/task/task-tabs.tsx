@@ -1,4 +1,4 @@
-/** What a task wrote, its files, a shell in its container, what it reported: one at a time. */
+/** Tabs of the task page: log, files, terminal, status updates and JSON. */
 import { CopyButton } from '../../parts/copy.js';
 import { Loading, Say } from '../../parts/say.js';
 import { Tabs } from '../../parts/tabs.js';
@@ -27,7 +27,7 @@ export function TaskTabs({ taskKey, detail, isRunning }: TaskTabsProps) {
   );
 }
 
-/** A document of its own, because the terminal writes styles, which this one forbids. */
+/** Embeds the terminal in an iframe, because xterm injects styles that this page's Content-Security-Policy forbids. */
 function Terminal({ taskKey, isRunning }: { readonly taskKey: string; readonly isRunning: boolean }) {
   if (!isRunning) return <Say title="No shell here">One can be opened while the task runs.</Say>;
   return (

@@ -1,4 +1,4 @@
-/** What a task used over its life, as its agent has seen it: memory beside its limit, cpus, and both as a table. */
+/** Charts and a table of a task's memory and CPU usage over its lifetime, as sampled by its agent. */
 import { useState } from 'react';
 import { formatScalar, formatSize } from '../../../../base/text/format.js';
 import { Clock } from '../../live/age.js';
@@ -21,7 +21,7 @@ interface UsedOverProps {
 export function UsedOver({ taskKey, facts, isRunning }: UsedOverProps) {
   const { turn, reader } = useTurns();
   const answer = useAnswer({ ask: 'usage', task: taskKey }, isRunning ? turn : -1);
-  // Room for it: what stands below is not to move when it comes.
+  // Reserve the space, so that the layout does not shift when the data arrives.
   if (answer.state === 'asking') return <div className="used-over" />;
   const points = answer.state === 'answered' ? withEnd(answer.value, facts) : [];
   const memory = pointsOf(points, 'memMb');
@@ -44,7 +44,7 @@ function memoryLimit({ limits, resources }: TaskFacts): number {
   return limits?.mem_mb ?? resources.mem_mb;
 }
 
-/** Without a limit of its own it may have more than it was promised, while nobody else wants that. */
+/** Returns the CPU chart's reference line: the limit, or else the request, which a task may exceed on idle CPUs. */
 function cpuBound({ limits, resources }: TaskFacts): Bound | undefined {
   return limits?.cpus === undefined ? boundOf(resources.cpus, 'promised') : boundOf(limits.cpus, 'limit');
 }
@@ -64,7 +64,7 @@ function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readon
   });
 }
 
-/** Who was ended at its limit had reached it, between two looks. */
+/** Appends a point at the memory limit for an OOM-killed task, which must have reached it between two samples. */
 function withEnd(points: readonly UsagePoint[], facts: TaskFacts): readonly UsagePoint[] {
   const { reason, since } = facts;
   const at = secondsOf(since);

@@ -1,4 +1,4 @@
-/** What a task was given, and what it uses of that while its agent measures it. */
+/** Panel with a task's allocated resources and, while its agent measures it, their current usage. */
 import { formatPercent, formatScalar, formatSize } from '../../../../base/text/format.js';
 import { usePart } from '../../live/hooks.js';
 import { withUnit } from '../../parts/amount.js';
@@ -16,7 +16,7 @@ interface Use {
   readonly name: string;
   readonly used: number | null;
   readonly limit: number;
-  /** More of it may be had while nobody else wants that. */
+  /** Whether `limit` is only a request, which the task may exceed while the resource is idle. */
   readonly isPromise?: boolean;
   readonly format: (value: number) => string;
 }
