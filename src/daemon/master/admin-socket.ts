@@ -1,6 +1,7 @@
 /**
- * The socket by which whoever may open it is an admin of the cluster: `POST /ticket` is answered with a ticket for the masters. The rights of the file are the
- * guard, and the directory around it is the owner's alone. See docs/security.md#the-admin-socket.
+ * The admin Unix socket. Any process that can connect is a cluster admin: `POST /ticket` returns a ticket for the
+ * masters. File permissions are the only access control, and only the owner can access the parent directory. See
+ * docs/security.md#the-admin-socket.
  */
 import { rmSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -19,16 +20,22 @@ export interface AdminSocketOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly keys: Pick<KeyRing, 'identity'>;
-  /** `HOST:PORT` where this master answers. */
+  /** `HOST:PORT` of this master's API. */
   readonly master: string;
-  /** How else it is called. */
+  /** Other names under which this master is known. */
   readonly names?: readonly string[] | undefined;
 }
 
-/** Of no account: --acls do not bind it, or a mistake in them could keep everybody out. */
+/**
+ * The local root caller. It has no account and bypasses --acls, so that a mistake in the ACLs cannot lock out all
+ * admins.
+ */
 const ADMIN: Caller = { proof: 'ticket', principal: ROOT_PRINCIPAL, level: 'admin', isRoot: true };
 
-/** Returns what closes it. A master without one works all the same, so what keeps it from listening is only told. */
+/**
+ * Opens the socket and returns a function that closes it. The master works without the socket, so a failure to listen
+ * is only logged.
+ */
 export async function openAdminSocket(options: AdminSocketOptions): Promise<() => Promise<void>> {
   const { logger, path } = options;
   const server = createHttpServer({ requestTimeout: 5_000 }, (request, response) => {

@@ -1,8 +1,10 @@
 /**
- * Which node registered which agent. Whoever learns the id of an agent could otherwise come with a certificate of his own and be that agent. The
- * owner is written down while the agent is told its id; until that is durable this master remembers.
+ * Tracks which node registered each agent id. Without this, any node with a valid certificate could impersonate an
+ * agent whose id it knows. The owner is persisted while the agent receives its id, and is held in memory until the
+ * write is durable.
  *
- * Invariants: an agent has one owner, the first; only a join token that says so gives it another one.
+ * Invariant: the first node to register an agent owns it. Only a join token that names the agent can transfer
+ * ownership.
  */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -13,7 +15,7 @@ const KIND = 'agent-owner';
 export class AgentOwners {
   readonly #records: RecordBook;
   readonly #logger: Logger;
-  /** Of agents that have no record yet. */
+  /** Owner node ids that are not persisted yet, by agent id. */
   readonly #claims = new Map<string, string>();
   readonly #underWay = new Set<string>();
 
@@ -22,13 +24,13 @@ export class AgentOwners {
     this.#logger = logger;
   }
 
-  /** Id of a node; undefined: the agent was registered without a certificate, or never. */
+  /** Returns the id of the owning node, or undefined if the agent never registered or did so without a certificate. */
   ownerOf(agentId: string): string | undefined {
     const kept = this.#records.get(KIND, agentId);
     return kept === undefined ? this.#claims.get(agentId) : Buffer.from(kept).toString('utf8');
   }
 
-  /** An agent that has an owner keeps it. */
+  /** Records `nodeId` as the agent's owner, unless the agent already has one. */
   claim(agentId: string, nodeId: string): void {
     if (this.#records.get(KIND, agentId) !== undefined || this.#underWay.has(agentId)) return;
     const owner = this.#claims.get(agentId) ?? nodeId;
@@ -37,7 +39,7 @@ export class AgentOwners {
     void this.#write(agentId, owner);
   }
 
-  /** Nobody needs to know whose an agent was that the registry has forgotten. */
+  /** Deletes the owner records of agents that are no longer in the registry. */
   async keepOnly(isKnown: (agentId: string) => boolean): Promise<void> {
     const forgotten = [...this.#records.all(KIND).keys()].filter((id) => !isKnown(id));
     if (forgotten.length === 0) return;
@@ -48,7 +50,7 @@ export class AgentOwners {
     }
   }
 
-  /** What fails is tried again when the agent registers the next time. */
+  /** Persists the owner. A failed write is retried at the agent's next registration. */
   async #write(agentId: string, owner: string): Promise<void> {
     const record = { kind: KIND, id: agentId } as const;
     try {

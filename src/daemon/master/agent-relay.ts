@@ -1,4 +1,7 @@
-/** Whether a master holds the links of agents whoever leads (daemon/link/relay), and what it says of them to Prometheus. */
+/**
+ * Sets up the relay (daemon/link/relay), which keeps agent connections open across leader changes, and exports its
+ * Prometheus metrics.
+ */
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -15,8 +18,9 @@ import type { MasterStartOptions } from './master-handle.js';
 import type { MasterShell } from './master-shell.js';
 
 /**
- * Not while a cluster is being secured: `security show` goes by the connections of the leader. Throws BAD_INPUT where it is asked for and a
- * standby could not be told from a stranger, who would get agents past their credentials.
+ * Returns whether this master relays agent links. Relaying is off under `--security optional`, because `security show`
+ * inspects the leader's connections. Throws BAD_INPUT if relaying is requested but standbys cannot be authenticated: a
+ * fake standby could then bypass agent authentication.
  */
 export function relaysAgents(
   { authenticatesAgents, relayAgents }: Pick<MasterConfig, 'authenticatesAgents' | 'relayAgents'>,
@@ -36,7 +40,10 @@ interface Surroundings {
   readonly tls: OwnTls;
 }
 
-/** `keys`: of a secured cluster. In an open one with certificates of the operator's own, the leader needs one for its name, as it does for agents. */
+/**
+ * Creates the relay. `keys` is set in a secured cluster. In an open cluster with operator-provided certificates, the
+ * leader's certificate must match its name, as it must for agents.
+ */
 export function createRelay(shell: MasterShell, surroundings: Surroundings, keys: KeyRing | undefined): LinkRelay {
   const { config, logger, options, tls } = surroundings;
   const byName = tls.shown && { authorities: tls.authorities, plainToo: tls.takesPlain };

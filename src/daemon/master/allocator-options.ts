@@ -1,4 +1,4 @@
-/** What the flags of a master say to its allocator. */
+/** Derives allocator options from the master's flags. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemRandom } from '../../base/system/random.js';
@@ -6,7 +6,7 @@ import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { MasterConfig } from '../config/master-config.js';
 
-/** Throws BAD_INPUT. */
+/** Builds the allocator options. Throws BAD_INPUT if --min-allocatable-resources is invalid. */
 export function readAllocatorOptions(config: MasterConfig): AllocatorOptions {
   const minAllocatable = config.minAllocatableResources
     .split('|')

@@ -1,15 +1,15 @@
 /**
- * Accounts of a secured cluster as the rest of a master sees them: who comes with what, and whether that counts. Reads are of this master's memory and
- * answer at once, on every master; what changes something takes the leader and is on a quorum of disks when it resolves.
+ * Interface through which the rest of the master verifies credentials against the accounts of a secured cluster. Reads
+ * are served from memory on every master. Writes require the leader and resolve once they are durable on a quorum.
  *
- * Rejections are `unauthenticated` with a sentence that says what is wrong, without a secret in it, if not said otherwise.
+ * Unless stated otherwise, rejections have the code `unauthenticated`. Their messages never contain a secret.
  */
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
 import type { CramAnswer } from '../../../security/tokens/cram-md5.js';
 
-/** What a join token entitles to, taken from it once. */
+/** The rights granted by one use of a join token. */
 export interface JoinGrant {
   /** Id of the token, never its secret. */
   readonly credential: string;
@@ -17,32 +17,41 @@ export interface JoinGrant {
   readonly replacesAgent: string | undefined;
 }
 
-/** Of a browser. Cookies go to every port of a host, so one counts only together with its key, which a page keeps to itself. */
+/**
+ * A browser session. Cookies are sent to every port of a host, so the cookie is valid only together with the key, which
+ * only the page holds.
+ */
 export interface Session {
-  /** Of the cookie. */
+  /** The value of the session cookie. */
   readonly secret: string;
   readonly key: string;
   readonly expiresAtMs: number;
 }
 
-/** Times are Unix milliseconds. */
+/** Verifies tokens, passwords and sessions. Times are Unix milliseconds. */
 export interface Accounts {
-  /** An access token as it came. Never one of a session. */
+  /** Verifies an access token as presented by the client. Session secrets are rejected. */
   checkToken(text: string, nowMs: number): Caller | Rejection;
-  /** Of an old driver, made with a token for drivers. */
+  /** Verifies a legacy driver's CRAM-MD5 response against the user's driver tokens. */
   checkAnswer(answer: CramAnswer, nowMs: number): Caller | Rejection;
-  /** Who has shown the access token of this id earlier, as they are now. */
+  /** Returns the current identity and rights of a caller that authenticated earlier with the token `tokenId`. */
   recognize(tokenId: string, nowMs: number): Caller | Rejection;
-  /** Only for logging in. Also `unavailable`: too many wait for theirs. How often somebody may try is the caller's to count. */
+  /**
+   * Verifies a password at login. Returns `unavailable` if too many checks are queued. The caller must rate-limit
+   * attempts.
+   */
   checkPassword(user: string, password: string): Promise<Caller | Rejection>;
   /**
-   * `user`: as `checkToken` or `checkPassword` named the principal. `token`: id of the access token that was shown; the session ends with it.
-   * Also `conflict`: there are too many.
+   * Opens a session for `user`, the principal returned by `checkToken` or `checkPassword`. `token` is the id of the
+   * access token used to log in, which the session cannot outlive. Returns `conflict` if the token limit is reached.
    */
   openSession(user: string, token?: string): Promise<Session | Rejection>;
   checkSession(secret: string, key: string, nowMs: number): Caller | Rejection;
-  /** Also one that is no more. */
+  /** Deletes a session. Does nothing if it no longer exists. */
   closeSession(secret: string): Promise<void>;
-  /** One of its uses is gone when it resolves. Also `forbidden`: expired, used up, unknown, or for nodes of the other role. */
+  /**
+   * Consumes one use of a join token. Returns `forbidden` if the token is expired, used up, unknown, or meant for the
+   * other node role.
+   */
   useJoinToken(text: string, role: NodeRole): Promise<JoinGrant | Rejection>;
 }

@@ -1,4 +1,7 @@
-/** Takes away what counts no more: expired sessions at once, tokens some days later, so that until then somebody can be told what became of theirs. */
+/**
+ * Garbage-collects invalid tokens. Expired sessions are deleted immediately. Expired tokens are retained for some days,
+ * so that their owners get an error that explains what happened.
+ */
 import type { Logger } from '../../../base/system/logger.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import type { RecordBook } from '../registry/record-book.js';
@@ -7,15 +10,15 @@ import { isOrphan, isOver, TOKENS } from './kept-accounts.js';
 
 const PERIOD_MS = 10 * 60_000;
 const REMEMBERED_MS = 7 * 86_400_000;
-/** Of one change. */
+/** Maximum number of deletions per registry change. */
 const LOT = 500;
 
-/** Rejects as `RecordBook.change` does. Resolves to how many went. */
+/** Deletes outdated and orphaned tokens and resolves to their number. Rejects like `RecordBook.change`. */
 export async function deleteOutdated(records: RecordBook, nowMs: number): Promise<number> {
   const outdated = TOKENS.all(records)
     .filter((kept) => isOutdated(kept, nowMs) || isOrphan(records, kept))
     .map(({ token }) => TOKENS.record(token.id, undefined));
-  // None of them can come to count again, so nothing is expected of them.
+  // These tokens can never become valid again, so the deletion needs no precondition.
   for (let at = 0; at < outdated.length; at += LOT) await records.change(outdated.slice(at, at + LOT));
   return outdated.length;
 }
@@ -26,7 +29,7 @@ function isOutdated({ token }: security.StoredToken, nowMs: number): boolean {
   return isUsedUp || isOver(token, nowMs - rememberedMs);
 }
 
-/** Every ten minutes, on the master that leads. Returns a function that ends it. */
+/** Deletes outdated tokens every ten minutes while this master leads. Returns a function that stops the timer. */
 export function cleanUpNowAndThen(options: {
   readonly records: RecordBook;
   readonly logger: Logger;

@@ -1,18 +1,21 @@
-/** Changes of records that depend on what is there: decided again when somebody else was faster. */
+/** Read-modify-write of registry records with optimistic concurrency: a conflicting write causes a retry. */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { areSame, type RecordBook, type RecordValue } from '../registry/record-book.js';
 
-/** More often than that it is not others who change the same record. */
+/** Retry limit. More failures than this are unlikely to be caused by concurrent writers. */
 const MAX_ATTEMPTS = 5;
 
 export interface Decision<T> {
   readonly changes: readonly RecordValue[];
-  /** What it was decided on. */
+  /** The record values on which the decision is based. The change applies only if they are unchanged. */
   readonly expected: readonly RecordValue[];
   readonly answer: T;
 }
 
-/** `conflict`: it cannot be done as things are. Rejects as `RecordBook.change` does. */
+/**
+ * Commits the changes that `decide` computes, retrying after concurrent writes. Returns `conflict` if the registry
+ * refuses them. Rejects like `RecordBook.change`.
+ */
 export async function changeRecords<T>(
   records: RecordBook,
   decide: () => Decision<T> | Rejection,
@@ -24,7 +27,7 @@ export async function changeRecords<T>(
     const result = await records.change(changes, expected);
     if (result.ok) return answer;
     const isAsExpected = expected.every(({ kind, id, value }) => areSame(records.get(kind, id), value));
-    // Nobody was faster: it is refused for another reason, for example because some master is too old for it.
+    // Without a concurrent write, a retry would not help: for example, one master's version is too old for the change.
     if (isAsExpected || attempt === MAX_ATTEMPTS) return reject('conflict', result.message);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Lets nodes in by join tokens, one after the other: many may come with the same one. How many may come at once is the caller's to bound. A use is on
- * a quorum of disks before anybody has joined by it, also of a token without a limit: a leader that is none any more lets nobody in.
+ * Redeems join tokens sequentially, because many nodes may present the same token. The caller must limit concurrency.
+ * Each use is committed to a quorum before the node joins, even for an unlimited token, so a deposed leader cannot
+ * admit nodes.
  */
 import type { Clock } from '../../../base/clock.js';
 import { type Rejection, reject } from '../../../base/rejection.js';

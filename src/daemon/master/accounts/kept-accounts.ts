@@ -1,4 +1,4 @@
-/** Accounts and tokens as the registry keeps them: their bytes, and who somebody is by them. */
+/** Encodes and decodes the account and token records of the registry, and derives a `Caller` from them. */
 import { isRejection } from '../../../base/rejection.js';
 import { formatAge } from '../../../base/text/format.js';
 import { type Caller, type Level, type Proof, SERVICES_PRINCIPAL } from '../../../security/caller.js';
@@ -46,7 +46,7 @@ class Kept<T extends object> {
     return [...records.all(this.kind).values()].flatMap((value) => this.#decode(value) ?? []);
   }
 
-  /** As it is now, to the byte: for what a change expects. */
+  /** Returns the record's current bytes, for use as the precondition of a change. */
   now(records: Pick<RecordBook, 'get'>, id: string): RecordValue {
     return { kind: this.kind, id, value: records.get(this.kind, id) };
   }
@@ -55,7 +55,7 @@ class Kept<T extends object> {
     return { kind: this.kind, id, value: value && encodeProtobuf(this.type, value) };
   }
 
-  /** What a later version wrote and this one cannot read counts for nobody. */
+  /** Treats a record that this version cannot decode (written by a later version) as missing. */
   #decode(value: Uint8Array): T | undefined {
     const found = this.#decoded.decode(value);
     return isRejection(found) ? undefined : found;
@@ -65,7 +65,7 @@ class Kept<T extends object> {
 export const USERS = new Kept('user', security.StoredUser);
 export const TOKENS = new Kept('token', security.StoredToken);
 
-/** Whoever it was made for is no more. */
+/** Returns whether the account for which the token was issued has been deleted. */
 export function isOrphan(records: Pick<RecordBook, 'get'>, { account, token }: security.StoredToken): boolean {
   return token.join === undefined && USERS.find(records, token.user ?? '')?.account !== account;
 }
@@ -74,7 +74,7 @@ export function isOver({ expires_at: at }: security.Token, nowMs: number): boole
   return at !== undefined && nowMs >= at * 1000;
 }
 
-/** Of one that is over. */
+/** Formats how long ago an expired token expired. */
 export function agoText({ expires_at: at = 0 }: security.Token, nowMs: number): string {
   return `${formatAge(nowMs / 1000 - at)} ago`;
 }

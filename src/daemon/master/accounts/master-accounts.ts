@@ -1,8 +1,11 @@
 /**
- * The accounts of a secured cluster: who may come, with which token, and what lets nodes join. They are records of the registry.
+ * Manages the users, access tokens, sessions and join tokens of a secured cluster, stored as registry records.
  *
- * Invariants: a token counts as long as the very account is there that it was made for; what is used up, expired or deleted counts nowhere that has
- * heard of it; a use of a join token is on a quorum of disks before anybody has joined by it; secrets are in no record and no message.
+ * Invariants:
+ * - A token is valid only while the exact account that it was issued for exists.
+ * - A used-up, expired or deleted token is rejected by every master that has applied the change.
+ * - A use of a join token is durable on a quorum before the node joins.
+ * - Secrets appear in no record and no message.
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -29,10 +32,10 @@ import { agoText, callerOf, isBound, isOrphan, isOver, TOKENS, USERS } from './k
 export const MAX_USERS = 10_000;
 export const MAX_TOKENS = 100_000;
 const SESSION_MS = 12 * 3_600_000;
-/** Unless somebody says otherwise. Seconds. */
+/** Default token lifetime, in seconds. */
 const ACCESS_TTL = 90 * 86_400;
 const JOIN_TTL: Readonly<Record<NodeRole, number>> = { agent: 86_400, master: 3_600 };
-/** So that nobody takes the place of all others. */
+/** Prevents one user from exhausting the cluster-wide token limit. */
 const MAX_TOKENS_PER_USER = 1_000;
 const MAX_SESSIONS_PER_USER = 50;
 
@@ -41,7 +44,7 @@ const UNREAD = reject('unavailable', 'This master does not know yet whose tokens
 export interface MasterAccountsOptions {
   readonly records: RecordBook;
   readonly clock: Clock;
-  /** Of the authority that signs now, for join tokens. */
+  /** Returns the pin of the current signing CA, which is embedded in join tokens. */
   pin(): string;
 }
 
@@ -60,11 +63,11 @@ export class MasterAccounts implements Accounts {
   checkToken(text: string, nowMs: number): Caller | Rejection {
     const shown = readAccessToken(text);
     if (shown === undefined) return reject('unauthenticated', 'That is no access token: mct_...');
-    // Whoever is told that his token is unknown gives up: he is to come again.
+    // A client gives up on "unknown token", so return a retryable error until the records are loaded.
     if (this.#records.isUnread) return UNREAD;
     const kept = TOKENS.find(this.#records, shown.id);
     const isKnown = isSecretOf(shown.secret, kept?.digest);
-    // The secret of a session is in a cookie, which browsers show to others as well.
+    // Reject session secrets: they are in a cookie, which browsers also send to other servers on the host.
     if (!isKnown || kept === undefined || kept.key_digest !== undefined || kept.token.join !== undefined)
       return reject('unauthenticated', 'The access token is unknown: it may be deleted');
     return this.#bearerOf(kept, nowMs, 'token');
@@ -72,7 +75,7 @@ export class MasterAccounts implements Accounts {
 
   checkAnswer(answer: CramAnswer, nowMs: number): Caller | Rejection {
     if (this.#records.isUnread) return UNREAD;
-    // An answer names the user only, not the token.
+    // A CRAM-MD5 response identifies only the user, not the token.
     const kept = TOKENS.all(this.#records).find(
       ({ token, cram_keys = [] }) => token.user === answer.principal && answer.isOf(cram_keys),
     );
@@ -94,7 +97,7 @@ export class MasterAccounts implements Accounts {
     const isRight = await this.#passwords.isRight(password, user?.password);
     if (isRejection(isRight)) return isRight;
     const caller = user && callerOf(user, 'session');
-    // It may have changed while the password was worked on.
+    // The account may have changed while the password was being hashed.
     const isSame = user !== undefined && USERS.find(this.#records, name) === user;
     return isRight && isSame && caller !== undefined
       ? caller
@@ -150,7 +153,7 @@ export class MasterAccounts implements Accounts {
       ];
       const opened = this.#newToken(kept, judgedBy, answer);
       if (isRejection(opened)) return opened;
-      // Whoever logs in again and again without logging out loses the oldest of these sessions.
+      // Evict the user's oldest sessions once the per-user limit is reached.
       const others = this.#sessionsOf(name).sort((a, b) => (a.created_at ?? 0) - (b.created_at ?? 0));
       const leaving = others.slice(0, Math.max(0, others.length + 1 - MAX_SESSIONS_PER_USER));
       return { ...opened, changes: [...opened.changes, ...leaving.map((token) => TOKENS.record(token.id, undefined))] };
@@ -176,7 +179,7 @@ export class MasterAccounts implements Accounts {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Also `not-found`, `conflict`. `by`: who wants it. */
+  /** Creates or updates a user on behalf of the principal `by`. May return `invalid`, `not-found` or `conflict`. */
   async setUser(wanted: security.SetUser, by: string | undefined): Promise<security.User | Rejection> {
     const { name, create = false, level, roles, run_as, password } = wanted;
     if (create && (name === SERVICES_PRINCIPAL || name === ROOT_PRINCIPAL))
@@ -206,7 +209,7 @@ export class MasterAccounts implements Accounts {
         account: before?.account ?? createTokenId(),
         password: password === undefined ? before?.password : kept,
       };
-      // Whoever knew the old password may be logged in.
+      // A password change closes all sessions, because anyone who knew the old password may be logged in.
       const sessions = password === undefined ? [] : this.#sessionsOf(name);
       return {
         changes: [USERS.record(name, after), ...sessions.map(({ id }) => TOKENS.record(id, undefined))],
@@ -216,7 +219,7 @@ export class MasterAccounts implements Accounts {
     });
   }
 
-  /** With its tokens, which count no more from the first moment on. */
+  /** Deletes a user. The user's tokens become invalid immediately. */
   async deleteUser(name: string): Promise<Rejection | undefined> {
     const deleted = await changeRecords<true>(this.#records, () => {
       const user = USERS.find(this.#records, name);
@@ -224,14 +227,16 @@ export class MasterAccounts implements Accounts {
       return { changes: [USERS.record(name, undefined)], expected: [USERS.now(this.#records, name)], answer: true };
     });
     if (isRejection(deleted)) return deleted;
-    // What stays behind counts no more either, and goes later.
+    // If this fails, the remaining tokens are still invalid, and the periodic cleanup deletes them.
     await deleteOutdated(this.#records, this.#nowMs).catch(() => undefined);
     return undefined;
   }
 
   /* ---------------------------------------------------------------- tokens */
 
-  /** The oldest first, also what has expired and is remembered. `user` undefined: all. */
+  /**
+   * Lists the tokens of `user` (all tokens if undefined), oldest first, including expired ones that are still retained.
+   */
   tokens(user?: string): readonly security.Token[] {
     return TOKENS.all(this.#records)
       .filter((kept) => (user === undefined || kept.token.user === user) && !isOrphan(this.#records, kept))
@@ -243,7 +248,10 @@ export class MasterAccounts implements Accounts {
     return TOKENS.find(this.#records, id)?.token;
   }
 
-  /** `user` or `join` is set. Also `not-found`, `conflict`. */
+  /**
+   * Creates an access token (if `user` is set) or a join token (if `join` is set). May return `not-found` or
+   * `conflict`.
+   */
   createToken(wanted: security.CreateToken, by: string | undefined): Promise<security.CreatedToken | Rejection> {
     const id = createTokenId();
     const isForDriver = wanted.driver === true;
@@ -309,7 +317,7 @@ export class MasterAccounts implements Accounts {
     return this.#options.clock.now().unixMs;
   }
 
-  /** Unix seconds. */
+  /** The current time in Unix seconds. */
   get #now(): number {
     return this.#nowMs / 1000;
   }

@@ -1,9 +1,9 @@
-/** For what lasts longer than a request: whether somebody is still who they were when it began. */
+/** Revalidates the caller of a long-lived stream or connection against the current accounts. */
 import { type Caller, isServices } from '../../../security/caller.js';
 import type { RecordBook } from '../registry/record-book.js';
 import { callerOf, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
 
-/** Nobody has deleted, changed or outlived what `caller` came by. */
+/** Returns whether the caller's account and credential still exist, have not expired, and grant the same rights. */
 export function stillCounts(records: Pick<RecordBook, 'get'>, caller: Caller, nowMs: number): boolean {
   const { credential, expiresAtMs, isRoot, level, principal, proof, roles, runAs } = caller;
   if (expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;

@@ -1,8 +1,10 @@
 /**
- * Whose certificates count, by the records of the registry. Pure but for opening sealed keys.
+ * Computes the trusted certificate authorities (CAs) from the registry's records. Pure, except for decrypting sealed
+ * keys.
  *
- * From one authority to the next: a rotation adds the new one, which signs for agents from then on, while masters still show certificates of the old
- * one: whoever was away knows them. The end of a rotation retires the old one. So at any time whoever was away for less than a rotation is let in.
+ * A rotation adds a new CA, which signs agent certificates from then on. Masters keep presenting certificates of the
+ * old CA, so nodes that were offline still trust them. Finishing the rotation retires the old CA. A node that was
+ * offline for less than one rotation can therefore always reconnect.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Authority } from '../../../security/certificates/certificate.js';
@@ -12,15 +14,15 @@ import { MOST_VOUCHERS } from '../../../security/certificates/vouchers.js';
 import type { AuthorityRecord } from '../../../wire/gen/mesoctl-security.js';
 
 export interface AuthorityChain {
-  /** Certificates that count, newest first. */
+  /** Trusted CA certificates, newest first. */
   readonly authorities: readonly string[];
-  /** Masters' own certificates are of this one. */
+  /** The CA that signs the masters' node certificates. */
   readonly ofMasters: Authority;
-  /** New certificates of agents are of this one; the same but during a rotation. */
+  /** The CA that signs new agent certificates. Differs from `ofMasters` only during a rotation. */
   readonly ofAgents: Authority;
-  /** What clients are shown is of this one: the newest, once the one before it has vouched for it. */
+  /** The CA that signs the certificates presented to clients: the newest CA, if its predecessor has cross-signed it. */
   readonly forClients: Authority;
-  /** Newest first. */
+  /** Cross-signed CA certificates, newest first. */
   readonly vouchers: readonly string[];
 }
 
@@ -30,7 +32,7 @@ export function fingerprintOfPem(certificate: string): string {
 
 const fingerprints = new WeakMap<Authority, string>();
 
-/** Read once: there are few, and each agent that registers is compared with one. */
+/** Returns the CA's fingerprint. It is cached because there are few CAs and every agent registration needs one. */
 export function fingerprintOfAuthority(authority: Authority): string {
   const fingerprint = fingerprints.get(authority) ?? fingerprintOfPem(authority.certificate);
   fingerprints.set(authority, fingerprint);
@@ -38,7 +40,8 @@ export function fingerprintOfAuthority(authority: Authority): string {
 }
 
 /**
- * Authorities that count no more, newest first, as far back as each has vouched for the one that followed it: by them somebody may know this cluster.
+ * Returns the certificates of retired CAs, newest first, as far back as each has cross-signed its successor. Clients
+ * may still identify this cluster by them.
  */
 export function formerIn(records: ReadonlyMap<string, AuthorityRecord>): readonly string[] {
   const former: string[] = [];
@@ -51,8 +54,9 @@ export function formerIn(records: ReadonlyMap<string, AuthorityRecord>): readonl
 }
 
 /**
- * `own`: an authority whose key this master has. undefined: the records are of authorities that it cannot follow to, those of a cluster that this one
- * was restored from, or this master was away while its authority was retired.
+ * Builds the CA chain starting from `own`, a CA whose private key this master holds. Returns undefined if the keys of
+ * the active CAs cannot be derived from it: the records come from the cluster that this one was restored from, or this
+ * master was offline while its CA was retired.
  */
 export function followChain(records: ReadonlyMap<string, AuthorityRecord>, own: Authority): AuthorityChain | undefined {
   const keys = new Map([[fingerprintOfPem(own.certificate), own.key]]);

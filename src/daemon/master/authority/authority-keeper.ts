@@ -1,8 +1,11 @@
 /**
- * Changes whose certificates count, and follows such changes: every master by the records of the registry, the leader makes them.
+ * Manages CA rotation and node revocation. The leader writes these changes to the registry, and every master applies
+ * them from there.
  *
- * Invariants: a master shows no certificate that others could refuse before they have heard of its authority; one change is followed at a time; whoever
- * is revoked is out when the record is there, whatever certificate he has.
+ * Invariants:
+ * - A master never presents a certificate from a CA that its peers may not know yet.
+ * - Changes are applied one at a time.
+ * - A revoked node is rejected as soon as the record arrives, whichever certificate it presents.
  */
 import type { Clock } from '../../../base/clock.js';
 import { messageOf } from '../../../base/error.js';
@@ -16,7 +19,7 @@ import type { RecordBook, RecordKey, RecordValue } from '../registry/record-book
 import { fingerprintOfPem, followChain, formerIn } from './authority-chain.js';
 import { authorityRecords, authorityValue, nodeRecord, nodeRecords, nodeValue } from './node-records.js';
 
-/** After which a rotation ends by itself. */
+/** Time after which a CA rotation finishes automatically. */
 const ROTATION_MS = 30 * 86_400_000;
 
 export interface AuthorityKeeperOptions {
@@ -31,14 +34,14 @@ export interface AuthorityKeeperOptions {
 export class AuthorityKeeper {
   readonly #options: AuthorityKeeperOptions;
   #following: Promise<void> = Promise.resolve();
-  /** Nodes as last followed; undefined: that came to nothing, or has not begun. */
+  /** Ids of revoked nodes as of the last sync. Undefined if the sync failed or has not run yet. */
   #revoked: ReadonlySet<string> | undefined;
 
   constructor(options: AuthorityKeeperOptions) {
     this.#options = options;
   }
 
-  /** Returns a function that ends it. */
+  /** Starts applying CA and revocation changes from the registry. Returns a function that unsubscribes. */
   watch(): () => void {
     const end = this.#options.records.onChange((changed) => {
       if (changed.some((key) => this.#isNews(key))) void this.#follow();
@@ -47,17 +50,20 @@ export class AuthorityKeeper {
     return end;
   }
 
-  /** Settles when everything so far is followed. */
+  /** Resolves when all changes received so far have been applied. */
   get settled(): Promise<void> {
     return this.#following;
   }
 
-  /** Authorities by which somebody may still know this cluster, though they count no more. */
+  /** Certificates of retired CAs by which clients may still identify this cluster. */
   get former(): readonly string[] {
     return formerIn(authorityRecords(this.#options.records));
   }
 
-  /** Nodes get certificates by the thousand, and of those there is nothing to follow. */
+  /**
+   * Returns whether a changed record affects trust. Filters out certificate issuance, which changes thousands of node
+   * records.
+   */
   #isNews({ id, kind }: RecordKey): boolean {
     if (kind !== 'node') return kind === 'authority';
     const isRevoked = nodeRecord(this.#options.records, id)?.revoked_at !== undefined;
@@ -93,7 +99,9 @@ export class AuthorityKeeper {
     await keys.follow({ ...chain, revoked });
   }
 
-  /** Of a leader whose cluster was restored with another authority than it had: that one is the first of a new line. */
+  /**
+   * Deletes the CA records if the cluster was restored with a different CA, which then starts a new chain. Leader only.
+   */
   async begin(): Promise<void> {
     const { keys, logger, records } = this.#options;
     const known = authorityRecords(records);
@@ -103,7 +111,7 @@ export class AuthorityKeeper {
     logger.warn({ ok: result.ok }, 'this cluster has another authority than the one that it was restored from');
   }
 
-  /** Adds a new authority. `distrust`: that of today does not vouch for it. Of a leader. */
+  /** Starts a rotation by adding a new CA. With `distrust`, the current CA does not cross-sign it. Leader only. */
   async rotate({ distrust = false }: { readonly distrust?: boolean | undefined } = {}): Promise<Rejection | undefined> {
     const { clock, keys, records } = this.#options;
     const known = authorityRecords(records);
@@ -114,7 +122,7 @@ export class AuthorityKeeper {
     const current = fingerprintOfPem(authority.certificate);
     const next = createAuthority({ nowMs });
     const isFirst = !known.has(current);
-    // The newest is the last one that was made, whatever the clock has done since.
+    // The new CA must sort last even if the clock has moved backwards.
     const createdAt = Math.max(nowMs / 1000, ...[...known.values()].map(({ created_at: at }) => at + 1));
     const result = await records.change(
       [
@@ -133,7 +141,7 @@ export class AuthorityKeeper {
     return result.ok ? undefined : reject('conflict', result.message);
   }
 
-  /** The old authority counts no more. Of a leader. */
+  /** Finishes a rotation by retiring the old CA. Leader only. */
   async finish(): Promise<Rejection | undefined> {
     const { absentMasters, records } = this.#options;
     const live = liveIn(authorityRecords(records));
@@ -148,7 +156,7 @@ export class AuthorityKeeper {
     return result.ok ? undefined : reject('conflict', result.message);
   }
 
-  /** Ends a rotation that nobody ends. Now and then, of a leader. */
+  /** Finishes a rotation that is older than `ROTATION_MS`. The leader calls this periodically. */
   async finishOutdated(): Promise<void> {
     const { clock, logger, records } = this.#options;
     const live = liveIn(authorityRecords(records));
@@ -158,7 +166,7 @@ export class AuthorityKeeper {
     if (refusal !== undefined) logger.warn({ reason: refusal.message }, 'the old authority still counts');
   }
 
-  /** Of a leader. */
+  /** Revokes all certificates of the node `id`. Leader only. */
   async revoke(id: string): Promise<Rejection | undefined> {
     const { clock, records } = this.#options;
     const record = nodeRecord(records, id);
@@ -172,12 +180,12 @@ export class AuthorityKeeper {
 
 type Entry = readonly [fingerprint: string, record: AuthorityRecord];
 
-/** Two during a rotation. */
+/** Returns the CAs that are not retired. There are two during a rotation. */
 function liveIn(known: ReadonlyMap<string, AuthorityRecord>): readonly Entry[] {
   return [...known].filter(([, { retired }]) => retired !== true);
 }
 
-/** When it was made. */
+/** Returns the creation time of the newest CA, in Unix seconds. */
 function newestOf(authorities: readonly Entry[]): number {
   return Math.max(...authorities.map(([, { created_at: at }]) => at));
 }

@@ -1,6 +1,6 @@
 /**
- * The ids of this cluster and of those that it was restored from. An agent that was admitted to one of them, and shows a certificate of this cluster,
- * belongs here: it comes back with its tasks. Snapshots carry the ids along.
+ * Records the ids of this cluster and of the clusters that it was restored from. An agent that was admitted to any of
+ * them may re-register with its tasks if it presents a certificate of this cluster. Snapshots include the ids.
  */
 import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -21,7 +21,7 @@ export class ClusterLine {
     return this.#records.get(KIND, clusterId) !== undefined;
   }
 
-  /** Of a leader. What fails is tried again by the next one. */
+  /** Persists a cluster id. Leader only. After a failure, the next leader retries. */
   async add(clusterId: string): Promise<void> {
     if (this.has(clusterId)) return;
     try {

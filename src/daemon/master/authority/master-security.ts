@@ -1,6 +1,6 @@
 /**
- * How a master begins in a secured cluster: with the keys of its directory, with an authority that it makes or is given, or by joining others. What
- * cannot work is refused before anything is opened.
+ * Obtains a master's keys at startup in a secured cluster: from its work directory, from a new or supplied CA, or by
+ * joining other masters. Invalid configurations are rejected before anything is opened.
  */
 
 import type { Clock } from '../../../base/clock.js';
@@ -30,7 +30,7 @@ interface Surroundings {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Throws BAD_INPUT or ADDRESS_NOT_ALLOWED. */
+/** Determines the security mode from the flags and the work directory. Throws BAD_INPUT or ADDRESS_NOT_ALLOWED. */
 export function securityOfMaster(config: MasterConfig): SecurityMode {
   const { insecure, ip, join, peers = [], raftIp, securityFile, security, token, tokenFile, workDir } = config;
   const enters = token !== undefined || tokenFile !== undefined ? '--token' : securityFile && '--security-file';
@@ -58,7 +58,10 @@ export function securityOfMaster(config: MasterConfig): SecurityMode {
   return mode;
 }
 
-/** undefined: the cluster is open. Rejects as `MasterKeys.open` does, or with what keeps it from joining. */
+/**
+ * Loads or creates the master's keys. Resolves to undefined if security is off. Rejects if `MasterKeys.open` or the
+ * join fails.
+ */
 export async function openMasterSecurity(
   config: MasterConfig,
   { clock, logger, signal }: Surroundings,
@@ -83,7 +86,7 @@ export async function openMasterSecurity(
   return { mode, keys };
 }
 
-/** They count it as one of theirs as soon as it answers. */
+/** Obtains node keys from the existing masters, which add this master as a Raft member as soon as it responds. */
 async function joinMasters(config: MasterConfig, token: HeldToken, signal?: AbortSignal): Promise<NodeKeys> {
   const member = parseAddress(config.join ?? '');
   if (isRejection(member)) throw new MesoError('BAD_INPUT', `--join: ${member.message}`);

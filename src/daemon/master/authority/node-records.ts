@@ -1,4 +1,4 @@
-/** Nodes and authorities as the registry keeps them: protobuf, one record each. */
+/** Reads and encodes the registry's node and CA records. Each record is one protobuf message. */
 import { assert } from '../../../base/assert.js';
 import { isRejection } from '../../../base/rejection.js';
 import { encodeProtobuf } from '../../../wire/codec.js';
@@ -23,7 +23,10 @@ export function nodeValue(id: string, record: NodeRecord): RecordValue {
   return { kind: 'node', id, value: encodeProtobuf(NodeRecord, record) };
 }
 
-/** By fingerprint. Empty before the first rotation: then the masters have one authority, on their disks. */
+/**
+ * Returns the CA records by fingerprint. Empty before the first rotation, when the only CA is the one on the masters'
+ * disks.
+ */
 export function authorityRecords(records: Shelf): ReadonlyMap<string, AuthorityRecord> {
   return readAll(AUTHORITIES, records, 'authority');
 }
@@ -48,7 +51,7 @@ function readAll<T extends object>(
 function read<T extends object>(decoded: DecodedRecords<T>, value: Uint8Array | undefined): T | undefined {
   if (value === undefined) return undefined;
   const record = decoded.decode(value);
-  // Each row has its checksum, and nobody else writes this kind.
+  // Rows are checksummed and only this module encodes these records, so a decoding failure is a bug.
   assert(!isRejection(record), 'records of nodes and authorities are written by this file');
   return record;
 }

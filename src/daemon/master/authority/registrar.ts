@@ -1,8 +1,10 @@
 /**
- * Makes nodes of a secured cluster: certificates for who comes with a join token, and new ones for nodes whose old one ends. Of the leader.
+ * Issues node certificates on the leader of a secured cluster, for nodes that present a join token and for renewals.
  *
- * Invariants: a use of a token, and the node that it made, are in the log before the answer leaves. Nobody chooses who they are: a new node gets a
- * new UUID, and keeps it as long as it has its key. A certificate that has expired is no reason to refuse; one that was revoked always is.
+ * Invariants:
+ * - The token use and the new node are committed to the log before the response is sent.
+ * - A node cannot choose its identity. It gets a new UUID and keeps it for as long as it has its key.
+ * - An expired certificate can be renewed. A revoked one cannot.
  */
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -29,24 +31,27 @@ export interface RegistrarOptions {
   readonly keys: Pick<MasterKeys, 'authority' | 'authorityOfAgents' | 'ring'>;
   readonly records: RecordBook;
   readonly accounts: Pick<Accounts, 'useJoinToken'>;
-  /** Another master is on its way, and is to be one of them when it comes. `address`: HOST:PORT of its Raft port. */
+  /** Adds a joining master as a Raft member once it is reachable. `address` is the HOST:PORT of its Raft port. */
   expectMaster(name: string, address: string): void;
   /** HOST:PORT of the APIs of all masters. */
   masters(): Promise<readonly string[]>;
-  /** Addresses of a host; none if nobody knows it. */
+  /** Resolves a hostname to IP addresses. Empty if the lookup fails. */
   resolve(host: string): Promise<readonly string[]>;
 }
 
 export interface Applicant {
   readonly request: JoinRequest;
-  /** Where the connection comes from. */
+  /** The remote IP address of the connection. */
   readonly address: string;
-  /** It has the key of this one. */
+  /** The TLS client certificate, if any. The node has proven that it holds the private key. */
   readonly shown: X509Certificate | undefined;
 }
 
 const MAX_NAMES = 16;
-/** For all names of a node. It gets a certificate without those that take longer, and waits no more than 10 s for it. */
+/**
+ * Timeout for resolving all hostnames of a node. Slower names are left out of the certificate, because the node waits
+ * at most 10 s for it.
+ */
 const RESOLVE_MS = 2_000;
 
 export class Registrar {
@@ -91,7 +96,10 @@ export class Registrar {
     return wrong ?? this.#certify({ role: node.role, id: node.id }, applicant, []);
   }
 
-  /** Of a node that was away for so long that its authority counts no more: it is the same one if it still has its key. */
+  /**
+   * Returns the existing id of a node that rejoins after its CA was retired, provided it has the same key and is not
+   * revoked.
+   */
   #knownId(shown: X509Certificate | undefined, role: NodeRole): string | undefined {
     const name = shown && nameIn(shown);
     if (shown === undefined || name?.role !== role) return undefined;
@@ -106,10 +114,10 @@ export class Registrar {
   ): Promise<JoinAnswer | Rejection> {
     const { clock, keys, masters, records } = this.#options;
     const { public_key: publicKey, names = [] } = request;
-    // As it was judged by: else this could undo a revocation that comes meanwhile.
+    // Read the precondition before the first await. Otherwise the write could undo a concurrent revocation.
     const known = records.get('node', node.id);
     const hosts = await this.#hostsAt(address, names);
-    // Those of the cluster itself come with the role.
+    // Cluster-internal DNS names are assigned by role and cannot be requested.
     const own = [address, ...hosts].filter((name) => !isOfCluster(name));
     const free = node.role === 'master' ? own : [...new Set([...this.#withoutMasters(own), AGENT_DNS_NAME])];
     const authority = node.role === 'master' ? keys.authority : keys.authorityOfAgents;
@@ -140,7 +148,7 @@ export class Registrar {
     };
   }
 
-  /** Of the names that a node says it has, those that lead to it. */
+  /** Returns the requested hostnames that resolve to the node's address. */
   async #hostsAt(address: string, names: readonly string[]): Promise<readonly string[]> {
     const ending = new AbortController();
     const late = pause<readonly string[]>(RESOLVE_MS, [], { signal: ending.signal }).catch((): readonly string[] => []);
@@ -149,7 +157,10 @@ export class Registrar {
     return names.filter((_, at) => found[at]?.includes(address));
   }
 
-  /** No agent can show itself to browsers as a master behind the same address. */
+  /**
+   * Removes the masters' names and addresses, so that an agent at the same address cannot impersonate a master to
+   * browsers.
+   */
   #withoutMasters(names: readonly string[]): readonly string[] {
     const masters = [...nodeRecords(this.#options.records).values()].filter(({ role }) => role === 'MASTER');
     const taken = new Set(masters.flatMap(({ address, hostname }) => [address, hostname?.toLowerCase()]));

@@ -1,6 +1,6 @@
 /**
- * What a master has because its cluster is secured: its keys, accounts, who lets nodes join, and whose agent is whose. Made before the master
- * listens; undefined in an open cluster, where nothing of this costs anything.
+ * Groups the components that a master has only in a secured cluster: keys, accounts, the certificate issuer and agent
+ * ownership. Created before the master listens, and not at all in an open cluster.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -32,7 +32,7 @@ import { type MasterSecurity, openMasterSecurity } from './master-security.js';
 import { nodeRecord } from './node-records.js';
 import { Registrar } from './registrar.js';
 
-/** Each takes an entry of the log and a signature. */
+/** Target rate of certificate renewals. Each costs a log entry and a signature. */
 const RENEWALS_PER_SECOND = 50;
 
 export interface SecuredMasterOptions {
@@ -106,7 +106,7 @@ export class SecuredMaster {
     this.#endings.push(() => clearInterval(renewal));
   }
 
-  /** undefined: the cluster is open. Rejects as `openMasterSecurity` does. */
+  /** Resolves to undefined if security is off. Rejects like `openMasterSecurity`. */
   static async open(options: SecuredMasterOptions): Promise<SecuredMaster | undefined> {
     const security = await openMasterSecurity(options.config, options);
     return security && new SecuredMaster(security, options);
@@ -116,17 +116,17 @@ export class SecuredMaster {
     return { mode: this.#mode, accounts: this.accounts, keys: this.keys.ring };
   }
 
-  /** Of the HTTP server. */
+  /** TLS settings for the HTTP server. */
   get cluster(): Parameters<typeof securePortOf>[1] {
     return { keys: this.keys.ring, mode: this.#mode };
   }
 
-  /** What its Raft member begins with. */
+  /** Initial TLS settings for the Raft member. */
   get raft(): RaftSecurity {
     return { identity: this.keys.ring.identity, plainToo: this.#mode === 'optional' };
   }
 
-  /** An agent whose certificate is of an older authority, or that believes one which counts no more. */
+  /** Returns a renewal notice if the agent's certificate is from an older CA or the agent still trusts a retired CA. */
   keysNoticeFor(nodeId: string): KeysNotice | undefined {
     const { records } = this.#options.registry;
     const { authority, authorities } = nodeRecord(records, nodeId) ?? {};
@@ -136,7 +136,10 @@ export class SecuredMaster {
     return { within_seconds: records.all('node').size / RENEWALS_PER_SECOND };
   }
 
-  /** Somebody leads. `address`: HOST:PORT of its API; undefined: this master does, which others reach at `ownIp`. */
+  /**
+   * Ensures that this master has a node record once a leader is known. `address` is the HOST:PORT of the leader's API,
+   * or undefined if this master leads. `ownIp` is this master's advertised address.
+   */
   onLeader(address: string | undefined, ownIp: string): void {
     const { logger } = this.#options;
     const entered =
@@ -146,7 +149,10 @@ export class SecuredMaster {
     });
   }
 
-  /** A master that has founded its cluster, or was restored, was never written down. */
+  /**
+   * Creates this master's node record through a renewal at the leader. A master that bootstrapped or restored its
+   * cluster has none.
+   */
   async #enter(leader: string): Promise<void> {
     if (this.#isEntered) return;
     const trust = { role: 'master', keys: this.keys.ring } as const;

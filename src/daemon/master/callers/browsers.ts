@@ -1,6 +1,6 @@
 /**
- * Whom a browser is signed in as. Browsers send a cookie to every port of a host, the web servers of tasks included, so it counts only with its key,
- * which the page keeps for itself and sends in a header.
+ * Authenticates browser sessions. Browsers send a cookie to every port of a host, including the web servers of tasks.
+ * The cookie is therefore valid only with the session key, which the page stores and sends in a header.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Rejection } from '../../../base/rejection.js';
@@ -12,7 +12,10 @@ import type { Accounts } from '../accounts/accounts.js';
 
 export const LOGIN_PATH = '/api/mesoctl/v1/login';
 
-/** A browser takes a cookie of this name only over TLS, for the host itself and all its paths. Without TLS it must have another. */
+/**
+ * Browsers accept a `__Host-` cookie only over TLS, for the exact host and all paths. Plain HTTP needs a different
+ * name.
+ */
 const SAFE_COOKIE = '__Host-mesoctl';
 const PLAIN_COOKIE = 'mesoctl';
 const KEY_HEADER = 'mesoctl-key';
@@ -21,14 +24,14 @@ const CODE_LIFE_MS = 60_000;
 
 export class Browsers implements BrowserReader {
   readonly #accounts: () => Accounts | undefined;
-  /** Of those who have no account. */
+  /** In-memory sessions of callers without a registry account (`--credentials` principals, local root). */
   readonly local = new LocalSessions();
-  /** For one download or WebSocket each. */
+  /** One-time tokens, each of which authorizes one download or WebSocket. */
   readonly passes = new Passes(PASS_LIFE_MS);
-  /** To sign in with, from `mesoctl ui`. */
+  /** One-time sign-in codes requested by `mesoctl ui`. */
   readonly codes = new Passes(CODE_LIFE_MS);
 
-  /** `accounts`: undefined where there are none, or not yet. */
+  /** `accounts` returns undefined if the cluster has no accounts or they are not available yet. */
   constructor(accounts: () => Accounts | undefined) {
     this.#accounts = accounts;
   }
@@ -50,14 +53,14 @@ export class Browsers implements BrowserReader {
   }
 }
 
-/** Of the session, from the `Cookie` header. */
+/** Extracts the session secret from a `Cookie` header. */
 export function secretOf(cookies = ''): string | undefined {
   const pairs = cookies.split(';').map((cookie) => cookie.trim().split('=', 2));
   const [, secret] = [SAFE_COOKIE, PLAIN_COOKIE].flatMap((name) => pairs.find(([key]) => key === name) ?? []);
   return secret;
 }
 
-/** `Set-Cookie`; without a secret the browser forgets it. */
+/** Builds the `Set-Cookie` value for a session. An undefined secret deletes the cookie. */
 export function cookieOf(secret: string | undefined, isEncrypted: boolean): string {
   const [name, safety] = isEncrypted ? [SAFE_COOKIE, ' Secure;'] : [PLAIN_COOKIE, ''];
   return `${name}=${secret ?? ''}; Path=/;${safety} HttpOnly; SameSite=Strict${secret === undefined ? '; Max-Age=0' : ''}`;

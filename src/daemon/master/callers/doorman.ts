@@ -1,6 +1,6 @@
 /**
- * Who may come to a master, in one place: its HTTP server asks who sends a request, the web UI lets people sign in, and both count wrong secrets
- * together.
+ * The master's single entry point for authentication. HTTP requests and web UI sign-ins both use it, so they share one
+ * rate limit on failed attempts.
  */
 import type { Clock } from '../../../base/clock.js';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -32,7 +32,7 @@ export interface DoormanOptions {
 export interface SecuredCluster {
   readonly accounts: Accounts;
   readonly keys: KeyRing;
-  /** Where another master leads; undefined: this one does, or nobody. */
+  /** Returns the leader's address, or undefined if this master leads or there is no leader. */
   leaderElsewhere(): Address | undefined;
 }
 
@@ -41,9 +41,9 @@ export class Doorman {
   readonly guesses = new Guesses();
   readonly freshness: AccountFreshness;
   readonly browsers = new Browsers(() => this.#cluster?.accounts);
-  /** undefined: nobody is asked anything. */
+  /** Authenticates HTTP requests. Undefined if authentication is disabled in all realms. */
   readonly authenticator: Authenticator | undefined;
-  /** undefined: everybody has to say who they are, or nobody. */
+  /** Tracks unauthenticated and plaintext clients. Defined only under `--security optional`. */
   readonly openClients: OpenClients | undefined;
   readonly driverMode: DriverMode;
   readonly #credentials: Credentials | undefined;
@@ -51,7 +51,7 @@ export class Doorman {
   #cluster: SecuredCluster | undefined;
   readonly #tokens: TokenReader[] = [];
 
-  /** Throws BAD_INPUT. */
+  /** Throws BAD_INPUT if the authentication flags or the credentials file are invalid. */
   constructor({ clock, config, logger, security }: DoormanOptions) {
     this.clock = clock;
     this.freshness = new AccountFreshness(clock);
@@ -87,7 +87,7 @@ export class Doorman {
     return this.authenticator === undefined;
   }
 
-  /** Once, when there are keys. */
+  /** Enables account and token authentication. Called once, when the keys have been loaded. */
   know(cluster: SecuredCluster, tokens: readonly TokenReader[]): void {
     this.#cluster = cluster;
     this.#tokens.push(...tokens);
@@ -105,7 +105,7 @@ export class Doorman {
     return this.#ifFresh((await this.#cluster?.accounts.checkPassword(user, password)) ?? WRONG);
   }
 
-  /** Of an old driver: by --credentials, or by a token for drivers. */
+  /** Verifies a legacy driver's CRAM-MD5 response against --credentials or a driver token. */
   checkAnswer(answer: CramAnswer, remoteIp: string): Caller | Rejection {
     const { principal } = answer;
     const nowMs = this.clock.now().unixMs;
@@ -119,7 +119,7 @@ export class Doorman {
     return found;
   }
 
-  /** Whom `checkAnswer` has named, perhaps at another master, as they are now. */
+  /** Returns the current rights of a caller that `checkAnswer` authenticated earlier, possibly on another master. */
   recognize({
     credential = '',
     principal = '',
@@ -139,7 +139,7 @@ export class Doorman {
     return isRejection(found) ? found : (this.freshness.check(found) ?? found);
   }
 
-  /** Of somebody with an account; the leader opens it. */
+  /** Opens a session for a caller with an account. A follower forwards the request to the leader. */
   async openSession(caller: Caller): ReturnType<Accounts['openSession']> {
     const { accounts, keys, leaderElsewhere } = this.#cluster ?? {};
     if (accounts === undefined || keys === undefined) return WRONG;

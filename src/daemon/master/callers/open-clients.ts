@@ -1,8 +1,9 @@
 /**
- * Who still comes to this master without TLS, or without saying who they are, while `--security optional` lets them: an operator ends that when
- * nobody does any more. Stands in front of the authenticator, which says who somebody is.
+ * Tracks clients that still connect without TLS or credentials under `--security optional`, so that the operator knows
+ * when it is safe to require both. Wraps the authenticator.
  *
- * Invariants: somebody who has come as they should is forgotten, unless an old connection of theirs is still open; memory is bounded.
+ * Invariants: a client that switches to TLS and credentials is removed, unless one of its insecure connections is still
+ * open. Memory use is limited.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
@@ -11,17 +12,17 @@ import { type Asking, type Authenticator, type Proven, Unproven } from '../../..
 import { isEncrypted } from '../../../net/peer.js';
 import type { OpenClient } from '../../../wire/gen/mesoctl-security.js';
 
-/** Whoever comes less often than this is not known to come at all. */
+/** How long a client stays listed after its last insecure request. */
 const REMEMBERED_MS = 24 * 3_600_000;
 const MAX_CLIENTS = 10_000;
 const MAX_LISTED = 100;
 const MAX_WHAT = 200;
-/** Of one client; of more the oldest are not looked at any more. */
+/** Maximum number of connections tracked per client. The oldest are dropped from tracking. */
 const MAX_CONNECTIONS = 16;
 
 type Connection = Pick<Socket, 'destroyed'>;
 
-/** Somebody was let in. */
+/** A request or connection that the master accepted. */
 export interface Visit {
   readonly remoteIp: string;
   readonly what: string;
@@ -32,7 +33,7 @@ export interface Visit {
 
 interface Visitor {
   readonly client: OpenClient;
-  /** Forgotten from then on, but not while a connection of theirs is open. */
+  /** Expiry time of the entry, in Unix ms. It is retained beyond that while one of its connections is open. */
   readonly untilMs: number;
   readonly connections: readonly Connection[];
 }
@@ -40,7 +41,7 @@ interface Visitor {
 export class OpenClients implements Authenticator {
   readonly #inner: Authenticator;
   readonly #clock: Clock;
-  /** By address and what they ask for; who came last is the last. */
+  /** Insecure clients by address and request, least recently seen first. */
   readonly #visitors = new Map<string, Visitor>();
 
   constructor(inner: Authenticator, clock: Clock) {
@@ -59,7 +60,7 @@ export class OpenClients implements Authenticator {
       : this.#note(asking, realm, proven);
   }
 
-  /** The last hundred, newest first, and how many there are. */
+  /** Returns the 100 most recent clients, newest first, and the total count. */
   list(): { readonly clients: readonly OpenClient[]; readonly total: number } {
     const { unixMs } = this.#clock.now();
     for (const [key, visitor] of this.#visitors)
@@ -69,7 +70,7 @@ export class OpenClients implements Authenticator {
   }
 
   #note({ remoteIp, request }: Asking, realm: Realm, proven: Proven): Proven {
-    // Whoever is refused does not depend on being let in.
+    // A client that is already rejected is not affected by requiring security.
     if (proven instanceof Unproven) return proven;
     const { method = '', socket, url = '' } = request;
     const what = realm === 'agents' ? 'link of an agent' : `${method} ${url.replace(/\?.*/s, '')}`.slice(0, MAX_WHAT);

@@ -1,4 +1,7 @@
-/** Where a master demands credentials: as its flags say, else where the cluster is secured. Pure. */
+/**
+ * Decides which HTTP realms require credentials. Explicit flags win; by default a secured cluster requires them
+ * everywhere. Pure.
+ */
 import { MesoError } from '../../../base/error.js';
 import type { AuthenticationConfig } from '../../config/authentication-flags.js';
 import type { AskedRealm, RealmMode } from '../../http/callers/request-authenticator.js';
@@ -6,7 +9,9 @@ import type { AskedRealm, RealmMode } from '../../http/callers/request-authentic
 export type RealmModes = Readonly<Record<AskedRealm, RealmMode>>;
 export type DriverMode = RealmMode | 'checked';
 
-/** Throws BAD_INPUT where nobody could ever come in. */
+/**
+ * Returns the authentication mode of each realm. Throws BAD_INPUT if credentials are required but none are configured.
+ */
 export function chooseRealmModes(config: AuthenticationConfig, security: 'off' | 'optional' | 'required'): RealmModes {
   const isSecured = security === 'required';
   const frameworks = config.authenticatesHttpFrameworks ?? config.authenticatesFrameworks;
@@ -21,26 +26,28 @@ export function chooseRealmModes(config: AuthenticationConfig, security: 'off' |
     throw new MesoError('BAD_INPUT', 'credentials are demanded, and this master knows none', {
       suggestions: ['--credentials FILE', 'leave out --authenticate-...'],
     });
-  // While a cluster changes, who shows the right ones is somebody already. Else what is not asked for is not looked at, as in Mesos.
+  // Under `--security optional`, valid credentials already identify the caller. Otherwise credentials that are not
+  // required are ignored, as in Mesos.
   const mode = (isDemanded: boolean): RealmMode =>
     isDemanded ? 'demanded' : security === 'optional' ? 'counted' : 'ignored';
   const operators = mode(demands.readwrite);
   return {
     readonly: mode(demands.readonly),
     readwrite: operators,
-    // Accounts are looked after here, which takes somebody with an account.
+    // The extension API manages accounts, so it must be able to identify callers that have one.
     extension: operators === 'ignored' && security !== 'off' ? 'counted' : operators,
     scheduler: mode(demands.scheduler),
     agents: mode(demands.agents),
-    // Of agents only.
+    // These realms exist only on agents.
     executor: 'ignored',
     'resource-provider': 'ignored',
   };
 }
 
 /**
- * The same for old drivers, which a secured cluster always asks. `checked`: who shows credentials needs right ones, as in Mesos. `ignored`: there are none
- * to hold them against.
+ * Returns the authentication mode for legacy drivers, which must always authenticate in a secured cluster. `checked`
+ * means that credentials are optional but must be valid if presented, as in Mesos. `ignored` means that no credentials
+ * are configured to check against.
  */
 export function chooseDriverMode(config: AuthenticationConfig, security: 'off' | 'optional' | 'required'): DriverMode {
   if (security === 'required' || (config.authenticatesFrameworks ?? config.authenticatesHttpFrameworks) === true)

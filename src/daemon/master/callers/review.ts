@@ -1,6 +1,6 @@
-/** For what lasts longer than a request: says when it is time to ask whether those who began it still count. */
+/** Schedules the revalidation of callers that hold long-lived streams or connections. */
 
-/** Tokens end without anybody doing anything. */
+/** Polling interval. Polling is needed because tokens expire without any registry change. */
 const REVIEW_MS = 1_000;
 
 interface Accounts {
@@ -8,7 +8,7 @@ interface Accounts {
   onChange(listener: () => void): () => void;
 }
 
-/** Returns a function that ends it. */
+/** Calls `review` on every account change and once per second. Returns a function that stops both. */
 export function reviewNowAndThen(accounts: Accounts, review: () => void): () => void {
   const stop = accounts.onChange(review);
   const timer = setInterval(review, REVIEW_MS).unref();

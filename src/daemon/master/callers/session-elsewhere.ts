@@ -1,6 +1,6 @@
 /**
- * Opens the session of a browser at the leader, for a master that follows. Whose it is is told by a ticket: this master has looked at password or token
- * already, and neither travels on.
+ * Lets a follower open a browser session at the leader. A ticket identifies the user: the follower has already verified
+ * the password or token, and forwards neither.
  */
 import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';

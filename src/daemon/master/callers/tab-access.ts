@@ -1,4 +1,4 @@
-/** The web UI acts by tickets of its master, each in the name of whoever has the page open. */
+/** Gives the web UI backend access to the cluster through tickets, which this master issues for each signed-in user. */
 import type { Clock } from '../../../base/clock.js';
 import { bearer } from '../../../client/access.js';
 import type { Shown } from '../../../client/renewed-access.js';

@@ -1,4 +1,6 @@
-/** What counts as `Bearer` at a master of a secured cluster: access tokens, and tickets that a master made for the masters. */
+/**
+ * Verifies `Bearer` credentials in a secured cluster: access tokens, and tickets that a master issued for the masters.
+ */
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import type { Caller } from '../../../security/caller.js';

@@ -1,7 +1,7 @@
 /**
- * The master's decision machine: events in, effects out (base/core.ts). A step takes its events in order, then runs due
- * timers, then sliced work and the allocator within its budget; what is left over asks for another step. Nothing here
- * does I/O, reads a clock or draws randomness of its own (docs/architecture.md#cores-and-shells).
+ * The master's state machine: events in, effects out (base/core.ts). A step handles its events in order, fires due
+ * timers, then runs incremental work and the allocator within a budget. If work remains, it requests another step. The
+ * core does no I/O, and time and randomness are injected (docs/architecture.md#cores-and-shells).
  */
 import { assert, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
@@ -33,9 +33,9 @@ const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['k
   'tick',
 ]);
 
-/** The decision machine of a master. The first event must be `elected`. */
+/** The master's state machine. The first event must be `elected`. */
 export interface MasterCore extends Core<MasterEvent, MasterEffect> {
-  /** Valid between two steps. */
+  /** Read-only view of the state. Consistent only between steps. */
   readonly view: MasterView;
 }
 

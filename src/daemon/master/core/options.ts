@@ -1,7 +1,4 @@
-/**
- * What a master core is made of. Every limit of the core is here or a constant in limits.ts; nothing is read from
- * anywhere else.
- */
+/** Dependencies and settings of the master core. Every limit of the core is either here or in limits.ts. */
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
@@ -9,7 +6,7 @@ import type { Approver } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterConfig } from '../../config/master-config.js';
 
-/** The settings the core decides by; a whole `MasterConfig` will do. */
+/** The subset of `MasterConfig` that the core uses. */
 export type MasterCoreConfig = Pick<
   MasterConfig,
   | 'allocationIntervalMs'
@@ -43,13 +40,16 @@ export interface MasterCoreOptions {
   readonly config: MasterCoreConfig;
   /** `id` is the prefix of every framework, agent and offer id; `domain` is the master's fault domain. */
   readonly masterInfo: mesos.MasterInfo;
-  /** Owned by the core from here on: between steps others may ask `explain` and `snapshot`, and change nothing. */
+  /** The core takes ownership of the allocator. Other code may only call `explain` and `snapshot`, between steps. */
   readonly allocator: Allocator;
-  /** Who may do and see what. */
+  /** Authorizes actions and reads. */
   readonly approver: Approver;
   readonly random: Random;
   readonly startedAt: Instant;
-  /** The node that registered an agent; undefined: nobody known, as always where agents need no certificate. */
+  /**
+   * Returns the id of the node that registered an agent. The result is undefined if unknown, as it always is without
+   * agent certificates.
+   */
   readonly ownerOf?: ((agentId: string) => string | undefined) | undefined;
   /**
    * How much sliced work one step may do, in units of 2 to 10 microseconds (one task, one message); default 500. Results

@@ -14,16 +14,19 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 
-/** One HTTP exchange that waits for `respond` (or `accept-stream`); made by the shell, never reused. */
+/** Identifies an HTTP request that awaits `respond` or `accept-stream`. The shell assigns it and never reuses it. */
 export type RequestId = number;
-/** One open event stream or agent link; made by the shell, never reused. */
+/** Identifies an open event stream or agent link. The shell assigns it and never reuses it. */
 export type ConnectionId = number;
 
-/** What a subscription of an old scheduler driver has beside its call. */
+/** Additional subscription fields of a legacy scheduler driver. */
 export interface DriverClaim {
-  /** Where it listens: `id@ip:port`. */
+  /** The driver's UPID, `id@ip:port`. */
   readonly pid: string;
-  /** It takes the framework from whoever has it. Without, it loses to any other address: it is an old instance that has come back. */
+  /**
+   * Whether to take over the framework from its current scheduler. Without it, the driver is treated as a stale
+   * instance and loses to any other address.
+   */
   readonly force: boolean;
 }
 
@@ -38,7 +41,7 @@ export type MasterEvent =
       readonly call: scheduler.Call;
       readonly driver?: DriverClaim | undefined;
     }
-  /** `streamId`: the Mesos-Stream-Id header as given. */
+  /** A scheduler call other than SUBSCRIBE. `streamId` is the raw Mesos-Stream-Id header. */
   | {
       readonly kind: 'scheduler-call';
       readonly requestId: RequestId;
@@ -46,15 +49,21 @@ export type MasterEvent =
       readonly caller: Caller;
       readonly call: scheduler.Call;
     }
-  /** It was answered with `rejection` already, for its shape or its headers: to be remembered with the framework that it names. */
+  /**
+   * The shell has already rejected this call for its body or headers. The core only adds it to the framework's call
+   * log.
+   */
   | { readonly kind: 'scheduler-call-refused'; readonly call: scheduler.Call; readonly rejection: Rejection }
-  /** `overflow`: the master cut it because its client did not read; the framework then gets at least 60 s to return. */
+  /**
+   * A scheduler stream closed. `overflow` means that the master closed it because the client did not read; the
+   * framework then gets at least 60 s to reconnect.
+   */
   | { readonly kind: 'scheduler-closed'; readonly connectionId: ConnectionId; readonly overflow?: boolean | undefined }
   /** The stream's queue went above 4 MiB (true) or below half of that (false). */
   | { readonly kind: 'scheduler-backlog'; readonly connectionId: ConnectionId; readonly high: boolean }
-  /** Its scheduler has aborted the driver, which stays connected. */
+  /** The scheduler has aborted its driver, which stays connected. */
   | { readonly kind: 'driver-deactivated'; readonly connectionId: ConnectionId }
-  /** The stream goes on, but what was sent on it so far may not have arrived. */
+  /** The driver's stream is still open, but earlier messages may have been lost. */
   | { readonly kind: 'driver-gap'; readonly connectionId: ConnectionId }
   | {
       readonly kind: 'operator-subscribe';
@@ -70,7 +79,7 @@ export type MasterEvent =
       readonly caller: Caller;
       readonly call: master.Call;
     }
-  /** The extension's event stream; `info` is what SUBSCRIBED says of this master. */
+  /** A subscription to the extension event stream. `info` describes this master in the SUBSCRIBED event. */
   | {
       readonly kind: 'watch';
       readonly requestId: RequestId;
@@ -80,9 +89,9 @@ export type MasterEvent =
       readonly info: extension.Response_Info;
     }
   | { readonly kind: 'watch-closed'; readonly connectionId: ConnectionId }
-  /** As 'scheduler-backlog'. */
+  /** Like 'scheduler-backlog', for the extension event stream. */
   | { readonly kind: 'watch-backlog'; readonly connectionId: ConnectionId; readonly high: boolean }
-  /** Calls of the extension API that change something (KILL_TASK, RESIZE_TASK), or ask what a change would be answered with (CHECK). */
+  /** A mutating call (KILL_TASK, RESIZE_TASK) or dry run (CHECK) of the extension API. */
   | {
       readonly kind: 'extension-call';
       readonly requestId: RequestId;
@@ -95,67 +104,70 @@ export type MasterEvent =
       readonly connectionId: ConnectionId;
       readonly channel: number;
       readonly remoteIp: string;
-      /** Whose certificate the agent has shown. */
+      /** The node id in the agent's certificate, if it presented one. */
       readonly nodeId?: string | undefined;
       readonly caller: Caller;
       readonly frame: link.AgentFrame;
     }
   /** All channels of the connection are gone. */
   | { readonly kind: 'agent-link-closed'; readonly connectionId: ConnectionId }
-  /** Once, first: this master is leader of `term` and has recovered the registry. */
+  /** This master leads `term` and has recovered the registry. Sent once, before other events. */
   | { readonly kind: 'elected'; readonly term: number; readonly registry: RegistryState }
   /** Answer to the `propose` effect of the same id; `results` in the order of its operations. */
   | { readonly kind: 'registry-applied'; readonly changeId: number; readonly results: readonly RegistryResult[] }
-  /** In lower case; null: no whitelist. */
+  /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */
   | { readonly kind: 'whitelist'; readonly hostnames: ReadonlySet<string> | null }
-  /** Runs due timers; also sent to go on after `continue`. */
+  /** Runs due timers, and resumes work after a `continue` effect. */
   | { readonly kind: 'tick' };
 
 /**
- * What a durable registry holds (docs/protocol.md#registry). The operations mean: `admit_agent` and `admit_framework` are
- * refused when the id is there (or tombstoned); `update_agent` and `update_framework` replace the info and are refused when
- * it is not, the latter also clears `disconnectedAt`; `mark_agent_unreachable` moves an admitted agent;
- * `mark_agent_reachable` admits an agent whether it was unreachable or unknown, and is refused for a gone one;
- * `mark_agent_gone` moves an admitted or unreachable agent; `remove_framework` leaves a tombstone, also for an id that is
- * not registered; `prune` ignores what is absent. `drain_agent` and `deactivate_agent` hold for admitted and unreachable
- * agents until `reactivate_agent`, or until the agent is removed, gone or pruned. `update_schedule` replaces the schedule;
- * a machine in it is DRAINING, and between `start_maintenance` and `stop_maintenance` DOWN.
+ * The contents of the durable registry (docs/protocol.md#registry). Its operations behave as follows:
+ * - `admit_agent` and `admit_framework` are rejected if the id exists or is tombstoned.
+ * - `update_agent` and `update_framework` replace the info and are rejected for an unknown id. The latter also clears
+ *   `disconnectedAt`.
+ * - `mark_agent_unreachable` moves an admitted agent, and `mark_agent_gone` an admitted or unreachable one.
+ * - `mark_agent_reachable` admits an unreachable or unknown agent, and is rejected for a gone one.
+ * - `remove_framework` leaves a tombstone, even for an unregistered id. `prune` ignores absent ids.
+ * - `drain_agent` and `deactivate_agent` apply to admitted and unreachable agents until `reactivate_agent`, or until
+ *   the agent is removed, gone or pruned.
+ * - `update_schedule` replaces the schedule. A scheduled machine is DOWN between `start_maintenance` and
+ *   `stop_maintenance`, and DRAINING otherwise.
  */
 export interface RegistryState {
   readonly agents: ReadonlyMap<string, mesos.AgentInfo>;
-  /** Value: Unix nanoseconds of the transition. */
+  /** When each agent became unreachable, in Unix nanoseconds. */
   readonly unreachable: ReadonlyMap<string, mesos.TimeInfo>;
   readonly gone: ReadonlyMap<string, mesos.TimeInfo>;
   readonly frameworks: ReadonlyMap<
     string,
     { readonly info: mesos.FrameworkInfo; readonly disconnectedAt?: mesos.TimeInfo | undefined }
   >;
-  /** Removed frameworks, bounded. */
+  /** Removal times of the most recently removed frameworks. */
   readonly tombstones: ReadonlyMap<string, mesos.TimeInfo>;
-  /** By role; above 0. */
+  /** Weights by role. All are positive. */
   readonly weights: ReadonlyMap<string, number>;
-  /** Agents that are not offered, admitted and unreachable ones. */
+  /** Deactivated and draining agents, whether admitted or unreachable. */
   readonly deactivated: ReadonlyMap<string, Deactivation>;
-  /** Those of the schedule, by `machineKey`; DRAINING or DOWN. */
+  /** The machines in the maintenance schedule, by `machineKey`. Each is DRAINING or DOWN. */
   readonly machines: ReadonlyMap<string, mesos.MachineInfo>;
-  /** undefined: nothing is scheduled. */
+  /** Undefined if no maintenance is scheduled. */
   readonly schedule: maintenance.Schedule | undefined;
   /** By role; each has guarantees or limits. */
   readonly quotas: ReadonlyMap<string, quota.QuotaConfig>;
-  /** Follows from the rest. */
+  /** The master capabilities that this state requires. Derived from the other fields. */
   readonly minimumCapabilities: ReadonlySet<'AGENT_DRAINING' | 'QUOTA_V2'>;
 }
 
-/** An operator wants nothing more to be offered of an agent. */
+/** An operator's request to stop offering an agent. */
 export interface Deactivation {
-  /** It also drains, or has drained. */
+  /** Set if the agent is also draining or drained. */
   readonly drain?: mesos.DrainInfo | undefined;
 }
 
 export type RegistryResult =
-  /** `revision`: of what it wrote to the store. */
+  /** `revision` is the store revision that the operation wrote, if any. */
   | { readonly ok: true; readonly revision?: number | undefined }
-  /** `isForbidden`: to whoever asked for it, not as things are. */
+  /** `isForbidden` marks an authorization failure, as opposed to a conflict with the current state. */
   | { readonly ok: false; readonly message: string; readonly isForbidden?: true | undefined };
 
 export type MasterEffect =
@@ -166,7 +178,7 @@ export type MasterEffect =
       readonly changeId: number;
       readonly operations: readonly registry.Operation[];
     }
-  /** Ends an exchange: a status with an empty or text body, or a JSON/protobuf body of `response`. */
+  /** Completes an HTTP request with a status and an empty, text, JSON or protobuf body. */
   | { readonly type: 'now'; readonly kind: 'respond'; readonly requestId: RequestId; readonly outcome: HttpOutcome }
   /** Answers 200 with the stream headers; events for `connectionId` follow. */
   | {
@@ -181,9 +193,9 @@ export type MasterEffect =
       readonly connectionId: ConnectionId;
       readonly event: scheduler.Event;
     }
-  /** After what is queued has been written. */
+  /** Closes a stream after flushing its queued events. */
   | { readonly type: 'now'; readonly kind: 'close-stream'; readonly connectionId: ConnectionId }
-  /** To all of them; encode once. */
+  /** Sends one event to several operator streams, so that the shell encodes it only once. */
   | {
       readonly type: 'now';
       readonly kind: 'operator-event';
@@ -191,8 +203,8 @@ export type MasterEffect =
       readonly event: master.Event;
     }
   /**
-   * The first event of a subscriber, to which the shell adds the state as the view has it after the step, and as `caller` may see it: the core
-   * makes no copy of a cluster.
+   * Sends a subscriber's first event. After the step, the shell adds the cluster state filtered for `caller`, so the
+   * core does not have to copy it.
    */
   | {
       readonly type: 'now';
@@ -201,7 +213,7 @@ export type MasterEffect =
       readonly caller: Caller;
       readonly event: master.Event;
     }
-  /** As 'operator-event', of the extension's stream. */
+  /** Like 'operator-event', for the extension event stream. */
   | {
       readonly type: 'now';
       readonly kind: 'watch-event';
@@ -216,7 +228,7 @@ export type MasterEffect =
       readonly channel: number;
       readonly message: AgentMessage;
     }
-  /** Forget the channel; other channels of the connection live on. */
+  /** Closes one channel. The other channels of the connection stay open. */
   | {
       readonly type: 'now';
       readonly kind: 'close-channel';
@@ -230,9 +242,9 @@ export type MasterEffect =
       readonly message: string;
       readonly fields: Readonly<Record<string, unknown>>;
     }
-  /** This master cannot go on as leader: log `message` and end the process (docs/protocol.md#after-an-election). */
+  /** This master cannot continue as leader: log `message` and exit (docs/protocol.md#after-an-election). */
   | { readonly type: 'now'; readonly kind: 'abdicate'; readonly message: string }
-  /** More to do: send `tick` again soon, other events may come between. */
+  /** Work remains: send `tick` soon. Other events may be handled first. */
   | { readonly type: 'now'; readonly kind: 'continue' };
 
 export type HttpOutcome =

@@ -1,7 +1,7 @@
 /**
- * Enters an agent into the books with everything it runs. Executors and live tasks of known frameworks are counted as
- * allocated before the allocator sees the agent; frameworks nobody knows yet come from the agent's report, and what
- * belongs to a removed framework is not entered but shut down. See docs/protocol.md#agent-re-registration.
+ * Adds an agent and everything that it runs to the master's state. Executors and live tasks are counted as allocated
+ * before the allocator sees the agent. Unknown frameworks are adopted from the agent's report. Tasks and executors of
+ * removed frameworks are not added; they are shut down. See docs/protocol.md#agent-re-registration.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -24,11 +24,11 @@ type Report = Pick<link.Reregister, 'tasks' | 'executor_infos' | 'frameworks' | 
 export interface Admitted {
   readonly agent: AgentRecord;
   readonly tasks: readonly TaskRecord[];
-  /** Reported tasks whose id is live elsewhere by now: they have to be killed. */
+  /** Kill messages for reported tasks whose ids are now live on another agent. */
   readonly superseded: readonly link.KillTask[];
 }
 
-/** The agent is not connected yet. `report` is empty for a new agent. */
+/** Adds the agent in the disconnected state. `report` is empty for a new agent. */
 export function enterAgent(context: Context, agentId: string, facts: AgentFacts, report: Report): Admitted {
   const { state } = context;
   const agent = new AgentRecord(agentId, facts, context.now.unixMs);
@@ -45,7 +45,7 @@ export function enterAgent(context: Context, agentId: string, facts: AgentFacts,
   const { tasks, superseded } = tasksOf(context, report);
   const { info, capabilitySet: capabilities, total } = agent;
   context.allocator.addAgent({ id: agentId, info, capabilities, total, used: usedBy(executors, tasks) });
-  // Offered only once it is connected, if at all.
+  // The agent must not be offered before it is connected.
   context.allocator.deactivateAgent(agentId);
   for (const [framework, executor] of executors) addExecutor(context, framework, agent, executor);
   for (const [framework, task] of tasks) {
@@ -58,7 +58,7 @@ export function enterAgent(context: Context, agentId: string, facts: AgentFacts,
   return { agent, tasks: tasks.map(([, task]) => task), superseded };
 }
 
-/** Frameworks that only agents remember: nothing is ever killed because a registration is absent. */
+/** Adds reported frameworks that the master does not know, so that a missing registration never kills tasks. */
 export function adoptFrameworks(context: Context, report: Report): void {
   const { frameworks, tombstones } = context.state;
   for (const info of report.frameworks ?? []) {
@@ -100,7 +100,7 @@ function tasksOf(context: Context, report: Report) {
   return { tasks, superseded };
 }
 
-/** A framework whose removal has begun takes in nothing any more. */
+/** Returns the framework, or undefined if it is unknown or being removed. */
 export function livingFramework(context: Context, frameworkId: string | undefined): FrameworkRecord | undefined {
   const framework = context.state.frameworks.get(frameworkId ?? '');
   return framework?.removing === true ? undefined : framework;

@@ -1,6 +1,6 @@
 /**
- * Which agent speaks on which channel of which connection. An agent is on one channel at most; a channel carries one
- * agent at most.
+ * Maps the channels of agent connections to agents. An agent has at most one channel, and a channel carries at most one
+ * agent.
  */
 import { MAX_CHANNELS_PER_CONNECTION } from '../limits.js';
 import type { AgentLink, AgentRecord } from '../model/agent.js';
@@ -9,7 +9,10 @@ import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
 import { tellAgent } from '../tell/agent.js';
 
-/** Whose HTTP server listens where; the last to say so has it. Two that are connected and say so keep their tasks. */
+/**
+ * Updates the index of agents by HTTP address. The latest agent to announce an address gets the entry. If two connected
+ * agents announce the same address, both keep their tasks.
+ */
 export function moveAddress(context: Context, agent: AgentRecord, address: string | undefined): void {
   const { agents, agentsByAddress } = context.state;
   const other = address === undefined ? undefined : agents.get(agentsByAddress.get(address) ?? '');
@@ -28,7 +31,9 @@ export function findChannel(context: Context, link: AgentLink): Channel | undefi
   return context.state.channels.get(link.connectionId)?.get(link.channel);
 }
 
-/** The channel of a frame; a channel opens with its first frame. undefined: the connection has too many. */
+/**
+ * Returns a frame's channel, opening it on the first frame. Returns undefined if the connection has too many channels.
+ */
 export function channelOf(context: Context, connectionId: ConnectionId, channel: number): Channel | undefined {
   const { channels } = context.state;
   const ofConnection = channels.get(connectionId) ?? new Map<number, Channel>();
@@ -49,7 +54,7 @@ export function channelOf(context: Context, connectionId: ConnectionId, channel:
   return made;
 }
 
-/** Forgets the channel and tells the shell so. */
+/** Deletes the channel and asks the shell to close it. */
 export function closeChannel(context: Context, link: AgentLink): void {
   const ofConnection = context.state.channels.get(link.connectionId);
   if (ofConnection?.delete(link.channel) !== true) return;
@@ -57,7 +62,7 @@ export function closeChannel(context: Context, link: AgentLink): void {
   context.outbox.closeChannel(link);
 }
 
-/** From here on frames of `channel` are the agent's; whatever other channel it had is closed. */
+/** Associates `channel` with the agent and closes the agent's previous channel. */
 export function bindAgent(context: Context, agent: AgentRecord, channel: Channel): void {
   const before = agent.link;
   if (before !== undefined && before !== channel.link) closeChannel(context, before);
@@ -66,14 +71,17 @@ export function bindAgent(context: Context, agent: AgentRecord, channel: Channel
   channel.toldToReregister = false;
 }
 
-/** It is told to end; whatever it still says is not answered. */
+/** Sends the agent a shutdown message. Its later frames do not trigger a request to re-register. */
 export function shutDownAgent(context: Context, agent: AgentRecord, message: string): void {
   tellAgent(context, agent, { shutdown: { message } });
   const channel = agent.link === undefined ? undefined : findChannel(context, agent.link);
   if (channel !== undefined) channel.toldToReregister = true;
 }
 
-/** The agent is no longer registered; its channel lives on and is told so at its next frame. */
+/**
+ * Detaches a removed agent from its channel. The channel stays open, and its next frame triggers a request to
+ * re-register.
+ */
 export function unbindAgent(context: Context, agent: AgentRecord): void {
   if (agent.link === undefined) return;
   const channel = findChannel(context, agent.link);

@@ -1,6 +1,6 @@
 /**
- * An agent gains and loses its link. A lost link takes its offers back and nothing else: its tasks run on and are live
- * until it is known better (docs/architecture.md#what-may-be-lost).
+ * Handles agents connecting and disconnecting. A lost link only rescinds the agent's offers: its tasks stay live until
+ * the master learns otherwise (docs/architecture.md#what-may-be-lost).
  */
 import type { AgentRecord } from '../model/agent.js';
 import { rescindAllOf } from '../offers/inverse-offer-book.js';
@@ -15,7 +15,10 @@ import { settleMachine } from './machine-mode.js';
 import { endLostResizes } from './resizes.js';
 import { settleRivals } from './rivals.js';
 
-/** Registered on `channel`, which may have closed while the registry was asked: then the agent is away at once. */
+/**
+ * Marks the agent as connected on `channel`. If the channel closed during the registry write, marks it as disconnected
+ * instead.
+ */
 export function connectAgent(
   context: Context,
   agent: AgentRecord,
@@ -53,7 +56,7 @@ export function disconnectAgent(context: Context, agent: AgentRecord): void {
   settleRivals(agent, false);
 }
 
-/** All channels of the connection are gone. */
+/** Disconnects every agent that used the closed connection. */
 export function handleLinkClosed(context: Context, connectionId: ConnectionId): void {
   const { channels, agents } = context.state;
   const closed = channels.get(connectionId);

@@ -1,6 +1,7 @@
 /**
- * An agent leaves the books: unreachable, gone by an operator, or removed. The registry has agreed first; then its tasks
- * end or are shelved, its offers are rescinded, and every framework hears FAILURE. See docs/protocol.md#lost-agents.
+ * Removes an agent from the master's state because it is unreachable, marked gone, or removed. The registry commits
+ * first. Then its tasks become terminal or unreachable, its offers are rescinded, and every framework receives FAILURE.
+ * See docs/protocol.md#lost-agents.
  */
 import { present } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -26,12 +27,12 @@ import { closeChannel, moveAddress, shutDownAgent, unbindAgent } from './channel
 import { endLostResizes } from './resizes.js';
 import { settleRivals } from './rivals.js';
 
-/** How the tasks and operations of a leaving agent end. */
+/** The states given to the tasks and operations of a departing agent. */
 interface Ending extends Loss {
   readonly operations: 'OPERATION_UNREACHABLE' | 'OPERATION_GONE_BY_OPERATOR';
 }
 
-/** Silence: the agent may come back, with its tasks. */
+/** Marks an unresponsive agent as unreachable. It may re-register later with its tasks. */
 export function markUnreachable(context: Context, agent: AgentRecord, why: string): void {
   const { signsOfLife } = agent;
   context.turns.take(agentTurn(agent.id), (done) => {
@@ -63,7 +64,7 @@ export function markUnreachable(context: Context, agent: AgentRecord, why: strin
   });
 }
 
-/** The registry holds it as unreachable; what was known of it stays for those who look. */
+/** Records an agent as unreachable and retains its last known details for API reads. */
 export function rememberLost(context: Context, agentId: string, since: mesos.TimeInfo, facts: LostAgent): void {
   const { unreachableAgents, lostAgents } = context.state;
   unreachableAgents.set(agentId, since);
@@ -75,7 +76,10 @@ function lostFactsOf({ info, version, ip, registeredAtUnixMs, total }: AgentReco
   return { info, version, ip, registeredAtUnixMs, total };
 }
 
-/** Why an agent leaves for good, but for operators who mark it gone. */
+/**
+ * Why an agent is removed permanently, other than being marked gone. `registered` means that a new agent took its
+ * address.
+ */
 type RemovalCause = 'unregistered' | 'registered' | 'machine-down';
 
 const REMOVALS = {
@@ -84,7 +88,9 @@ const REMOVALS = {
   'machine-down': { message: 'its machine is down for maintenance', told: 'MACHINE_DOWN' },
 } as const;
 
-/** By its own wish, because another took its address, or for maintenance; `then` runs when it is out of the books. */
+/**
+ * Removes an agent that unregistered, was replaced at its address, or is down for maintenance. Calls `then` afterwards.
+ */
 export function removeAgent(
   context: Context,
   agent: AgentRecord,
@@ -119,12 +125,12 @@ function leave(context: Context, agent: AgentRecord, cause: RemovalCause): void 
     ...removed(message),
     operations: 'OPERATION_UNREACHABLE',
   });
-  // One that was told to shut down closes it by itself.
+  // An agent that received a shutdown message closes the channel itself.
   if (link !== undefined && cause !== 'machine-down') closeChannel(context, link);
   tell(context, { type: 'agent-removed', agentId: agent.id, reason: told, hostname: agent.info.hostname });
 }
 
-/** The registry holds it as gone: whatever it still runs is to be killed, and it never comes back. */
+/** Shuts down and removes an agent that the registry has marked gone. It can never re-register. */
 export function departGone(context: Context, agent: AgentRecord): void {
   shutDownAgent(context, agent, 'an operator marked this agent gone');
   depart(context, agent, { ...GONE, operations: 'OPERATION_GONE_BY_OPERATOR' });

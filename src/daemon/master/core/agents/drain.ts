@@ -1,10 +1,10 @@
 /**
- * Agents that operators want nothing more of: deactivated ones are not offered, draining ones also kill what they run
- * (docs/protocol.md#draining). What is wanted is in `state.deactivatedAgents`, also of agents that are away: their drain begins
- * when they return. The registry has agreed before anything here is called.
+ * Agent deactivation and draining (docs/protocol.md#draining). A deactivated agent is not offered; a draining agent
+ * also kills its tasks. `state.deactivatedAgents` holds the desired state, including that of disconnected agents, whose
+ * drain starts when they return. Callers commit the change to the registry first.
  *
- * A drain is over when the books hold no task and no operation of the agent any more, acknowledged and all. That is looked at
- * when a step ends, of the agents that `state.maybeDrained` names.
+ * A drain completes when the agent has no tasks or operations left, including unacknowledged ones. This is checked at
+ * the end of each step for the agents in `state.maybeDrained`.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -16,7 +16,7 @@ import { tellAgent } from '../tell/agent.js';
 import { tell } from '../tell/tell.js';
 import { markGone } from './gone.js';
 
-/** The agent drains, or is only not offered any more. */
+/** Stops offering the agent, and starts draining it if `deactivation` includes a drain. */
 export function deactivate(context: Context, agentId: string, deactivation: Deactivation): void {
   context.state.deactivatedAgents.set(agentId, deactivation);
   const agent = context.state.agents.get(agentId);
@@ -30,7 +30,7 @@ export function deactivate(context: Context, agentId: string, deactivation: Deac
   tell(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
 }
 
-/** It is offered again; one that was drained first registers anew, so that it takes tasks by then. */
+/** Resumes offering the agent. A drained agent must re-register first, so that it accepts tasks again. */
 export function reactivate(context: Context, agentId: string): void {
   const wasDrained = context.state.deactivatedAgents.get(agentId)?.drain !== undefined;
   context.state.deactivatedAgents.delete(agentId);
@@ -46,7 +46,10 @@ export function reactivate(context: Context, agentId: string): void {
   context.allocation.requestNow(context.now.monotonicMs, agentId);
 }
 
-/** Tells an agent that is to drain, whenever it is there again: it may have forgotten, or never heard of it. */
+/**
+ * Sends the drain request to a draining agent. Called on every reconnection, because the agent may have lost or missed
+ * it.
+ */
 export function resumeDrain(context: Context, agent: AgentRecord): void {
   const drain = agent.deactivation?.drain;
   if (drain === undefined) return;
@@ -60,7 +63,7 @@ export function resumeDrain(context: Context, agent: AgentRecord): void {
     agent.drainStartUnixMs ??= context.now.unixMs;
 }
 
-/** To be called when a step ends. */
+/** Completes the drains of agents that have become empty. Called at the end of each step. */
 export function settleDrains(context: Context): void {
   const { maybeDrained, deactivatedAgents } = context.state;
   if (maybeDrained.size === 0) return;
@@ -75,7 +78,7 @@ export function settleDrains(context: Context): void {
   }
 }
 
-/** Of an agent that is away nothing is known for sure. */
+/** Returns whether the agent has no tasks or operations. False for an unregistered agent, whose workload is unknown. */
 function isEmpty({ state }: Context, agentId: string): boolean {
   const agent = state.agents.get(agentId);
   if (agent === undefined || agent.operations.size > 0) return false;

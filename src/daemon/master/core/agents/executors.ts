@@ -1,6 +1,6 @@
 /**
- * The ends of executors: what they held goes back, and their framework hears FAILURE. An agent tells of each end; what its report
- * lacks when it returns has ended as well. See docs/protocol.md#executor-calls.
+ * Handles executor exits: releases their resources and sends FAILURE to the framework. The agent reports each exit, and
+ * an executor that is missing from a re-registration has also exited. See docs/protocol.md#executor-calls.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -11,7 +11,7 @@ import type { Context } from '../step/context.js';
 import { removeExecutor } from '../tasks/tasks.js';
 import { tellFramework } from '../tell/framework.js';
 
-/** In the place of a wait status that nobody knows. */
+/** Placeholder for an unknown wait status. */
 const UNKNOWN_STATUS = -1;
 
 export function handleExecutorExited(context: Context, agent: AgentRecord, exited: link.ExecutorExited): void {
@@ -22,7 +22,7 @@ export function handleExecutorExited(context: Context, agent: AgentRecord, exite
   if (framework !== undefined && executor !== undefined) endExecutor(context, framework, agent, executor, status);
 }
 
-/** `status`: of wait(2). */
+/** Removes an exited executor and notifies its framework. `status` is a wait(2) status. */
 export function endExecutor(
   context: Context,
   framework: FrameworkRecord,
@@ -35,7 +35,10 @@ export function endExecutor(
   tellFramework(context, framework, { type: 'FAILURE', failure: { agent_id: agent.wireId, executor_id, status } });
 }
 
-/** An agent that cannot run executors refuses their tasks and says no more: the last of them that ends takes the executor with it. */
+/**
+ * Removes an executor once its last task is terminal, on older agents that reject executor tasks and never report
+ * executor exits.
+ */
 export function endRefusedExecutor(
   context: Context,
   framework: FrameworkRecord,

@@ -1,7 +1,7 @@
 /**
- * Agents that the registry had and that did not re-register after the election: marked unreachable, many in one change
- * or, with a removal limit, one per permit. If more are missing than `recoveryAgentRemovalLimitPercent` allows, something
- * is wrong with this master rather than with them, and it steps down. See docs/protocol.md#after-an-election.
+ * Marks agents as unreachable if they are in the registry but do not re-register after an election. They are marked in
+ * batches, or one per permit under a removal rate limit. If more are missing than `recoveryAgentRemovalLimitPercent`
+ * allows, the fault probably lies with this master, and it steps down. See docs/protocol.md#after-an-election.
  */
 import { present } from '../../../../base/assert.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
@@ -15,13 +15,16 @@ import { tell } from '../tell/tell.js';
 import { countRemoval, logRefusal, rememberLost } from './departure.js';
 
 const MOST_PERCENT = 50;
-/** While agents come back more often than this, those that are missing may just not have had their turn. Ms. */
+/**
+ * Required time since the last re-registration, in ms. While agents return more often, the missing ones may just be
+ * queued.
+ */
 const LULL_MS = 5_000;
 
 /**
- * Most are back: the others are as silent as an agent whose link broke, and frameworks need not wait longer to replace what ran there. Where most are
- * missing, or more than may be removed, something else is wrong, and they have all their time. `admitted`: how many agents the registry had at the
- * election.
+ * Expires the missing agents early if most agents have returned, so that frameworks can replace their tasks as quickly
+ * as after a broken link. If most agents are missing, or more than may be removed, the cause lies elsewhere and they
+ * get the full timeout. `admitted` is the number of agents in the registry at the election.
  */
 export function expireFew(context: Context, admitted: number): void {
   if (context.now.monotonicMs < context.state.lastReturnMs + LULL_MS) {
@@ -37,7 +40,10 @@ function missingAgents(context: Context): readonly string[] {
   return [...context.state.recoveredAgents.keys()].filter((id) => !context.turns.isBusy(agentTurn(id)));
 }
 
-/** `admitted`: as for `expireFew`. */
+/**
+ * Marks all missing agents as unreachable, or steps down if there are too many. `admitted` is the number of agents in
+ * the registry at the election.
+ */
 export function expireRecovered(context: Context, admitted: number): void {
   const missing = missingAgents(context);
   if (missing.length === 0) return;
@@ -83,7 +89,7 @@ function expired(context: Context, agentId: string, since: mesos.TimeInfo): void
   });
 }
 
-/** Whoever is back, or being dealt with, is left out. */
+/** Marks the agents as unreachable, skipping those that have returned or have a registry change in progress. */
 function expireNow(context: Context, agentIds: readonly string[]): void {
   const { recoveredAgents } = context.state;
   const ids = agentIds.filter((id) => recoveredAgents.has(id) && !context.turns.isBusy(agentTurn(id)));

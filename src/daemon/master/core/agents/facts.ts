@@ -1,4 +1,4 @@
-/** Reads what an agent says of itself when it registers. See docs/protocol.md#agent-registration. */
+/** Parses and validates the details in an agent's registration. See docs/protocol.md#agent-registration. */
 import { merged } from '../../../../base/merged.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { applyCheckpointed } from '../../../../offers/resources/checkpointed.js';
@@ -11,14 +11,17 @@ import type { AgentFacts } from '../model/agent.js';
 
 const DEFAULT_AGENT_PORT = 5051;
 
-/** Who sends a frame, as far as its connection tells. */
+/** The identity of a frame's sender, as established by its connection. */
 export interface Sender {
   readonly remoteIp: string;
   readonly nodeId?: string | undefined;
   readonly caller: Caller;
 }
 
-/** `remoteIp`: of the link, used where the agent names no address of its own. */
+/**
+ * Extracts the agent's details from a registration. `remoteIp`, the link's address, is used if the agent advertises
+ * none.
+ */
 export function factsOf(
   message: Pick<
     link.Register,
@@ -58,7 +61,7 @@ export function factsOf(
     address: ip === undefined ? undefined : `${ip}:${agent_info.port ?? DEFAULT_AGENT_PORT}`,
     instance,
     capabilities: capabilities ?? [],
-    // Dynamic reservations and volumes are carved out of what is configured; what is lent comes on top.
+    // Dynamic reservations and volumes are part of the configured resources. Oversubscribed resources are added on top.
     total: total.add(Resources.of(lent)),
     full,
     tellsExecutorEnds: message.tells_executor_ends === true,
@@ -68,7 +71,7 @@ export function factsOf(
   };
 }
 
-/** Fault domains: all agents have one, or the master must have one too. */
+/** Returns an error message if the agent lacks a required fault domain, or has one while the master has none. */
 export function domainComplaint(
   agent: mesos.AgentInfo,
   masterDomain: mesos.DomainInfo | undefined,

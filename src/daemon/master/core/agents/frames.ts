@@ -1,6 +1,6 @@
 /**
- * Frames of agents: who speaks, and what about. Whoever speaks on a channel without being registered is told to
- * re-register, once. See docs/protocol.md#agent-re-registration, and mesoctl/link.proto.
+ * Dispatches the frames received from agents. An unregistered sender is asked once to re-register. See
+ * docs/protocol.md#agent-re-registration and mesoctl/link.proto.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
@@ -65,7 +65,10 @@ function askToReregister(context: Context, channel: Channel, frame: link.AgentFr
   context.outbox.agentMessage(channel.link, { ping: { connected: false } });
 }
 
-/** Passed on whatever the books say: the scheduler's acknowledgement is what ends the agent's retries. */
+/**
+ * Applies a status update and forwards it, even for an unknown task: only the scheduler's acknowledgement stops the
+ * agent's retries.
+ */
 function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.StatusUpdate): void {
   context.counters.add('messages_status_update');
   const { framework_id, latest_state } = update;
@@ -100,7 +103,7 @@ function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.S
   if (!needsAcknowledgement) completeTask(context, framework, task);
 }
 
-/** In the place of the scheduler. */
+/** Acknowledges a status update on behalf of the scheduler. */
 function acknowledge(context: Context, agent: AgentRecord, { framework_id, status }: link.StatusUpdate): void {
   const { task_id, uuid } = status;
   if (uuid !== undefined) tellAgent(context, agent, { acknowledge_update: { framework_id, task_id, uuid } });
@@ -109,8 +112,8 @@ function acknowledge(context: Context, agent: AgentRecord, { framework_id, statu
 type AllOfStatus = { [Member in keyof Required<mesos.TaskStatus>]: mesos.TaskStatus[Member] };
 
 /**
- * With agent and time, which executors may leave out. Member by member (the type sees to all of them): there is one for every update,
- * and a spread costs ten times as much.
+ * Fills in the agent id and timestamp, which executors may omit. Fields are copied one by one (the type requires all of
+ * them) because this runs for every update and a spread is ten times slower.
  */
 function completed(context: Context, agent: AgentRecord, status: mesos.TaskStatus): mesos.TaskStatus {
   if (status.agent_id?.value === agent.id && status.timestamp !== undefined) return status;
@@ -135,7 +138,10 @@ function completed(context: Context, agent: AgentRecord, status: mesos.TaskStatu
   return all;
 }
 
-/** The task lives on another agent by now: this one's news of it would be false, so the master takes it in itself. */
+/**
+ * Acknowledges an update without forwarding it. The task is now live on another agent, so the update would mislead the
+ * scheduler.
+ */
 function settleForeign(context: Context, agent: AgentRecord, update: link.StatusUpdate): void {
   context.counters.add('invalid_status_updates');
   acknowledge(context, agent, update);

@@ -1,6 +1,6 @@
 /**
- * An agent is marked gone, by an operator or because it was drained to that end: the registry first, then whatever is known of
- * it ends. It never comes back. See docs/protocol.md#lost-agents.
+ * Marks an agent as gone, at an operator's request or after a drain with `mark_gone`. The registry commits first, then
+ * the agent and its tasks are removed. It can never re-register. See docs/protocol.md#lost-agents.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { RegistryResult } from '../protocol.js';
@@ -13,7 +13,7 @@ import { tell } from '../tell/tell.js';
 import { departGone } from './departure.js';
 import { endShelved } from './lost-tasks.js';
 
-/** `then` gets the registry's answer. */
+/** Marks the agent as gone and passes the registry's result to `then`. */
 export function markGone(context: Context, agentId: string, then: (result: RegistryResult) => void): void {
   const { markingGone } = context.state;
   context.turns.take(agentTurn(agentId), (done) => {

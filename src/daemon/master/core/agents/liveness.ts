@@ -1,7 +1,7 @@
 /**
- * Pings, and what silence means: after `maxAgentPingTimeouts` unanswered pings, or `agentReregisterTimeoutMs` without a
- * link, an agent is marked unreachable, as fast as the removal limiter allows; any sign of life before that calls it
- * off. An agent without a link cannot answer, so its pings count as missed. See docs/protocol.md#agent-liveness.
+ * Agent health checking. After `maxAgentPingTimeouts` unanswered pings, or `agentReregisterTimeoutMs` without a link,
+ * an agent is marked unreachable, subject to the removal rate limit. A pong or re-registration before then cancels the
+ * removal. Pings to a disconnected agent count as missed. See docs/protocol.md#agent-liveness.
  */
 import { PING_ROUNDS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -10,7 +10,10 @@ import { nextPeriodMs } from '../step/periodic.js';
 import { tellAgent } from '../tell/agent.js';
 import { markUnreachable } from './departure.js';
 
-/** Begins with a random round within the interval, so that agents which registered together are not pinged together. */
+/**
+ * Starts pinging the agent at a random offset within the interval, so that agents that registered together are not
+ * pinged together.
+ */
 export function watchAgent(context: Context, agent: AgentRecord): void {
   const { agentPingTimeoutMs } = context.config;
   const nowMs = context.now.monotonicMs;
@@ -38,7 +41,7 @@ export function handleSignOfLife(context: Context, agent: AgentRecord): void {
   if (context.removals.cancel(agent.id)) context.counters.add('slave_unreachable_canceled');
 }
 
-/** The link is gone; the agent has this long to re-register. */
+/** Starts the timeout within which a disconnected agent must re-register. */
 export function awaitReregistration(context: Context, agent: AgentRecord): void {
   context.timers.cancel(agent.reregisterTimer);
   agent.reregisterTimer = context.after(context.config.agentReregisterTimeoutMs, () => {

@@ -1,6 +1,6 @@
 /**
- * Tasks that end with an agent which this master does not hold as registered: those that were unreachable, and those that it
- * brings back only to be shut down. Nobody else can say what becomes of them.
+ * Moves the tasks of an unregistered agent to a terminal state: its unreachable tasks, and those that it reports when
+ * it returns only to be shut down. Only the master can report their outcome.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { endWhatWasDetached } from '../frameworks/removal.js';
@@ -22,7 +22,10 @@ export function endShelved(context: Context, agentId: string, loss: Loss): void 
   }
 }
 
-/** `reported` by the agent that is shut down. Of those that ended before, their frameworks were told, or will never be. */
+/**
+ * Terminates the tasks reported by an agent that is being shut down. No update is sent for tasks that are already
+ * terminal.
+ */
 export function endReported(context: Context, reported: readonly mesos.Task[], loss: Loss): void {
   for (const message of reported) {
     const framework = livingFramework(context, message.framework_id.value);

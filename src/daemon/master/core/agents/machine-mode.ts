@@ -1,7 +1,7 @@
 /**
- * What the maintenance of its machine means for an agent (docs/protocol.md#maintenance): on a machine that is DRAINING it is
- * offered with its unavailability and those who hold something of it are asked to leave; on one that is DOWN it is shut down, and
- * registers in vain until the maintenance is stopped.
+ * Applies a machine's maintenance mode to its agents (docs/protocol.md#maintenance). On a DRAINING machine, offers
+ * carry the unavailability and frameworks with resources there get inverse offers. On a DOWN machine, the agent is shut
+ * down and cannot register until the maintenance stops.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -13,13 +13,13 @@ import type { Context } from '../step/context.js';
 import { shutDownAgent } from './channels.js';
 import { removeAgent } from './departure.js';
 
-/** Why no agent of that machine may register now. */
+/** Returns an error message if the machine is down for maintenance, in which case its agents cannot register. */
 export function downComplaint(context: Context, hostname: string, ip: string): string | undefined {
   const machine = findMachineOf(context.state.machines, hostname, ip);
   return machine?.mode === 'DOWN' ? `machine ${machineName(machine.id)} is down for maintenance` : undefined;
 }
 
-/** Brings the agent in line with the schedule of now. Does nothing when it is. */
+/** Applies the current maintenance schedule to the agent. Idempotent. */
 export function settleMachine(context: Context, agent: AgentRecord): void {
   const before = agent.machine;
   agent.machine = findMachineOf(context.state.machines, agent.info.hostname, agent.ip);
@@ -29,13 +29,13 @@ export function settleMachine(context: Context, agent: AgentRecord): void {
     return;
   }
   if (sameMessage(before?.unavailability, unavailability)) return;
-  // In their offers is another time, or none.
+  // Outstanding offers carry an outdated unavailability.
   rescindAllOf(context, agent);
   context.allocator.updateUnavailability(agent.id, unavailability);
   context.allocation.requestNow(context.now.monotonicMs, agent.id);
 }
 
-/** Nothing more of it is offered; its tasks are killed and TASK_LOST. */
+/** Shuts down and removes the agent. Its tasks are killed and reported as TASK_LOST. */
 function takeDown(context: Context, agent: AgentRecord, { id }: mesos.MachineInfo): void {
   context.allocator.deactivateAgent(agent.id);
   rescindAllOf(context, agent);

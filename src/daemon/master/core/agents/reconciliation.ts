@@ -1,7 +1,7 @@
 /**
- * A registered agent reports what it runs; the books may say otherwise. Tasks it does not report are asked for, never
- * declared lost here: the launch may not have reached it, and only the agent knows. Tasks nobody knew are entered, so
- * that what they use is counted. See docs/protocol.md#agent-re-registration.
+ * Reconciles the master's state with the report of a re-registering agent. Tasks missing from the report are queried,
+ * never declared lost here: the launch may not have arrived, and only the agent knows. Unknown tasks are added so that
+ * their resources are accounted for. See docs/protocol.md#agent-re-registration.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { endWhatWasDetached } from '../frameworks/removal.js';
@@ -16,7 +16,10 @@ import { adoptFrameworks, livingFramework } from './admission.js';
 import { endExecutor } from './executors.js';
 import { reportedExecutor, reportedTask } from './report.js';
 
-/** `isNewest`: it knows of all that was sent to it before. */
+/**
+ * Reconciles the agent's tasks with its report. `isNewest` means that the report is newer than every message sent to
+ * the agent.
+ */
 export function reconcileAgent(context: Context, agent: AgentRecord, report: link.Reregister, isNewest: boolean): void {
   adoptFrameworks(context, report);
   const reported = new Set<string>();
@@ -37,8 +40,8 @@ function askForMissing(context: Context, agent: AgentRecord, reported: ReadonlyS
 }
 
 /**
- * A returned agent did not bring back all it had when it fell silent: the rest ended, or never reached it. The agent
- * is asked, and its answer goes to the scheduler; here they are history.
+ * Queries a returned agent about the unreachable tasks that it did not report, which either terminated or never reached
+ * it. Its reply is forwarded to the scheduler, and the master moves the tasks to the completed history.
  */
 export function askForShelved(context: Context, agent: AgentRecord): void {
   const shelved = [...(context.state.shelved.get(agent.id) ?? [])];
@@ -61,7 +64,10 @@ function askForTasks(context: Context, agent: AgentRecord, asked: readonly TaskR
     tellAgent(context, agent, { reconcile_tasks: { tasks: missing.slice(from, from + MAX_TASKS_PER_RECONCILE) } });
 }
 
-/** `tellsSizes`: tasks that are known have what it says. */
+/**
+ * Adds reported executors and tasks that the master does not know. With `tellsSizes`, also adopts the reported
+ * resources of known tasks.
+ */
 function enterUnknown(context: Context, agent: AgentRecord, report: link.Reregister, tellsSizes: boolean): void {
   for (const info of report.executor_infos ?? []) {
     const framework = livingFramework(context, info.framework_id?.value);
@@ -77,7 +83,10 @@ function enterUnknown(context: Context, agent: AgentRecord, report: link.Reregis
   }
 }
 
-/** One that ended is left to its status update, which the agent repeats until it is acknowledged. */
+/**
+ * Adds one reported task. A terminal task is skipped, because the agent retries its status update until it is
+ * acknowledged.
+ */
 function enterTask(
   context: Context,
   agent: AgentRecord,
@@ -99,7 +108,7 @@ function enterTask(
   } else if (tellsSizes) resizeTask(context, framework, known, task.resources);
 }
 
-/** What has ended while the agent was away. */
+/** Removes the executors that exited while the agent was disconnected. */
 export function dropMissingExecutors(context: Context, agent: AgentRecord, report: link.Reregister): void {
   const reported = new Set<string>();
   for (const { framework_id, executor_id } of report.executor_infos ?? [])

@@ -1,6 +1,6 @@
 /**
- * Register: a new agent is admitted under a new id once the registry has it. The same agent asking again, because the
- * answer was lost, gets its id again. See docs/protocol.md#agent-registration.
+ * Handles Register. A new agent is admitted under a new id once the registry has committed it. An agent that retries
+ * after a lost response gets the same id. See docs/protocol.md#agent-registration.
  */
 import { merged } from '../../../../base/merged.js';
 import { isRejection } from '../../../../base/rejection.js';
@@ -35,7 +35,7 @@ export function handleRegister(context: Context, channel: Channel, message: link
       agentComplaint(context.approver, sender.caller, facts.info) ??
       downComplaint(context, facts.info.hostname, facts.ip));
   if (isRejection(facts) || complaint !== undefined) {
-    // A new agent runs nothing, so ending it is the clearest answer.
+    // A new agent runs no tasks, so shutting it down is the clearest response.
     shutDown(context, channel, complaint ?? 'the registration is invalid');
     return;
   }
@@ -48,12 +48,12 @@ export function handleRegister(context: Context, channel: Channel, message: link
   if (isOwn && isSameAgent(predecessor, facts)) {
     acknowledge(context, channel, predecessor.id, false);
     connectAgent(context, predecessor, channel, 'REGISTERED');
-    // What it was sent in between it has not heard of.
+    // The agent missed everything sent to it since its first attempt.
     reconcileOperations(context, predecessor, []);
     settleTotal(context, predecessor, facts.total);
     return;
   }
-  // An agent says itself where it is. Of another node's agent that is believed to who calls from there.
+  // The address is self-reported, so another node's agent is replaced only if the connection comes from its IP.
   if (predecessor.connected || !(isOwn || predecessor.ip === sender.remoteIp)) {
     shutDown(context, channel, takenAddress(predecessor));
     return;
@@ -62,22 +62,27 @@ export function handleRegister(context: Context, channel: Channel, message: link
   removeAgent(context, predecessor, 'registered', () => admit(context, channel, facts));
 }
 
-/** Its tasks run: it is not given up for somebody who only says to be where it is. */
+/**
+ * Builds the error for an address that is in use. The existing agent has running tasks, so a mere claim to its address
+ * does not replace it.
+ */
 function takenAddress({ address, id, info }: AgentRecord): string {
   return `agent ${id} (${info.hostname}) is connected and has the address ${address} already: give this one another --port or --ip, or --advertise-port or --advertise-ip`;
 }
 
-/** Whoever listened on the address before cannot listen there any more, unless it is still heard. */
+/**
+ * Returns the agent registered at the same address. Unless it is still connected, it can no longer be listening there.
+ */
 function findPredecessor(context: Context, { address }: AgentFacts): AgentRecord | undefined {
   const agentId = address === undefined ? undefined : context.state.agentsByAddress.get(address);
   return agentId === undefined ? undefined : context.state.agents.get(agentId);
 }
 
-/** It never ran anything and says the same of itself: it is the one that did not get our answer. */
+/** Detects a retry after a lost response: the known agent runs nothing and has the same AgentInfo. */
 function isSameAgent(known: AgentRecord, facts: AgentFacts): boolean {
   if (known.holdings.size > 0 || !sameMessage({ ...known.info, id: undefined }, { ...facts.info, id: undefined }))
     return false;
-  // One that is connected may be another process that looks just like it.
+  // A connected agent may be a different process with an identical AgentInfo.
   return !known.connected || known.instance === facts.instance;
 }
 

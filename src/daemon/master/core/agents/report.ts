@@ -1,4 +1,7 @@
-/** Tasks and executors as a re-registering agent reports them; undefined when their resources are not well formed. */
+/**
+ * Builds task and executor records from a re-registering agent's report. The functions return undefined for invalid
+ * resources.
+ */
 import { merged } from '../../../../base/merged.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { toPostRefinement, validateResources } from '../../../../offers/resources/validation.js';
@@ -7,7 +10,7 @@ import { sameMessage } from '../model/equality.js';
 import { ExecutorRecord } from '../model/holding.js';
 import { TaskRecord } from '../model/task.js';
 
-/** Old reports may lack the allocation role: then it is the default role's. */
+/** Validates and normalizes resources. Old reports may lack the allocation role, which defaults to `*`. */
 function tagged(resources: readonly mesos.Resource[]): mesos.Resource[] | undefined {
   if (validateResources(resources) !== undefined) return undefined;
   return toPostRefinement(resources).map((resource) =>
@@ -20,7 +23,10 @@ export function reportedResources(wire: readonly mesos.Resource[]): Resources | 
   return resources && Resources.of(resources);
 }
 
-/** `sibling`: another task of its framework. Most are alike in resources and labels, which are most of their memory: what is equal they share. */
+/**
+ * Builds the record of a reported task. Resources and labels make up most of its memory, so they are shared with
+ * `sibling`, another task of the framework, where they are equal.
+ */
 export function reportedTask(message: mesos.Task, sibling?: TaskRecord): TaskRecord | undefined {
   const alike = sibling && sameMessage(sibling.message.resources, message.resources) ? sibling : undefined;
   const resources = alike?.message.resources ?? tagged(message.resources ?? []);

@@ -1,8 +1,12 @@
 /**
- * Reregister: an agent returns with everything it runs. What the master does depends on what it holds of it: registered
- * (reconcile both ways), recovered from the registry after an election, unreachable or unknown (admitted again; its tasks
- * become live and their frameworks are told), gone (shut down, and their frameworks are told). An agent that another
- * process is already is turned away with all it runs. See docs/protocol.md#agent-re-registration.
+ * Handles Reregister, in which an agent reports everything that it runs. The outcome depends on the agent's state:
+ * - Registered: master and agent reconcile in both directions.
+ * - Recovered from the registry, unreachable or unknown: the agent is readmitted and its tasks become live. In the last
+ *   two cases their frameworks are notified.
+ * - Gone: the agent is shut down and the frameworks are notified.
+ *
+ * If another process is connected with the same agent id, the newcomer is rejected. See
+ * docs/protocol.md#agent-re-registration.
  */
 import { isRejection } from '../../../../base/rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -56,7 +60,7 @@ export function handleReregister(context: Context, channel: Channel, message: li
     : (domainComplaint(facts.info, masterInfo.domain, config.requireAgentDomain) ??
       agentComplaint(context.approver, sender.caller, facts.info));
   if (isRejection(facts) || complaint !== undefined) {
-    // It may run tasks: it is left alone rather than ended.
+    // The agent may be running tasks, so reject it without shutting it down.
     const reason = complaint ?? 'the registration is invalid';
     context.outbox.log('warn', 're-registration ignored', { agentId, reason });
     turnAway(context, channel, reason);
@@ -75,7 +79,10 @@ export function handleReregister(context: Context, channel: Channel, message: li
   else askRival(context, rival, (isThere) => decide(context, returning, rival, isThere));
 }
 
-/** Another process that is connected as this agent. One that does not say which process it is came back. */
+/**
+ * Returns the agent record if a different process is connected with this id. Without an instance id, the process is
+ * assumed to be the same.
+ */
 function findRival(context: Context, { agentId, channel, facts }: Return): AgentRecord | undefined {
   const known = context.state.agents.get(agentId);
   if (known?.link === undefined || known.link === channel.link) return undefined;
@@ -85,7 +92,7 @@ function findRival(context: Context, { agentId, channel, facts }: Return): Agent
 
 function decide(context: Context, returning: Return, rival: AgentRecord, isThere: boolean): void {
   const { agentId, channel } = returning;
-  // It left while its rival was asked.
+  // The newcomer disconnected while the registered process was being pinged.
   if (findChannel(context, channel.link) !== channel) return;
   if (isThere) {
     channel.registering = false;
@@ -95,7 +102,7 @@ function decide(context: Context, returning: Return, rival: AgentRecord, isThere
     turnAway(context, channel, reason, true);
     return;
   }
-  // What was offered of it names its old place.
+  // Disconnecting rescinds the offers, which carry the old address.
   if (rival.link !== undefined) {
     closeChannel(context, rival.link);
     disconnectAgent(context, rival);
@@ -140,14 +147,17 @@ function returnInTurn(context: Context, returning: Return, done: () => void): vo
   });
 }
 
-/** How everything it runs ends, if it has to. That it comes back from another address or under another name is no reason. */
+/**
+ * Returns the outcome for the agent's tasks if it must shut down (gone, or machine down). A changed address or hostname
+ * is allowed.
+ */
 function lossOf(context: Context, agentId: string, { info, ip }: AgentFacts): Loss | undefined {
   if (context.state.goneAgents.has(agentId)) return GONE;
   const down = downComplaint(context, info.hostname, ip);
   return down === undefined ? undefined : removed(down);
 }
 
-/** undefined: the registry holds it just so. */
+/** Returns the registry operation that the re-registration needs, or undefined if the registry is up to date. */
 function operationFor(
   context: Context,
   known: AgentRecord | undefined,
@@ -167,7 +177,7 @@ function finish(context: Context, returning: Return, known: AgentRecord | undefi
   else meetAgain(context, returning, known);
 }
 
-/** From the registry, from silence, or from nowhere: the books are made from its report. */
+/** Rebuilds the state of a recovered, unreachable or unknown agent from its report. */
 function readmit(context: Context, { agentId, facts, message, channel }: Return): void {
   const wasRecovered = context.state.recoveredAgents.has(agentId);
   const { agent, tasks, superseded } = enterAgent(context, agentId, facts, message);
@@ -185,12 +195,12 @@ function readmit(context: Context, { agentId, facts, message, channel }: Return)
   }
 }
 
-/** The link was lost, or the agent restarted, within this master's time. */
+/** Reconnects a registered agent that lost its link or restarted during this term. */
 function meetAgain(context: Context, { facts, message, channel }: Return, agent: AgentRecord): void {
-  // Sent before the answer to the attempt that counted: it may be older than orders that followed.
+  // A duplicate was sent before the agent received our response, so it may predate commands sent since.
   const isRepeated = agent.link === channel.link;
   const changed = !sameMessage(agent.info, facts.info) || !sameMessage(agent.capabilities, facts.capabilities);
-  // Its offers name its old place.
+  // Outstanding offers carry the old address.
   if (agent.ip !== facts.ip || agent.info.hostname !== facts.info.hostname)
     for (const offer of agent.offers.values()) rescindOffer(context, offer);
   moveAddress(context, agent, facts.address);
@@ -212,8 +222,8 @@ function meetAgain(context: Context, { facts, message, channel }: Return, agent:
 }
 
 /**
- * The frameworks it runs something of: removed ones end there, living ones have their present info sent if it has another. It would write the same to
- * its disk, and repeat the updates that it sends anyway when it is registered.
+ * Shuts down the removed frameworks that the agent reports, and sends the current FrameworkInfo of the others if it
+ * differs. Sending an unchanged one would cause a needless disk write and duplicate status updates.
  */
 function greetFrameworks(context: Context, agent: AgentRecord, { frameworks }: link.Reregister): void {
   for (const info of frameworks ?? []) {

@@ -1,6 +1,7 @@
 /**
- * What agents say of the sizes of their tasks. A task that is being resized counts with what covers both sizes, here and at its agent, so whichever of
- * the two dies, nothing is offered that the task may still use. The agent's word ends that: its answer, or its next registration.
+ * Handles agents' responses to task resizes. During a resize, master and agent both account for the maximum of the old
+ * and new size, so resources that the task may still use are never offered, whichever of them crashes. The agent's
+ * response or its next registration sets the final size.
  */
 import { reject } from '../../../../base/rejection.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -13,7 +14,7 @@ import type { Context } from '../step/context.js';
 import { resizeTask } from '../tasks/tasks.js';
 import { reportedResources } from './report.js';
 
-/** An order is under way to it that may change what it has. */
+/** Returns whether a resize of the task is pending. Dry runs are ignored. */
 export function isBeingResized({ resizes }: AgentRecord, task: TaskRecord): boolean {
   return [...resizes.values()].some((pending) => pending.task === task && pending.trial === undefined);
 }
@@ -27,7 +28,7 @@ function settleSize(
   const task = framework?.tasks.get(task_id.value);
   const told = reportedResources(resources);
   if (framework === undefined || task?.agentId !== agent.id || task.isTerminal || told?.isEmpty !== false) return;
-  // It did not know of the next order yet, whose answer will say it.
+  // This response predates another pending resize, whose response will carry the final size.
   if (isBeingResized(agent, task)) return;
   resizeTask(context, framework, task, told);
 }
@@ -51,7 +52,7 @@ export function resizeAnswer(
   return { type: 'RESIZE_TASK', resize_task };
 }
 
-/** Their link is gone, and with it the answer; what came of them the agent says when it registers. */
+/** Fails pending resizes whose link has closed with 504. The agent reports the resulting size when it re-registers. */
 export function endLostResizes({ outbox }: Context, agent: AgentRecord): void {
   for (const [key, { link: asked, requestId, task }] of agent.resizes) {
     if (asked === agent.link) continue;

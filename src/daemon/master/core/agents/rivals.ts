@@ -1,13 +1,13 @@
 /**
- * Two processes say to be the same agent. Mostly one of them is no more and its connection does not show it, because its machine
- * lost its power or its address; or a work directory was copied, and both run. So the one that is registered is asked, and
- * stays the agent when it answers.
+ * Resolves two processes claiming the same agent id. Usually the old one is dead behind a half-open connection, because
+ * its machine lost power or its address. But both may be running if a work directory was copied. So the registered
+ * process is pinged, and keeps the id if it responds.
  */
 import type { AgentRecord } from '../model/agent.js';
 import type { Context } from '../step/context.js';
 import { tellAgent } from '../tell/agent.js';
 
-/** Calls `then` once: with whether the agent answered, or false when its link ends first. */
+/** Pings the agent and calls `then` once: with true on a pong, with false on a timeout or disconnection. */
 export function askRival(context: Context, agent: AgentRecord, then: (isThere: boolean) => void): void {
   const settle = (isThere: boolean) => {
     agent.rivals.delete(settle);
@@ -19,7 +19,7 @@ export function askRival(context: Context, agent: AgentRecord, then: (isThere: b
   tellAgent(context, agent, { ping: { connected: true } });
 }
 
-/** It answered a ping, or is not connected any more. */
+/** Completes the pending duplicate-id checks after the agent has answered a ping or disconnected. */
 export function settleRivals(agent: AgentRecord, isThere: boolean): void {
   for (const settle of [...agent.rivals]) settle(isThere);
 }

@@ -1,6 +1,7 @@
 /**
- * An agent says that its machine has run out of something a task needs, or that it has it again. Nothing of it is offered in
- * between; its tasks run on. Only the agent knows, so that nothing of it is kept: it says so again when it registers.
+ * Handles an agent's report that its machine has run out of a resource that tasks need, or has recovered. Meanwhile the
+ * agent is not offered, and its tasks keep running. The condition is not persisted, because the agent reports it again
+ * when it registers.
  */
 import type { AgentRecord } from '../model/agent.js';
 import { rescindOffer } from '../offers/offer-book.js';

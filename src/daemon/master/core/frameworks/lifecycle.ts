@@ -1,6 +1,6 @@
 /**
- * Frameworks come, change, disconnect and are removed. The registry has agreed before anything here becomes visible;
- * the time of a disconnection is the exception, it is recorded afterwards. See docs/protocol.md#framework-failover.
+ * Adds, updates, reconnects and disconnects frameworks. Changes become visible only after the registry has committed
+ * them, except for the disconnection time, which is recorded afterwards. See docs/protocol.md#framework-failover.
  */
 import { assert } from '../../../../base/assert.js';
 import type { AllocatorFramework } from '../../../../offers/allocator/allocator.js';
@@ -21,7 +21,7 @@ function allocatorFramework(framework: FrameworkRecord): AllocatorFramework {
   return { id, info, suppressedRoles, offerConstraints, active };
 }
 
-/** A framework nobody is connected for: from the registry or from an agent's report. */
+/** Adds a framework without a connected scheduler, known from the registry or from an agent's report. */
 export function addRecoveredFramework(context: Context, facts: FrameworkFacts, id: string): FrameworkRecord {
   const framework = addRecord(context, facts, id);
   framework.recovered = true;
@@ -31,7 +31,7 @@ export function addRecoveredFramework(context: Context, facts: FrameworkFacts, i
   return framework;
 }
 
-/** A new framework on its first stream. */
+/** Adds a framework that subscribes for the first time. */
 export function addFramework(context: Context, facts: FrameworkFacts, id: string, stream: SchedulerStream): void {
   const framework = addRecord(context, facts, id);
   attach(context, framework, stream);
@@ -49,8 +49,9 @@ function addRecord(context: Context, facts: FrameworkFacts, id: string): Framewo
 }
 
 /**
- * A known framework on a new stream: the newcomer wins, whoever was there is told and cut. A driver at the same address is no newcomer: it may
- * still count on its offers, and an error would end it.
+ * Moves a known framework to a new stream. The previous scheduler receives an error and is disconnected. A driver that
+ * re-registers from the same address has its offers rescinded instead: it may still hold them, and an error would abort
+ * it.
  */
 export function reconnectFramework(
   context: Context,
@@ -91,11 +92,11 @@ function attach(context: Context, framework: FrameworkRecord, stream: SchedulerS
 function cutStream(context: Context, framework: FrameworkRecord, stream: SchedulerStream): void {
   context.outbox.closeStream(stream.connectionId);
   detach(context, framework);
-  // As after a disconnection: whoever subscribes begins without the filters of its predecessor.
+  // Deactivation clears the filters, so the new scheduler does not inherit those of its predecessor.
   context.allocator.deactivateFramework(framework.id);
 }
 
-/** Takes the stream away; what follows decides what becomes of the framework. */
+/** Detaches the framework from its stream. The caller decides what happens to the framework next. */
 export function detach(context: Context, framework: FrameworkRecord): void {
   if (framework.stream === undefined) return;
   context.state.frameworksByStream.delete(framework.stream.connectionId);
@@ -114,7 +115,7 @@ function greet(context: Context, framework: FrameworkRecord): void {
       master_info: context.masterInfo,
     },
   });
-  // Drivers know none.
+  // The legacy driver protocol has no heartbeats.
   if (framework.pid === undefined) heartbeat(context, framework, context.now.monotonicMs);
 }
 
@@ -124,7 +125,7 @@ function heartbeat(context: Context, framework: FrameworkRecord, dueMs: number):
   framework.heartbeatTimer = context.timers.arm(nextMs, () => heartbeat(context, framework, nextMs));
 }
 
-/** New facts of a framework whose stream stays as it is (UPDATE_FRAMEWORK). Returns nothing; agents hear of it. */
+/** Applies UPDATE_FRAMEWORK and notifies the agents. The stream is unaffected. */
 export function updateFramework(context: Context, framework: FrameworkRecord, facts: FrameworkFacts): void {
   const before = framework.scope;
   applyFacts(context, framework, facts);
@@ -143,7 +144,10 @@ function applyFacts(context: Context, framework: FrameworkRecord, facts: Framewo
   if (revived.length > 0) context.allocator.reviveRoles(framework.id, revived);
 }
 
-/** Tells the agents that run something of it; they also send unacknowledged updates again. One agent per unit. */
+/**
+ * Sends the FrameworkInfo to the agents that run the framework, which then resend unacknowledged updates. Yields after
+ * each agent.
+ */
 function* broadcast(context: Context, framework: FrameworkRecord): Generator<void, void> {
   for (const agentId of framework.holdings.keys()) {
     const agent = context.state.agents.get(agentId);
@@ -153,7 +157,10 @@ function* broadcast(context: Context, framework: FrameworkRecord): Generator<voi
   }
 }
 
-/** Its stream ended. Offers come back, filters go, tasks stay. The caller arms what happens if it does not return. */
+/**
+ * Handles a closed stream: rescinds offers and clears filters, but keeps the tasks. The caller starts the failover
+ * timer.
+ */
 export function disconnectFramework(context: Context, framework: FrameworkRecord): void {
   detach(context, framework);
   stopOffering(context, framework);
@@ -163,6 +170,6 @@ export function stopOffering(context: Context, framework: FrameworkRecord): void
   for (const offer of framework.offers.values()) rescindOffer(context, offer, { outcome: 'RETURNED' });
   for (const offer of framework.inverseOffers.values()) discardInverseOffer(context, offer);
   context.allocator.deactivateFramework(framework.id);
-  // A run that goes on may have decided something for it already, which is free again.
+  // An allocation run in progress may already have assigned resources to the framework. They are free again.
   context.allocation.requestAtInterval(context.now.monotonicMs);
 }

@@ -1,7 +1,7 @@
 /**
- * What the registry holds of a framework: its info, and since when it is away. A subscription waits for it; the time of
- * a disconnection is written afterwards, and only by a living leader: a framework whose leader died was connected
- * (docs/architecture.md#what-is-durable).
+ * Persists a framework's info and disconnection time in the registry. A subscription waits for the write. The
+ * disconnection time is written afterwards, and only by a running leader: if the leader dies, its frameworks remain
+ * recorded as connected (docs/architecture.md#what-is-durable).
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sameMessage } from '../model/equality.js';
@@ -10,7 +10,10 @@ import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
 import { frameworkTurn } from '../step/turns.js';
 
-/** Makes the registry hold `info` as connected; `then` gets the registry's objection, if it has one. */
+/**
+ * Persists the framework as connected with `info`. Calls `then` with the registry's error message, or undefined on
+ * success.
+ */
 export function recordFramework(
   context: Context,
   frameworkId: string,
@@ -33,7 +36,7 @@ export function recordFramework(
   });
 }
 
-/** Writes down since when the framework is away, unless it is back by the time it is its turn. */
+/** Persists the disconnection time, unless the framework reconnects while the write is queued. */
 export function recordDisconnection(context: Context, framework: FrameworkRecord): void {
   const disconnectedAt = timeInfo(context.now.unixMs);
   context.turns.take(frameworkTurn(framework.id), (done) => {

@@ -1,7 +1,7 @@
 /**
- * The end of a framework: torn down, or away for longer than its failover_timeout. Its tombstone is durable before
- * anything is killed; then its tasks end in the books without updates, one per unit of sliced work, and the agents that
- * run something of it are told. See docs/protocol.md#framework-failover.
+ * Removes a framework after a teardown or when its failover_timeout expires. The tombstone is durable before anything
+ * is killed. Then its agents are notified, and its tasks are marked killed incrementally, without status updates. See
+ * docs/protocol.md#framework-failover.
  */
 import { present } from '../../../../base/assert.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
@@ -23,7 +23,10 @@ import { detach } from './lifecycle.js';
 
 export type RemovalReason = 'teardown' | 'failover-timeout';
 
-/** `answer` gets whether the framework is being removed by this; false: it is gone, or no longer to be removed. */
+/**
+ * Removes a framework. `answer` receives true once the removal has started, and false if the framework is already
+ * removed or no longer due for removal.
+ */
 export function removeFramework(
   context: Context,
   framework: FrameworkRecord,
@@ -98,7 +101,10 @@ function* finish(
   done();
 }
 
-/** An unreachable task is not in the counts of live states, so only its record changes. */
+/**
+ * Marks a task as TASK_KILLED in the master's state. An unreachable task is not in the live counts, so only its record
+ * changes.
+ */
 function killInBooks(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   const status = masterStatus(context, {
     taskId: task.id,
@@ -128,7 +134,7 @@ function close(context: Context, framework: FrameworkRecord, reason: RemovalReas
   for (const oldest of trimOldest(state.completedFrameworks, config.maxCompletedFrameworks)) forget(context, oldest);
 }
 
-/** A completed framework leaves the history, with its tasks. */
+/** Evicts a completed framework and its tasks from the history. */
 function forget(context: Context, framework: FrameworkRecord): void {
   for (const task of framework.completedTasks) task.place = 'forgotten';
   tell(context, { type: 'framework-removed', framework, reason: 'FORGOTTEN' });
@@ -143,7 +149,7 @@ export function addTombstone(context: Context, frameworkId: string): void {
   }
 }
 
-/** Milliseconds a framework may be away, by its own wish. */
+/** Returns the framework's failover_timeout in ms, clamped to the valid range. */
 export function failoverTimeoutMs(framework: FrameworkRecord): number {
   const seconds = framework.info.failover_timeout ?? 0;
   return Math.min(Math.max(seconds, 0), MAX_FAILOVER_TIMEOUT_SECONDS) * 1000;
@@ -160,8 +166,9 @@ export function awaitReturn(context: Context, framework: FrameworkRecord, graceM
 }
 
 /**
- * To be called when a task ended. Nobody comes back for the last update of a task that was left alone on purpose, and agents would
- * keep it, and drains wait for it, for the year that such a framework may be away. Repeated updates do not put the end off.
+ * Schedules the removal of a `task launch --detach` framework once all its tasks are terminal. Call it whenever a task
+ * terminates. No scheduler returns to acknowledge the last update, so agents would retain it, and drains would block,
+ * for the one-year failover timeout. Repeated updates do not postpone the removal.
  */
 export function endWhatWasDetached(context: Context, framework: FrameworkRecord): void {
   if (framework.connected || framework.removing || !isDetachedLaunch(framework.info.labels)) return;

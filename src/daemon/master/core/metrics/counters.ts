@@ -1,4 +1,4 @@
-/** Counts of things that happened, by the names of Mesos (docs/protocol.md#metrics). Every name is there from the start, at 0. */
+/** Event counters under their Mesos metric names (docs/protocol.md#metrics). All start at 0. */
 
 /** Operations are counted in total and by type. */
 export const OPERATION_PREFIXES: readonly string[] = [
@@ -79,17 +79,17 @@ const COUNTER_NAMES: readonly string[] = [
 export class Counters {
   readonly #counts = new Map<string, number>(COUNTER_NAMES.map((name) => [name, 0]));
 
-  /** By full name. O(names): for reading now and then. */
+  /** Returns a copy of all counters by full metric name. O(names), so not for hot paths. */
   get all(): ReadonlyMap<string, number> {
     return new Map(Array.from(this.#counts, ([name, count]) => [`master/${name}`, count]));
   }
 
-  /** `name` without "master/". */
+  /** Returns a counter's value. `name` omits the "master/" prefix. */
   get(name: string): number {
     return this.#counts.get(name) ?? 0;
   }
 
-  /** `name` without "master/". */
+  /** Increments a counter. `name` omits the "master/" prefix. */
   add(name: string, by = 1): void {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + by);
   }

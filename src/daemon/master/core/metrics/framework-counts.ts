@@ -1,4 +1,6 @@
-/** Names of what is counted per framework (docs/protocol.md#metrics), made once: they are looked up for every call and event. */
+/**
+ * Names of the per-framework metrics (docs/protocol.md#metrics), precomputed because every call and event looks one up.
+ */
 import * as mesos from '../../../../wire/gen/mesos.js';
 import * as scheduler from '../../../../wire/gen/scheduler.js';
 import { isTerminal } from '../../../../wire/task-state.js';

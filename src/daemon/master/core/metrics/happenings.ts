@@ -1,9 +1,11 @@
-/** What the extension API counts and the metrics have no name for. Plain numbers: they cost nothing while nobody asks. */
+/**
+ * Counters for the extension API that have no Mesos metric name. They are plain numbers, so they are cheap to maintain.
+ */
 export class Happenings {
   offersSent = 0;
   offersAccepted = 0;
   offersDeclined = 0;
-  /** Expired ones too. */
+  /** Includes expired offers. */
   offersRescinded = 0;
   tasksLaunched = 0;
 }

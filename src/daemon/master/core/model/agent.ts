@@ -1,7 +1,7 @@
 /**
- * An agent that registered with this master. `link` is set exactly while it is connected. Removed from the state when it
- * becomes unreachable, gone or leaves; until then its tasks stay live whatever happens to its link
- * (docs/architecture.md#what-may-be-lost).
+ * The record of an agent that is registered with this master. `link` is set exactly while it is connected. The record
+ * is deleted when the agent becomes unreachable, is marked gone or is removed. Until then its tasks stay live, even
+ * without a link (docs/architecture.md#what-may-be-lost).
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -21,15 +21,15 @@ export interface AgentLink {
   readonly channel: number;
 }
 
-/** Somebody waits for the answer of the agent. */
+/** A resize request that is waiting for the agent's response. */
 export interface PendingResize {
   readonly requestId: RequestId;
   readonly task: TaskRecord;
-  /** What the task had. */
+  /** The task's resources before the resize. */
   readonly before: Resources;
-  /** Only whether it could have that; undefined: it is to have other resources from then on. */
+  /** The resources to check in a dry run. Undefined for a real resize. */
   readonly trial?: Resources | undefined;
-  /** On which it was told; the answer comes there or never. */
+  /** The link on which the request was sent. The response can arrive only on this link. */
   readonly link: AgentLink;
 }
 
@@ -37,21 +37,26 @@ export interface AgentFacts {
   readonly info: mesos.AgentInfo;
   readonly version: string;
   readonly mesoctlVersion: string | undefined;
-  /** Of the agent's HTTP server; the address of the link when the agent did not say. */
+  /** IP address of the agent's HTTP server, or of its link if the agent advertised none. */
   readonly ip: string;
-  /** `ip:port`, undefined when the agent announced no HTTP server: such agents are never told apart by address. */
+  /**
+   * `ip:port` of the agent's HTTP server. Undefined if it advertised none; such agents are never identified by address.
+   */
   readonly address: string | undefined;
-  /** Of its process; undefined: it did not say. */
+  /** Identifies the agent process. Undefined if the agent did not report it. */
   readonly instance: string | undefined;
   readonly capabilities: readonly mesos.AgentInfo_Capability[];
   readonly total: Resources;
-  /** What its machine has run out of: it takes no tasks. */
+  /** The resource that the machine has run out of, if any. While set, the agent accepts no tasks. */
   readonly full: string | undefined;
-  /** Of all of them, those it refused included. Agents of earlier versions run none and say nothing. */
+  /**
+   * Whether the agent reports every executor exit, including rejected launches. Older agents run no executors and
+   * report none.
+   */
   readonly tellsExecutorEnds: boolean;
-  /** Agents of earlier versions do not know the order. */
+  /** Whether the agent supports resizing tasks. Older agents do not. */
   readonly resizesTasks: boolean;
-  /** Who makes containers there; empty: it did not say. */
+  /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
@@ -63,39 +68,42 @@ export class AgentRecord extends Holder implements AgentView {
   readonly holdings = new Map<string, Holding>();
   readonly offers = new Map<string, OfferRecord>();
   link: AgentLink | undefined;
-  /** Since when it is connected, or is not. */
+  /** When the agent last connected or disconnected. */
   connectionSinceUnixMs: number;
   reregisteredAtUnixMs: number | undefined;
-  /** Under way, or ended and not acknowledged, in the order they were sent; by `key`. */
+  /** Pending and unacknowledged operations by `key`, in the order in which they were sent. */
   readonly operations = new Map<string, OperationRecord>();
-  /** Orders to resize a task that it has not answered, by `operationKey` of their uuid. */
+  /** Unanswered resize requests, by the `operationKey` of their uuid. */
   readonly resizes = new Map<string, PendingResize>();
-  /** Kills asked for and not yet seen done: sent again when the agent re-registers. Framework id -> task id. */
+  /** Unconfirmed kills by framework id and task id. They are resent when the agent re-registers. */
   readonly pendingKills = new Map<string, Map<string, mesos.KillPolicy | undefined>>();
-  /** Set while an operator wants nothing of it to be offered. */
+  /** Set while the agent is deactivated or draining at an operator's request. */
   deactivation: Deactivation | undefined;
-  /** Since when; undefined: since before it registered with this master. */
+  /** When the deactivation state last changed. Undefined if that was before the agent registered with this master. */
   deactivatedSinceUnixMs: number | undefined;
-  /** Since when its machine is full, if it is. */
+  /** When the machine ran out of a resource. Undefined while it has not. */
   fullSinceUnixMs: number | undefined;
-  /** When this master first told it to drain. */
+  /** When this master first sent the drain request. */
   drainStartUnixMs: number | undefined;
-  /** It was drained and has to register again before it takes tasks. */
+  /** Whether the agent was reactivated after a drain and must re-register before it accepts tasks. */
   awaitsReturn = false;
   /** The entry of its machine in the maintenance schedule. */
   machine: mesos.MachineInfo | undefined;
   /** Consecutive pings without an answer. */
   missedPings = 0;
   awaitsPong = false;
-  /** Counts answers and re-registrations: a removal decided before the last one is void. */
+  /** Number of pongs and re-registrations so far. A scheduled removal is cancelled if this has changed. */
   signsOfLife = 0;
   pingTimer: TimerHandle | undefined;
   reregisterTimer: TimerHandle | undefined;
-  /** Of processes that say to be this agent, too, until it is known whether it is there; see agents/rivals.ts. */
+  /**
+   * Callbacks of other processes that claim this agent id and wait to learn whether this one is alive; see
+   * agents/rivals.ts.
+   */
   readonly rivals = new Set<(isThere: boolean) => void>();
-  /** In line for a permit of the removal rate limiter. */
+  /** Whether the agent is waiting for a permit from the removal rate limiter. */
   awaitsRemoval = false;
-  /** Its id as messages carry it: one object for all of them. Nobody changes it. */
+  /** The id in wire format. All messages share this object, so it must not be mutated. */
   readonly wireId: mesos.AgentID;
 
   constructor(
@@ -190,7 +198,7 @@ export class AgentRecord extends Holder implements AgentView {
     return flatten(this.holdings.values(), (holding) => holding.tasks.values());
   }
 
-  /** Of the total, offered or not. Shared volumes are never used up. O(frameworks on the agent). */
+  /** Returns the unallocated resources, including offered ones and all shared volumes. O(frameworks on the agent). */
   unused(): Resources {
     return this.total.subtract(this.allocated().unallocated().nonShared());
   }

@@ -1,4 +1,4 @@
-/** The last `capacity` items in the order they came; a full history forgets its oldest. O(1) push. */
+/** Ring buffer of the last `capacity` items in insertion order, with O(1) push. */
 export class BoundedHistory<T> implements Iterable<T> {
   readonly #items: T[] = [];
   #oldest = 0;
@@ -9,7 +9,7 @@ export class BoundedHistory<T> implements Iterable<T> {
     return this.#items.length;
   }
 
-  /** Returns what is forgotten for it: the oldest, or, without any capacity, `item` itself. */
+  /** Appends an item and returns the evicted one, if any. With capacity 0, that is `item` itself. */
   push(item: T): T | undefined {
     if (this.capacity === 0) return item;
     if (this.#items.length < this.capacity) {

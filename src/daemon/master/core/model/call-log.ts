@@ -1,6 +1,6 @@
 /**
- * What a framework's scheduler called lately and what became of each call: most mistakes are answered with 202 and show nowhere else.
- * Of a call only a few ids are kept, never its messages, so that the memory for a framework has a bound whatever it sends.
+ * History of a scheduler's recent calls and their outcomes. Most invalid calls get 202 and would otherwise be
+ * invisible. Only a few ids are retained per call, never whole messages, so memory per framework is limited.
  */
 import { HTTP_STATUS_OF_REJECTION, type RejectionCode } from '../../../../base/rejection.js';
 import type {
@@ -21,13 +21,13 @@ const MAX_MESSAGE_CHARS = 512;
 export type CallOutcome = Exclude<Response_SchedulerCall_Outcome, 'UNKNOWN'>;
 export type NamedKind = Exclude<Response_Named['kind'], 'UNKNOWN'>;
 
-/** What a call is about. */
+/** Summary of a call: its type and the ids that it refers to. */
 export interface CallSubject {
   readonly type: scheduler.Call_Type;
   readonly named: readonly Readonly<Response_Named>[];
-  /** What can be refused one by one. */
+  /** Number of parts (tasks, offers, operations) that can be rejected individually. */
   readonly parts: number;
-  /** Of its filters. */
+  /** The call's `Filters.refuse_seconds`. */
   readonly refuseSeconds: number | undefined;
 }
 
@@ -39,31 +39,31 @@ export interface Refusal {
 export interface CallRecord extends CallSubject {
   readonly atUnixMs: number;
   outcome: CallOutcome;
-  /** Set where all of it was refused. */
+  /** Why the whole call was rejected or dropped, if it was. */
   reason: string | undefined;
   httpStatus: number | undefined;
-  /** The first of `refusedTotal`. */
+  /** The first few of the `refusedTotal` rejected parts. */
   refused: Response_Refusal[] | undefined;
   refusedTotal: number;
 }
 
-/** Calls alike that came one after the other, as far as this line's sort is concerned. */
+/** A run of consecutive similar calls in one history, collapsed into a single entry. */
 export interface CallLine {
   newest: CallRecord;
   count: number;
   readonly firstAtUnixMs: number;
-  /** Of the newest, among all calls of the framework. */
+  /** Sequence number of the newest call among all calls of the framework. */
   ordinal: number;
 }
 
 export interface CallLogView {
   readonly total: number;
   readonly hasEarlier: boolean;
-  /** In order of the newest call of each. */
+  /** Returns the entries, ordered by their newest call. */
   lines(): readonly Readonly<CallLine>[];
 }
 
-/** Calls that come by the thousand and mean little one by one: alike is what has the same end, whatever it is about. */
+/** High-volume call types. Consecutive calls with the same outcome are collapsed, whichever ids they refer to. */
 const ROUTINE: ReadonlySet<scheduler.Call_Type> = new Set<scheduler.Call_Type>([
   'ACKNOWLEDGE',
   'ACKNOWLEDGE_OPERATION_STATUS',
@@ -78,27 +78,27 @@ const ROUTINE: ReadonlySet<scheduler.Call_Type> = new Set<scheduler.Call_Type>([
 
 export class CallLog implements CallLogView {
   total = 0;
-  /** The framework is older than this master's leadership. */
+  /** Whether the framework predates this leader's term, so that earlier calls are missing from the log. */
   hasEarlier = false;
-  /** Apart, so that calls that went well never push out those that did not. */
+  /** Successful and failed calls have separate histories, so that successes never evict failures. */
   readonly #done = new CallLines();
   readonly #failed = new CallLines();
-  /** The call that is being carried out. */
+  /** The call being processed. */
   #present: CallRecord | undefined;
 
-  /** What `refuse` and `drop` say until `end` is of this call. */
+  /** Starts recording a call. `refuse` and `drop` apply to it until `end`. */
   begin(subject: CallSubject, atUnixMs: number): void {
     this.#present = recordOf(subject, atUnixMs, 'DONE');
   }
 
-  /** Nothing is done of the present call. */
+  /** Records that the whole current call was dropped. */
   drop(reason: string): void {
     if (this.#present === undefined) return;
     this.#present.outcome = 'DROPPED';
     this.#present.reason = bounded(reason, MAX_MESSAGE_CHARS);
   }
 
-  /** One part of the present call is not carried out. */
+  /** Records that one part of the current call was rejected. */
   refuse(kind: NamedKind, name: string, message: string): void {
     const record = this.#present;
     if (record === undefined) return;
@@ -117,12 +117,12 @@ export class CallLog implements CallLogView {
     this.#add(record);
   }
 
-  /** A call that is carried out as a whole. */
+  /** Records a call that succeeded completely. */
   addDone(subject: CallSubject, atUnixMs: number): void {
     this.#add(recordOf(subject, atUnixMs, 'DONE'));
   }
 
-  /** A call that the answer refuses: its status, or, without `code`, an ERROR event. */
+  /** Records a call that was rejected with an HTTP error or, if there is no `code`, with an ERROR event. */
   addRefused(subject: CallSubject, atUnixMs: number, { code, message }: Refusal): void {
     const record = recordOf(subject, atUnixMs, 'REFUSED');
     record.reason = bounded(message, MAX_MESSAGE_CHARS);
@@ -140,7 +140,7 @@ export class CallLog implements CallLogView {
   }
 }
 
-/** A literal with all members: a spread is ten times as slow. */
+/** Lists every field explicitly, because a spread is ten times slower. */
 function recordOf(
   { type, named, parts, refuseSeconds }: CallSubject,
   atUnixMs: number,
@@ -191,7 +191,7 @@ function isAlike(a: unknown, b: unknown): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** What `items` are called; nothing where there are none. */
+/** Summarizes `items` as a count and the first few names. Returns an empty list if there are none. */
 export function named<T>(
   kind: NamedKind,
   items: readonly T[] | undefined,
@@ -202,7 +202,10 @@ export function named<T>(
   return [{ kind, total: items.length, first }];
 }
 
-/** A slice would keep the whole text in memory; what is joined is a text of its own. Never ends in half a character. */
+/**
+ * Truncates text without splitting a surrogate pair. The result is copied, because a V8 slice would retain the whole
+ * string.
+ */
 function bounded(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text;
   const isHalf = (text.codePointAt(maxChars - 2) ?? 0) > 0xffff;

@@ -1,6 +1,6 @@
 /**
- * The tasks of a framework that are over: the last so many, oldest first. Frameworks may use a task id again, so several of
- * them can have one id; the newest of each is found by it.
+ * A framework's most recent completed tasks, oldest first. Frameworks may reuse task ids, so a lookup by id returns the
+ * newest.
  */
 import { BoundedHistory } from './bounded-history.js';
 import { Pages } from './paged.js';
@@ -19,7 +19,7 @@ export class CompletedTasks implements Iterable<TaskRecord> {
     return this.#tasks.size;
   }
 
-  /** Returns the task that is forgotten for it: the oldest, or, without any room, `task` itself. */
+  /** Appends a task and returns the evicted one, if any. With capacity 0, that is `task` itself. */
   push(task: TaskRecord): TaskRecord | undefined {
     const forgotten = this.#tasks.push(task);
     if (forgotten === task) return task;
@@ -31,7 +31,7 @@ export class CompletedTasks implements Iterable<TaskRecord> {
     return forgotten;
   }
 
-  /** The newest of that id. */
+  /** Returns the newest completed task with this id. */
   find(taskId: string): TaskRecord | undefined {
     return this.#newest.get(taskId);
   }

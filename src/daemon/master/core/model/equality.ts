@@ -1,10 +1,10 @@
-/** Whether two messages say the same: field by field, absent and undefined alike, bytes by content. */
+/** Deep equality of protobuf messages. Absent and undefined fields are equal, and bytes are compared by content. */
 import { sameBytes } from '../../../../base/same-bytes.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 type ListComparison = (a: unknown, b: unknown) => boolean;
 
-/** `compareLists`: in order unless it says otherwise. */
+/** Compares two messages deeply. List order matters unless `compareLists` ignores it. */
 export function sameMessage(a: unknown, b: unknown, compareLists: ListComparison = sameList): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
@@ -13,7 +13,10 @@ export function sameMessage(a: unknown, b: unknown, compareLists: ListComparison
   return sameFields(a as Fields, b as Fields, compareLists);
 }
 
-/** All that `a` says `b` says, and no more: without a list of keys, as this is asked of every task that an agent reports. */
+/**
+ * Compares the set fields of two objects. Allocates no key arrays, because it runs for every task that an agent
+ * reports.
+ */
 function sameFields(a: Fields, b: Fields, compareLists: ListComparison): boolean {
   let unmatched = 0;
   for (const key in b) if (isSaid(b[key])) unmatched++;
@@ -33,7 +36,7 @@ function sameList(a: unknown, b: unknown): boolean {
   return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => sameMessage(item, b[i]));
 }
 
-/** As `sameMessage`, with lists in any order: programs make them from maps. */
+/** Like `sameMessage`, but ignores list order, because clients often build lists from maps. */
 export function sameInAnyOrder(a: unknown, b: unknown): boolean {
   return sameMessage(a, b, sameItems);
 }

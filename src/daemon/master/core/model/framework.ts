@@ -1,6 +1,7 @@
 /**
- * A framework: registered, recovered (known from the registry or from agents, not back yet) or, once removed, a line of
- * history. At most one stream: `stream` is set exactly while it is connected (docs/protocol.md#subscribing).
+ * The record of a framework that is registered, recovered (known from the registry or from agents, but not yet
+ * resubscribed) or completed. It has at most one stream: `stream` is set exactly while it is connected
+ * (docs/protocol.md#subscribing).
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -25,13 +26,13 @@ export interface SchedulerStream {
   readonly connectionId: ConnectionId;
   /** Value of the Mesos-Stream-Id header. */
   readonly streamId: string;
-  /** Of an old driver. */
+  /** The libprocess UPID, if the scheduler uses a legacy driver. */
   readonly pid?: string | undefined;
 }
 
-/** What a SUBSCRIBE or UPDATE_FRAMEWORK says of a framework. */
+/** The framework settings carried by SUBSCRIBE and UPDATE_FRAMEWORK. */
 export interface FrameworkFacts {
-  /** `id` is set. */
+  /** Always has `id` set. */
   readonly info: mesos.FrameworkInfo;
   readonly suppressedRoles: ReadonlySet<string>;
   readonly offerConstraints: scheduler.OfferConstraints | undefined;
@@ -46,15 +47,15 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   #scope: FrameworkScope;
   #capabilities: ReadonlySet<mesos.FrameworkInfo_Capability_Type>;
   stream: SchedulerStream | undefined;
-  /** That of its last stream. */
+  /** The driver UPID of the most recent stream. Undefined for HTTP schedulers. */
   pid: string | undefined;
-  /** Its driver was aborted: it gets no offers on this stream. */
+  /** Whether the driver was aborted. The framework then gets no offers on this stream. */
   deactivated = false;
   recovered = false;
-  /** Its removal has begun: it takes no calls and gets no offers. */
+  /** Whether removal has started. The framework's calls are then rejected, and it gets no offers. */
   removing = false;
   backPressured = false;
-  /** Asked for on the present stream, and not done. */
+  /** Unfinished reconciliations that were requested on the current stream. */
   readonly reconciliations = new Set<Iterator<void, void>>();
   registeredAtUnixMs: number;
   reregisteredAtUnixMs: number | undefined;
@@ -70,22 +71,22 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   readonly tasks = new PagedMap<TaskRecord>();
   readonly unreachableTasks = new PagedMap<TaskRecord>();
   readonly completedTasks: CompletedTasks;
-  /** Those that it gave an id, by that id. */
+  /** The operations to which the framework assigned an id, by that id. */
   readonly operations = new Map<string, OperationRecord>();
   /** Counts by suffix of the per-framework metric names: "calls/accept", "events/offers", "offers/sent"... */
   readonly counts = new Map<string, number>();
-  /** Launches that ended before they were tasks: TASK_ERROR and TASK_DROPPED by the master. */
+  /** Number of launches that the master rejected with TASK_ERROR or TASK_DROPPED. */
   refusedLaunches = 0;
   readonly calls = new CallLog();
   /** Sums over `holdings` and `offers`. */
   readonly allocatedTally = new Tally();
   readonly offeredTally = new Tally();
-  /** Since when it has its state; see `settleState`. */
+  /** When the framework entered its current state; see `settleState`. */
   stateSinceUnixMs: number;
   #settledState: FrameworkState | undefined;
-  /** Its id as messages carry it: one object for all of them. Nobody changes it. */
+  /** The id in wire format. All messages share this object, so it must not be mutated. */
   readonly wireId: mesos.FrameworkID;
-  /** Disconnected or recovered: when it is removed. */
+  /** When the failover timeout of a disconnected or recovered framework expires. */
   removalAtUnixMs: number | undefined;
 
   constructor(
@@ -155,7 +156,7 @@ export class FrameworkRecord extends Holder implements FrameworkView {
     return this.recovered ? 'RECOVERED' : 'DISCONNECTED';
   }
 
-  /** To be called where the state may have changed. */
+  /** Updates `stateSinceUnixMs`. Call it after anything that may change the state. */
   settleState(nowUnixMs: number): void {
     const { state } = this;
     if (state === this.#settledState) return;
@@ -180,7 +181,10 @@ export class FrameworkRecord extends Holder implements FrameworkView {
     return this.#capabilities.has(capability);
   }
 
-  /** `suffix` is a name of metrics/framework-counts.ts or a literal; undefined: not counted. */
+  /**
+   * Increments a per-framework metric. `suffix` is a literal or comes from metrics/framework-counts.ts; undefined is
+   * ignored.
+   */
   count(suffix: string | undefined, by = 1): void {
     if (suffix === undefined) return;
     this.counts.set(suffix, (this.counts.get(suffix) ?? 0) + by);

@@ -1,4 +1,4 @@
-/** What frameworks and agents have alike: what is used and offered of them, by agent or by framework. */
+/** Base class of the framework and agent records, both of which track allocations and offers. */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type { ExecutorRecord, Holding } from './holding.js';
 import type { InverseOfferRecord } from './inverse-offer.js';

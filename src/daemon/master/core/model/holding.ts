@@ -1,6 +1,6 @@
 /**
- * Everything that one framework has on one agent, shared by both records. `used` is the sum of the resources of its
- * executors and of those tasks that hold resources. A holding with neither tasks nor executors does not exist.
+ * The tasks and executors of one framework on one agent, referenced by both records. `used` sums the resources of the
+ * executors and of the tasks that hold resources. The record is deleted when it becomes empty.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -1,6 +1,6 @@
 /**
- * An outstanding inverse offer: the framework is asked to leave an agent before its maintenance. In the books of its framework,
- * its agent and the allocator until it is answered or taken back; a framework has one at most for each agent.
+ * An outstanding inverse offer, which asks a framework to vacate an agent before maintenance. The framework, the agent
+ * and the allocator track it until it is answered or rescinded. There is at most one per framework and agent.
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -1,4 +1,4 @@
-/** Lazy iteration over the books: nothing is copied. */
+/** Lazy iteration helpers that avoid copying collections. */
 
 /** Lazily maps; one pass. */
 export function* map<T, U>(items: Iterable<T>, change: (item: T) => U): IterableIterator<U> {

@@ -1,10 +1,10 @@
-/** Which machine under maintenance an agent is on. */
+/** Matches agents to machines in the maintenance schedule. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { machineKey } from '../../../../wire/machine-key.js';
 
 /**
- * The machine of an agent, of several that fit the one that is DOWN, then the most exact. What a MachineID leaves out fits any;
- * in Mesos both parts have to be there, so that a machine named by its hostname alone is nobody's.
+ * Returns the agent's machine. Among several matches, a DOWN machine wins, then the most specific. An omitted MachineID
+ * field is a wildcard, unlike in Mesos, where a machine given only by hostname matches no agent.
  */
 export function findMachineOf(
   machines: ReadonlyMap<string, mesos.MachineInfo>,

@@ -1,9 +1,9 @@
 /**
- * What scheduling, starting and stopping maintenance does to machines and schedule (docs/protocol.md#maintenance). Pure: the
- * master asks before it proposes a change, the registry when it applies it, and both come to the same answer.
+ * Pure transitions for scheduling, starting and stopping maintenance (docs/protocol.md#maintenance). The master runs
+ * them before it proposes a change and the registry runs them when it applies the change, so both agree.
  *
- * Invariant: the machines are exactly those of the schedule, each once, with its window's unavailability; each is DRAINING
- * or DOWN. A machine that is UP is not among them.
+ * Invariant: `machines` contains each scheduled machine exactly once, with its window's unavailability, as DRAINING or
+ * DOWN. Machines that are UP are not stored.
  */
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -12,11 +12,14 @@ import { machineKey } from '../../../../wire/machine-key.js';
 export interface MaintenancePlan {
   /** By `machineKey`. */
   readonly machines: ReadonlyMap<string, mesos.MachineInfo>;
-  /** undefined: nothing is scheduled. */
+  /** Undefined if no maintenance is scheduled. */
   readonly schedule: maintenance.Schedule | undefined;
 }
 
-/** `schedule` in the place of the one before, or why not. A machine that is DOWN stays in it until its maintenance is stopped. */
+/**
+ * Returns the plan with its schedule replaced, or an error message. A DOWN machine must stay scheduled until its
+ * maintenance stops.
+ */
 export function withSchedule(plan: MaintenancePlan, schedule: maintenance.Schedule): MaintenancePlan | string {
   const scheduled = machinesOf(schedule.windows ?? []);
   if (typeof scheduled === 'string') return scheduled;
@@ -29,7 +32,7 @@ export function withSchedule(plan: MaintenancePlan, schedule: maintenance.Schedu
   return { machines, schedule: scheduled.size === 0 ? undefined : schedule };
 }
 
-/** DRAINING machines are DOWN from now on; all of `ids` or none. */
+/** Returns the plan with all of `ids` moved from DRAINING to DOWN, or an error message. */
 export function withStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DRAINING');
   if (typeof chosen === 'string') return chosen;
@@ -38,7 +41,7 @@ export function withStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID
   return { machines, schedule: plan.schedule };
 }
 
-/** DOWN machines are UP again and leave the schedule; all of `ids` or none. */
+/** Returns the plan with all of `ids` moved from DOWN to UP and unscheduled, or an error message. */
 export function withStopped(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DOWN');
   if (typeof chosen === 'string') return chosen;
@@ -52,12 +55,12 @@ export function withStopped(plan: MaintenancePlan, ids: readonly mesos.MachineID
   return { machines, schedule: windows.length === 0 ? undefined : { windows } };
 }
 
-/** As people read it. */
+/** Formats a machine id for messages. */
 export function machineName({ hostname = '', ip = '' }: mesos.MachineID): string {
   return hostname === '' || ip === '' ? `${hostname}${ip}` : `${hostname} (${ip})`;
 }
 
-/** By their keys, or what is wrong with the windows. */
+/** Returns the windows' machines by key, or an error message if a window is invalid. */
 function machinesOf(
   windows: readonly maintenance.Window[],
 ): ReadonlyMap<string, Pick<mesos.MachineInfo, 'id' | 'unavailability'>> | string {
@@ -75,7 +78,7 @@ function machinesOf(
   return scheduled;
 }
 
-/** The machines of `ids` when all of them are in that mode, each named once; else what is wrong with them. */
+/** Looks up `ids`. Returns an error message if a machine is unknown, listed twice, or not in `mode`. */
 function chooseMachines(
   { machines }: MaintenancePlan,
   ids: readonly mesos.MachineID[],

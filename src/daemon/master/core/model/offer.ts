@@ -1,4 +1,4 @@
-/** An outstanding offer: in the books of its framework, its agent and the allocator until it is removed. */
+/** An outstanding offer. Its framework, its agent and the allocator all track it until it is removed. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -7,7 +7,7 @@ import type { OfferView } from './view.js';
 
 export class OfferRecord extends Paged implements OfferView {
   timeout: TimerHandle | undefined;
-  /** When it is looked at whether the framework sits on it; see offers/held-offers.ts. */
+  /** Timer that checks whether the framework has held the offer for too long; see offers/held-offers.ts. */
   holdCheck: TimerHandle | undefined;
   holdCheckAtUnixMs: number | undefined;
 

@@ -1,6 +1,6 @@
 /**
- * An operation that an agent has been asked to carry out: PENDING until the agent says how it ended, then kept until that is
- * acknowledged. In the book of its agent, and by its id in that of its framework.
+ * An offer operation that was sent to an agent. It is PENDING until the agent reports the outcome, and is then retained
+ * until the outcome is acknowledged. Its agent tracks it, and so does its framework if it has an id.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { OperationView } from './view.js';
@@ -13,12 +13,11 @@ const TERMINAL: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState
   'OPERATION_GONE_BY_OPERATOR',
 ]);
 
-/** Nothing follows such a state. */
 export function isTerminalOperation(state: mesos.OperationState): boolean {
   return TERMINAL.has(state);
 }
 
-/** Text of a uuid that names an operation. */
+/** Converts an operation's uuid to a map key. */
 export function operationKey(uuid: Uint8Array): string {
   return Buffer.from(uuid).toString('hex');
 }
@@ -26,10 +25,10 @@ export function operationKey(uuid: Uint8Array): string {
 export class OperationRecord implements OperationView {
   readonly key: string;
   #message: mesos.Operation;
-  /** Its effect is counted in the agent's total although the agent has not confirmed it. */
+  /** Whether the operation is applied speculatively to the agent's total, ahead of the agent's confirmation. */
   isAnticipated: boolean;
 
-  /** `message.info`: resources in stack format. */
+  /** The resources in `message.info` must be in the reservation stack format. */
   constructor(
     readonly agentId: string,
     message: mesos.Operation,
@@ -39,18 +38,18 @@ export class OperationRecord implements OperationView {
     this.isAnticipated = !this.isTerminal;
   }
 
-  /** As GET_OPERATIONS shows it. */
+  /** The operation in the form that GET_OPERATIONS returns. */
   get message(): Readonly<mesos.Operation> {
     return this.#message;
   }
   get uuid(): Uint8Array {
     return this.#message.uuid.value;
   }
-  /** undefined: nobody wants to hear of it. */
+  /** The framework-assigned id. Undefined if no feedback was requested. */
   get id(): mesos.OperationID | undefined {
     return this.#message.info.id;
   }
-  /** undefined: an operator's. */
+  /** Undefined if an operator started the operation. */
   get frameworkId(): string | undefined {
     return this.#message.framework_id?.value;
   }
@@ -61,7 +60,7 @@ export class OperationRecord implements OperationView {
     return isTerminalOperation(this.status.state);
   }
 
-  /** A terminal state is final: later ones, and repetitions, change nothing but the uuid to acknowledge. */
+  /** Applies a status update. Once the state is terminal, further updates change only the uuid to acknowledge. */
   take(status: mesos.OperationStatus): void {
     if (this.isTerminal) {
       this.#message = { ...this.#message, latest_status: { ...this.status, uuid: status.uuid } };

@@ -1,14 +1,15 @@
 /**
- * Books whose things stand in pages, in the order they came. Every change of a thing shows in its own revision and in that of its page, so
- * whoever keeps something made of a hundred thousand things looks at some thousand pages to know what is out of date.
+ * Collections that group their items into pages, in insertion order. Each change increments the revisions of the item
+ * and its page, so a cache over a hundred thousand items finds stale entries by checking only the pages.
  *
- * Invariants: a thing is in one page of one book; no page is empty; two that follow one another hold more than half a page together.
+ * Invariants: an item is in one page of one collection, no page is empty, and two adjacent pages together hold more
+ * than half a page.
  */
 
-/** When one thing changes the others on its page are looked at: larger pages cost more then, smaller ones each time all pages are looked at. */
+/** Items per page. Larger pages cost more when one item changes; smaller pages cost more when all pages are scanned. */
 const PAGE_SIZE = 256;
 
-/** With the object a key for caches: `revision` goes up with every change. */
+/** An object whose `revision` increases with every change. Object and revision together form a cache key. */
 export interface Revised {
   readonly revision: number;
 }
@@ -21,19 +22,22 @@ export interface PagedView<Item> extends ReadonlyMap<string, Item> {
   readonly pages: Iterable<PageView<Item>>;
 }
 
-/** Something that may stand in a page. */
+/** Base class of the items in a paged collection. */
 export abstract class Paged implements Revised {
   declare revision: number;
-  /** Only its book sets it. */
+  /** The page that contains the item. Only the collection sets it. */
   declare page: Page<Paged> | undefined;
 
-  /** Assigned, not defined as fields: with more than four subclasses V8 defines those on its slow path, for every task. */
+  /**
+   * Assigns the properties instead of using class fields, which V8 defines on a slow path once there are more than four
+   * subclasses.
+   */
   constructor() {
     this.revision = 0;
     this.page = undefined;
   }
 
-  /** To be called when it has changed. */
+  /** Marks the item and its page as changed. */
   touch(): void {
     this.revision++;
     if (this.page !== undefined) this.page.revision++;
@@ -105,7 +109,7 @@ function fitTogether<Item extends Paged>(one: Page<Item>, other: Page<Item>): bo
 export class PagedMap<Item extends Paged> extends Map<string, Item> implements PagedView<Item> {
   readonly pages = new Pages<Item>();
 
-  /** What has the key already goes first: the new one stands at the end, as it would have no place in the pages otherwise. */
+  /** Deletes an existing entry first, so that the new item is last both in the map and in the pages. */
   override set(key: string, item: Item): this {
     this.delete(key);
     this.pages.append(item);

@@ -1,4 +1,4 @@
-/** What is worked out of the things on each page of a book, again only where one changed. */
+/** Caches a computed value for each page of a collection, and recomputes it only when the page changes. */
 import type { PageView } from './paged.js';
 
 export class PerPage<Item, Value> {

@@ -1,6 +1,6 @@
 /**
- * Agents that the registry had at the election, and that are neither back nor given up. Nothing is copied: the time of this does not grow
- * with their number; what the registry gave is let go with the last one.
+ * The agents that were in the registry at the election and have neither re-registered nor expired. It wraps the
+ * registry's map without copying, so setup is O(1), and releases that map when the last agent is deleted.
  */
 import { MapView } from '../../../../base/map-view.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -9,7 +9,7 @@ export class RecoveredAgents extends MapView<mesos.AgentInfo> {
   #admitted: ReadonlyMap<string, mesos.AgentInfo> = new Map();
   #settled = new Set<string>();
 
-  /** `admitted` never changes. */
+  /** Sets the agents that are expected to re-register. `admitted` must not be mutated afterwards. */
   expect(admitted: ReadonlyMap<string, mesos.AgentInfo>): void {
     this.#admitted = admitted;
     this.#settled = new Set();
@@ -31,7 +31,7 @@ export class RecoveredAgents extends MapView<mesos.AgentInfo> {
     for (const agentId of this.#admitted.keys()) if (this.has(agentId)) yield agentId;
   }
 
-  /** Returns whether it was there. */
+  /** Returns whether the agent was present. */
   delete(agentId: string): boolean {
     if (!this.has(agentId)) return false;
     this.#settled.add(agentId);

@@ -1,6 +1,6 @@
 /**
- * A running sum of the four scalars that people look at, in thousandths: what many records add up to, without walking them.
- * Never below zero as long as only what was added is taken away.
+ * A running total of cpus, gpus, mem and disk, in thousandths, which avoids scanning many records. It is never negative
+ * as long as only previously added resources are subtracted.
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 
@@ -9,7 +9,7 @@ export class Tally {
   gpus = 0;
   mem = 0;
   disk = 0;
-  /** What of it is revocable; undefined: there was none yet. */
+  /** The revocable part of the total. Undefined until revocable resources are first added. */
   revocable: Tally | undefined;
 
   add(resources: Resources): void {
@@ -20,7 +20,7 @@ export class Tally {
     this.#change(resources, -1);
   }
 
-  /** The sum of all. */
+  /** Returns the sum of `parts`. */
   static of(parts: Iterable<Tally>): Tally {
     const whole = new Tally();
     for (const part of parts) whole.#merge(part);

@@ -1,7 +1,7 @@
 /**
- * A task as the master knows it. A task is in exactly one place: live in its framework and its agent's holding, or
- * among the unreachable or completed tasks of its framework. It holds resources exactly while it is live and its state
- * is not terminal. See docs/protocol.md#task-states-and-reasons.
+ * The master's record of a task. A task is either live (tracked by its framework and its agent), or among its
+ * framework's unreachable or completed tasks. It holds resources exactly while it is live and not terminal. See
+ * docs/protocol.md#task-states-and-reasons.
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -13,12 +13,15 @@ import type { TaskPlace, TaskView } from './view.js';
 
 export class TaskRecord extends Paged implements TaskView {
   readonly id: string;
-  /** Where it is; only tasks/tasks.ts moves it. */
+  /** Which collection holds the task. Only tasks/tasks.ts moves it. */
   place: TaskPlace = 'live';
-  /** Since when it has its state, by this master's clock; of a task that an agent reported, as far as its statuses tell. */
+  /**
+   * When the task entered its state, by this master's clock. For a task reported by an agent, it is taken from the
+   * statuses.
+   */
   stateSinceUnixMs: number | undefined;
   readonly launchedAtUnixMs: number | undefined;
-  /** Whether its resources are in the books of its holding. */
+  /** Whether the task's resources are included in `used` of its `Holding`. */
   holdsResources = false;
 
   #resources: Resources;
@@ -26,7 +29,7 @@ export class TaskRecord extends Paged implements TaskView {
   constructor(
     readonly message: mesos.Task,
     resources: Resources,
-    /** undefined: an agent reported it, which says when it launched by the first status. */
+    /** Undefined for a task reported by an agent, whose first status supplies the launch time. */
     launchedAtUnixMs?: number,
   ) {
     super();
@@ -45,7 +48,7 @@ export class TaskRecord extends Paged implements TaskView {
     return this.message.agent_id.value;
   }
 
-  /** Takes the ids of those it belongs to for its own: they are the same, and one object each for all their tasks. */
+  /** Replaces the task's id objects with the equal, shared ones of its framework and agent, to save memory. */
   shareIds(framework_id: mesos.FrameworkID, agent_id: mesos.AgentID): void {
     this.message.framework_id = framework_id;
     this.message.agent_id = agent_id;
@@ -59,7 +62,7 @@ export class TaskRecord extends Paged implements TaskView {
     return this.#resources;
   }
 
-  /** The caller changes the books. */
+  /** Sets the task's resources. The caller must update the resource accounting. */
   setResources(resources: Resources): void {
     this.#resources = resources;
     this.message.resources = resources.toWire();
@@ -80,25 +83,28 @@ export class TaskRecord extends Paged implements TaskView {
     this.touch();
   }
 
-  /** Remembers what was forwarded last: decides acknowledgements and reconciliation. */
+  /** Records the last update forwarded to the scheduler, for acknowledgements and reconciliation. */
   setForwarded(state: mesos.TaskState, uuid: Uint8Array | undefined): void {
     this.message.status_update_state = state;
     this.message.status_update_uuid = uuid;
     this.touch();
   }
 
-  /** One entry per consecutive state, without `data`. `status` is kept: nobody else changes it any more. */
+  /**
+   * Adds a status to the history without its `data`, replacing the last entry if the state is the same. Takes ownership
+   * of `status`.
+   */
   recordStatus(status: mesos.TaskStatus): void {
     const { statuses = [] } = this.message;
     const last = statuses.at(-1);
     const kept = status.data === undefined ? status : { ...status, data: undefined };
     this.#share(kept, last);
-    // A list without room to spare: `push` would make it for seventeen.
+    // Allocate an array of the exact size: `push` would reserve 17 slots.
     this.message.statuses = statuses.toSpliced(statuses.length - (last?.state === status.state ? 1 : 0), 1, kept);
     this.touch();
   }
 
-  /** There may be a million tasks: what a status says once more, it takes from the task or from the status before. */
+  /** Reuses equal objects from the task and the previous status, to save memory with up to a million tasks. */
   #share(status: mesos.TaskStatus, before: mesos.TaskStatus | undefined): void {
     const { agent_id, executor_id, task_id } = this.message;
     // The executor of a command has the id of its task.

@@ -1,7 +1,7 @@
 /**
- * What the rest of the master may read of the core between two steps: agents, frameworks, tasks, offers, executors and
- * counts. Objects are live, not copies: never keep one across a step, never change one. Walking a map is O(its size);
- * everything else is O(1) unless it says so.
+ * Read-only interfaces through which the shell reads the core's state between steps. The objects are live, not copies:
+ * never mutate one or hold it across a step. Iterating a map is O(size); everything else is O(1) unless documented
+ * otherwise.
  */
 import type { AllocatorSnapshot, InverseOfferStatuses, RoleUse } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -19,7 +19,7 @@ export type TaskPlace =
   /** Its agent is unreachable. */
   | 'unreachable'
   | 'completed'
-  /** In no book any more. */
+  /** Evicted from the history. */
   | 'forgotten';
 
 export type FrameworkState = 'ACTIVE' | 'DISCONNECTED' | 'RECOVERED' | 'REMOVING' | 'COMPLETED';
@@ -30,7 +30,7 @@ export interface TallyView {
   readonly gpus: number;
   readonly mem: number;
   readonly disk: number;
-  /** What of it is revocable; undefined: there was none yet. */
+  /** The revocable part of the total. Undefined until revocable resources are first added. */
   readonly revocable: TallyView | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface TaskView extends Revised {
   readonly id: string;
   readonly frameworkId: string;
   readonly agentId: string;
-  /** As endpoints show it: post-refinement resources, statuses without `data`. */
+  /** The task as endpoints return it, with post-refinement resources and statuses without `data`. */
   readonly message: Readonly<mesos.Task>;
   /** Tagged with allocation_info. */
   readonly resources: Resources;
@@ -57,7 +57,7 @@ export interface ExecutorView {
   readonly resources: Resources;
 }
 
-/** What one framework has on one agent. */
+/** The tasks, executors and resources of one framework on one agent. */
 export interface HoldingView extends Revised {
   readonly frameworkId: string;
   readonly tasks: ReadonlyMap<string, TaskView>;
@@ -75,12 +75,15 @@ export interface OfferView extends Revised {
   readonly agentId: string;
   readonly role: string;
   readonly resources: Resources;
-  /** In the format of the framework's capabilities, as it was sent. */
+  /** The offer as it was sent, formatted for the framework's capabilities. */
   readonly message: mesos.Offer;
   readonly madeAtUnixMs: number;
-  /** When the master takes it back; undefined: never. */
+  /** When the offer times out and is rescinded. Undefined if there is no offer timeout. */
   readonly expiresAtUnixMs: number | undefined;
-  /** When it is looked at whether its framework sits on it while another one waits; undefined: never. */
+  /**
+   * When the master next checks whether another framework is waiting for these resources. Undefined if that check is
+   * disabled.
+   */
   readonly holdCheckAtUnixMs: number | undefined;
 }
 
@@ -88,18 +91,18 @@ export interface InverseOfferView {
   readonly id: string;
   readonly frameworkId: string;
   readonly agentId: string;
-  /** As it was sent. */
+  /** The inverse offer as it was sent. */
   readonly message: mesos.InverseOffer;
 }
 
 export interface AgentView extends Revised {
   readonly id: string;
   readonly info: mesos.AgentInfo;
-  /** Of the Mesos API that the agent speaks. */
+  /** The Mesos API version that the agent implements. */
   readonly version: string;
-  /** Of its software; undefined: it did not say. */
+  /** The agent's mesoctl version. Undefined if it did not report one. */
   readonly mesoctlVersion: string | undefined;
-  /** Who makes containers there; empty: it did not say. */
+  /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
@@ -109,18 +112,18 @@ export interface AgentView extends Revised {
   readonly port: number;
   readonly capabilities: readonly mesos.AgentInfo_Capability[];
   readonly connected: boolean;
-  /** Since when it is connected, or is not. */
+  /** When the agent last connected or disconnected. */
   readonly connectionSinceUnixMs: number;
-  /** Connected, not full, and no operator deactivated it. */
+  /** Whether the agent can be offered: it is connected, not full, and not deactivated. */
   readonly active: boolean;
-  /** Set while an operator wants nothing of it to be offered. */
+  /** Set while the agent is deactivated or draining at an operator's request. */
   readonly deactivation: Deactivation | undefined;
-  /** Since when; undefined: since before it registered with this master. */
+  /** When the deactivation state last changed. Undefined if that was before the agent registered with this master. */
   readonly deactivatedSinceUnixMs: number | undefined;
-  /** What its machine has run out of: it takes no tasks and is not offered. */
+  /** The resource that the machine has run out of, if any. While set, the agent accepts no tasks and is not offered. */
   readonly full: string | undefined;
   readonly fullSinceUnixMs: number | undefined;
-  /** When this master first told it to drain. */
+  /** When this master first sent the drain request. */
   readonly drainStartUnixMs: number | undefined;
   /** The entry of its machine in the maintenance schedule. */
   readonly machine: mesos.MachineInfo | undefined;
@@ -128,24 +131,27 @@ export interface AgentView extends Revised {
   readonly reregisteredAtUnixMs: number | undefined;
   readonly total: Resources;
   readonly tasks: Iterable<TaskView>;
-  /** What each framework has on it. */
+  /** The allocations on this agent, by framework id. */
   readonly holdings: ReadonlyMap<string, HoldingView>;
   readonly executors: Iterable<ExecutorView>;
   readonly offers: ReadonlyMap<string, OfferView>;
-  /** Under way, or ended and not acknowledged. */
+  /** Pending operations, and terminal ones that are not acknowledged yet. */
   readonly operations: ReadonlyMap<string, OperationView>;
-  /** Used by tasks and executors, with allocation_info. O(frameworks on the agent). */
+  /** Returns the resources used by tasks and executors, with allocation_info. O(frameworks on the agent). */
   allocated(): Resources;
-  /** O(offers of the agent). */
+  /** Returns the resources in outstanding offers. O(offers of the agent). */
   offered(): Resources;
-  /** Of what is shown of the total: in use by, or offered to, frameworks that are not shown. Not there: all are. */
+  /**
+   * Returns the part of the visible total that is used by or offered to hidden frameworks. Absent in an unfiltered
+   * view.
+   */
   others?(): Resources;
 }
 
-/** What was known of an agent that is unreachable now. */
+/** The last known details of an unreachable agent. */
 export interface LostAgent {
   readonly info: mesos.AgentInfo;
-  /** undefined: it never registered with this master. */
+  /** Undefined, like the fields below, if the agent never registered with this master. */
   readonly version: string | undefined;
   readonly ip: string | undefined;
   readonly registeredAtUnixMs: number | undefined;
@@ -168,69 +174,69 @@ export interface FrameworkView extends Revised {
   readonly offerConstraints: scheduler.OfferConstraints | undefined;
   readonly connected: boolean;
   readonly active: boolean;
-  /** The address of its scheduler, if that is, or last was, an old driver. */
+  /** The scheduler's UPID, if its current or last connection used a legacy driver. */
   readonly pid: string | undefined;
   readonly state: FrameworkState;
   readonly stateSinceUnixMs: number;
-  /** Away: when it is removed with its tasks. */
+  /** When a disconnected framework will be removed with its tasks. */
   readonly removalAtUnixMs: number | undefined;
   /** Known from the registry or from agents, has not subscribed to this master yet. */
   readonly recovered: boolean;
   readonly registeredAtUnixMs: number;
   readonly reregisteredAtUnixMs: number | undefined;
   readonly unregisteredAtUnixMs: number | undefined;
-  /** Live: includes terminal ones whose update is not acknowledged yet. */
+  /** Live tasks, including terminal ones whose update is not acknowledged yet. */
   readonly tasks: PagedView<TaskView>;
-  /** Bounded, oldest first. */
+  /** A limited number of unreachable tasks, oldest first. */
   readonly unreachableTasks: PagedView<TaskView>;
-  /** Bounded, oldest first; `find` gives the newest of an id. */
+  /** The most recent completed tasks, oldest first. `find` returns the newest task with an id. */
   readonly completedTasks: Iterable<TaskView> & {
     readonly size: number;
     readonly pages: Iterable<PageView<TaskView>>;
     find(taskId: string): TaskView | undefined;
   };
   readonly executors: Iterable<ExecutorView>;
-  /** What it has on each agent. */
+  /** The framework's allocations, by agent id. */
   readonly holdings: PagedView<HoldingView>;
   readonly offers: PagedView<OfferView>;
-  /** Those that it gave an id, by that id. */
+  /** The operations to which the framework assigned an id, by that id. */
   readonly operations: ReadonlyMap<string, OperationView>;
   readonly inverseOffers: ReadonlyMap<string, InverseOfferView>;
-  /** Offers held back because the stream has too much queued (docs/architecture.md#back-pressure). */
+  /** Whether offers are withheld because too much is queued on the stream (docs/architecture.md#back-pressure). */
   readonly backPressured: boolean;
-  /** By the suffixes of the per-framework metric names. */
+  /** Per-framework metric values, by the suffix of the metric name. */
   readonly counts: ReadonlyMap<string, number>;
   /** Launches that the master refused. */
   readonly refusedLaunches: number;
-  /** What its scheduler called lately, under this master, and what became of it. */
+  /** The scheduler's recent calls to this leader, with their outcomes. */
   readonly calls: CallLogView;
   readonly allocatedTally: TallyView;
   readonly offeredTally: TallyView;
-  /** What the next two add up, a page at a time: who went through it has them for little. */
+  /** Yields the per-page sums behind `allocated` and `offered`. Iterating warms their cache incrementally. */
   sums(): Iterable<Resources>;
-  /** O(agents the framework runs on) at worst: see per-page.ts. */
+  /** Returns the allocated resources. O(agents the framework runs on) at worst; see per-page.ts. */
   allocated(): Resources;
-  /** O(offers of the framework) at worst. */
+  /** Returns the offered resources. O(offers of the framework) at worst. */
   offered(): Resources;
 }
 
 export interface MasterView {
   readonly masterInfo: mesos.MasterInfo;
   readonly startedAtUnixMs: number;
-  /** undefined: not elected yet; nothing else below means anything then. */
+  /** Undefined before the election, when the fields below are meaningless. */
   readonly electedAtUnixMs: number | undefined;
   /** 0 before the election. */
   readonly term: number;
   /** Registered with this master, connected or not. */
   readonly agents: PagedView<AgentView>;
-  /** Admitted, not heard of since the election. */
+  /** Agents in the registry that have not re-registered since the election. */
   readonly recoveredAgents: ReadonlyMap<string, mesos.AgentInfo>;
   readonly unreachableAgents: ReadonlyMap<string, mesos.TimeInfo>;
-  /** Of the unreachable ones, those that became so under this master. Bounded. */
+  /** Details of a limited number of agents that became unreachable under this leader. */
   readonly lostAgents: ReadonlyMap<string, LostAgent>;
   readonly goneAgents: ReadonlyMap<string, mesos.TimeInfo>;
   readonly frameworks: ReadonlyMap<string, FrameworkView>;
-  /** Bounded, oldest first. */
+  /** The most recently removed frameworks, oldest first. */
   readonly completedFrameworks: ReadonlyMap<string, FrameworkView>;
   readonly offers: ReadonlyMap<string, OfferView>;
   readonly inverseOffers: ReadonlyMap<string, InverseOfferView>;
@@ -239,34 +245,34 @@ export interface MasterView {
   readonly watchers: number;
   /** Configured weights by role; roles that are absent weigh 1. */
   readonly weights: ReadonlyMap<string, number>;
-  /** Agents that are not offered, and which of them drain; registered, recovered and unreachable ones. */
+  /** Deactivated and draining agents by id, whether registered, recovered or unreachable. */
   readonly deactivatedAgents: ReadonlyMap<string, Deactivation>;
   /** Machines of the maintenance schedule, by `machineKey`; DRAINING or DOWN. */
   readonly machines: ReadonlyMap<string, mesos.MachineInfo>;
-  /** undefined: nothing is scheduled. */
+  /** Undefined if no maintenance is scheduled. */
   readonly maintenanceSchedule: maintenance.Schedule | undefined;
-  /** By role; roles that are absent have none. */
+  /** Quotas by role. A role without an entry has no quota. */
   readonly quotas: ReadonlyMap<string, quota.QuotaConfig>;
-  /** Monotonic counts by the names of Mesos ("master/..."); every known name is present. A copy: O(names). */
+  /** A copy of all counters by Mesos metric name ("master/..."), including those at zero. O(names). */
   readonly counters: ReadonlyMap<string, number>;
-  /** Current values by the names of Mesos. O(agents + frameworks). */
+  /** Returns the gauges by Mesos metric name. O(agents + frameworks). */
   gauges(nowUnixMs: number): ReadonlyMap<string, number>;
-  /** Those of each framework, read as they are asked for. O(frameworks). */
+  /** Lazily yields the per-framework metrics. O(frameworks). */
   gaugesOfFrameworks(): Iterable<readonly [name: string, value: number]>;
   /** Live tasks by state. */
   readonly taskCounts: ReadonlyMap<mesos.TaskState, number>;
-  /** What happened since the election; only grows. */
+  /** Monotonic counts of offers and launches since the election. */
   readonly happenings: Readonly<Happenings>;
-  /** Of an offer of this master, outstanding or not, by the number that a refuse filter keeps. */
+  /** Converts the offer number stored in a decline filter back to the offer id. The offer need not be outstanding. */
   offerIdOf(offer: number): string;
   /** What frameworks answered to inverse offers, by agent. */
   inverseOfferStatuses(): InverseOfferStatuses;
   allocator(): AllocatorSnapshot;
-  /** O(roles). */
+  /** Returns the resource usage of every role. O(roles). */
   roles(): readonly RoleUse[];
   /** Scalars of all agents together, in natural units. */
   totals(): ReadonlyMap<string, number>;
   readonly allocationRuns: number;
-  /** On the monotonic clock: since when the allocation run that began last was due. */
+  /** When the most recently started allocation run became due, on the monotonic clock. */
   readonly allocationDueMs: number | undefined;
 }

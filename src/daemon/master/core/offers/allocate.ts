@@ -14,7 +14,10 @@ import { watchHeldOffer } from './held-offers.js';
 import { tellInverseOffers } from './inverse-offer-book.js';
 import { makeOffer } from './offer-book.js';
 
-/** One slice, in a step that has had so many events; returns whether more is to be done now. */
+/**
+ * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due
+ * now.
+ */
 export function allocateSlice(context: Context, eventCount: number): boolean {
   const run = context.allocation.currentRun();
   if (run === undefined) return false;
@@ -32,8 +35,9 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
 }
 
 /**
- * With quotas what happens on one agent matters to all: a task that ends leaves room below a limit, a guarantee that is met frees
- * what was kept for it, wherever that lies. So a run of some agents is followed by one of all, at the interval.
+ * Requests a full allocation run at the next interval if quotas exist. With quotas, a change on one agent affects all
+ * others: a finished task frees headroom under a limit, and a satisfied guarantee releases resources withheld
+ * elsewhere.
  */
 export function reviewQuotas(context: Context): void {
   if (context.state.quotas.size > 0) context.allocation.requestAtInterval(context.now.monotonicMs);
@@ -50,7 +54,7 @@ function tellOffers(context: Context, decisions: readonly OfferDecision[]): void
     if (offers === undefined) byFramework.set(framework, [offer.message]);
     else offers.push(offer.message);
   }
-  // An offer that was not all of an agent leaves something for the next run.
+  // A partial offer leaves resources on the agent for the next run.
   if (decisions.length > 0 && context.config.maxOfferFraction !== undefined)
     context.allocation.requestAtInterval(context.now.monotonicMs);
   for (const [framework, offers] of byFramework) {

@@ -1,4 +1,4 @@
-/** Offers that are in the way of something an operator wants: they are taken back, as few as it takes. */
+/** Helpers for rescinding only those offers that hold resources needed by an operator call. */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
@@ -10,7 +10,10 @@ export function overlaps(offered: Resources, wanted: Resources): boolean {
   return plain.subtract(wanted) !== plain;
 }
 
-/** With the filter of a decline, so that the framework is not offered the rest of it at once. */
+/**
+ * Rescinds an offer with the default decline filter, so that the remainder is not offered to the framework again at
+ * once.
+ */
 export function giveUp(context: Context, offer: OfferRecord): void {
   rescindOffer(context, offer, { outcome: 'RESCINDED' }, refusedUntilMs(context, undefined));
 }

@@ -1,14 +1,14 @@
 /**
- * Takes offers back from frameworks that sit on them (--rescind-held-offers-after; off by default, since some frameworks hold
- * offers on purpose; Mesos has nothing like it). Age alone takes nothing back: a framework that has no offer must wait, and be one
- * that would be offered what is taken back; the allocator knows. The holder is refused the same for as long again, so that the
- * one who waits is served first. Never looks at tasks.
+ * Rescinds offers that a framework holds for too long (--rescind-held-offers-after). Mesos has no equivalent, and it is
+ * off by default because some frameworks hold offers deliberately. Age alone is not enough: the allocator must report a
+ * framework without offers that would receive these resources. The holder then gets a filter of the same duration, so
+ * the waiting framework is served first. Tasks are never considered.
  */
 import type { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
 import { rescindOffer } from './offer-book.js';
 
-/** To be called once for each offer made; `takeOffer` ends it. */
+/** Starts the periodic check for a new offer. `takeOffer` cancels it. */
 export function watchHeldOffer(context: Context, offer: OfferRecord): void {
   const afterMs = context.config.rescindHeldOffersAfterMs;
   if (afterMs === undefined) return;

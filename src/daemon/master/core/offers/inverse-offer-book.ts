@@ -1,6 +1,6 @@
 /**
- * Outstanding inverse offers: made of the allocator's decisions, answered by their framework, or taken back. One is in four books
- * at once (state, framework, agent, allocator) and leaves them together. See docs/protocol.md#inverse-offers.
+ * Creates, answers and rescinds inverse offers. Each is indexed in four places (state, framework, agent, allocator) and
+ * is removed from all of them together. See docs/protocol.md#inverse-offers.
  */
 import { assert, present } from '../../../../base/assert.js';
 import type { InverseOfferDecision } from '../../../../offers/allocator/allocator.js';
@@ -61,7 +61,7 @@ function make(
   return offer;
 }
 
-/** The framework answered; with `untilMs` it is not asked again before. */
+/** Records the framework's response. It gets no new inverse offer for the agent before `untilMs`. */
 export function answerInverseOffer(
   context: Context,
   offer: InverseOfferRecord,
@@ -76,7 +76,7 @@ export function answerInverseOffer(
   context.allocation.requestAtInterval(context.now.monotonicMs, untilMs);
 }
 
-/** Without telling the framework: it is not there, or begins anew. */
+/** Removes an inverse offer without notifying the framework, which has disconnected or is resubscribing. */
 export function discardInverseOffer(context: Context, offer: InverseOfferRecord): void {
   take(context, offer);
   context.allocator.updateInverseOffer(offer.frameworkId, offer.agentId);
@@ -91,13 +91,13 @@ export function rescindInverseOffer(context: Context, offer: InverseOfferRecord)
   });
 }
 
-/** All that is offered of the agent, and all that is asked back there. */
+/** Rescinds all offers and inverse offers for the agent. */
 export function rescindAllOf(context: Context, agent: AgentRecord): void {
   for (const offer of agent.offers.values()) rescindOffer(context, offer);
   for (const offer of agent.inverseOffers.values()) rescindInverseOffer(context, offer);
 }
 
-/** Out of the books of the master. */
+/** Removes the inverse offer from the master's indexes, but not from the allocator. */
 function take(context: Context, offer: InverseOfferRecord): void {
   assert(context.state.inverseOffers.delete(offer.id), 'the inverse offer is outstanding');
   const framework = context.state.frameworks.get(offer.frameworkId);

@@ -1,7 +1,7 @@
 /**
- * Outstanding offers: made, taken back (RESCIND), or dropped without a word. An offer is in four books at once (state,
- * framework, agent, allocator) and leaves them together; whoever takes it out says what happens to its resources.
- * See docs/protocol.md#offers-and-filters.
+ * Creates, rescinds and silently discards offers. An offer is indexed in four places (state, framework, agent,
+ * allocator) and is removed from all of them together. The caller that removes it decides what happens to its
+ * resources. See docs/protocol.md#offers-and-filters.
  */
 import { assert, present } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
@@ -40,8 +40,8 @@ export function makeOffer(
 }
 
 /**
- * Out of the books of the master; the allocator still counts its resources as offered. A framework that was at its bound of
- * offers (--max-offers-per-framework) is offered something again at the next interval, as what is declined is.
+ * Removes an offer from the master's indexes. The allocator still counts its resources as offered. A framework that was
+ * at --max-offers-per-framework gets new offers at the next interval, as after a decline.
  */
 export function takeOffer(context: Context, offer: OfferRecord, ending: OfferEnding): void {
   const framework = present(context.state.frameworks.get(offer.frameworkId), 'an offer has a framework');
@@ -57,8 +57,8 @@ export function takeOffer(context: Context, offer: OfferRecord, ending: OfferEnd
 }
 
 /**
- * Gives offered resources back; they are offered again at the next interval (docs/architecture.md#when-resources-are-offered).
- * `id`: of the offer that was declined with them, which is what `why` names.
+ * Returns offered resources to the allocator, which offers them again at the next interval
+ * (docs/architecture.md#when-resources-are-offered). `id` is the declined offer, which `why` reports.
  */
 export function recoverOffered(
   context: Context,
@@ -74,7 +74,9 @@ export function recoverOffered(
   if (refuseUntilMs !== undefined) context.allocation.requestAtInterval(context.now.monotonicMs, refuseUntilMs);
 }
 
-/** Without telling the framework: it knows, or it is not there. */
+/**
+ * Removes an offer and recovers its resources without sending RESCIND: the framework already knows, or is disconnected.
+ */
 export function discardOffer(context: Context, offer: OfferRecord, ending: OfferEnding, refuseUntilMs?: number): void {
   takeOffer(context, offer, ending);
   recoverOffered(context, offer, refuseUntilMs);

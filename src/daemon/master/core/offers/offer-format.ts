@@ -1,6 +1,6 @@
 /**
- * An offer as its framework understands it: without MULTI_ROLE no allocation_info, without RESERVATION_REFINEMENT the
- * old reservation format. See docs/protocol.md#offers-and-filters.
+ * Formats an offer for its framework's capabilities. Without MULTI_ROLE it has no allocation_info, and without
+ * RESERVATION_REFINEMENT it uses the old reservation format. See docs/protocol.md#offers-and-filters.
  */
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -1,6 +1,7 @@
 /**
- * After an election with quotas nothing is offered until most agents are back (docs/protocol.md#after-an-election):
- * guarantees cannot be kept of a cluster that is half there, and what is offered meanwhile would not come back by itself.
+ * If quotas exist, pauses offers after an election until most agents have re-registered
+ * (docs/protocol.md#after-an-election). Guarantees cannot be enforced on a partial cluster, and resources offered in
+ * the meantime would not be reclaimed.
  */
 import type { RegistryState } from '../protocol.js';
 import type { Context } from '../step/context.js';
@@ -15,7 +16,7 @@ export function holdOffers(context: Context, { agents, quotas }: RegistryState):
   context.state.offerHold = { expected, timeout };
 }
 
-/** An agent is in the books of the allocator. */
+/** Resumes offers if enough agents have returned. Called after an agent is added to the allocator. */
 export function countReturn(context: Context): void {
   const { offerHold, agents } = context.state;
   if (offerHold === undefined || agents.size < offerHold.expected) return;

@@ -1,7 +1,7 @@
 /**
- * The life of an operation in the books: sent to its agent, settled by the agent's word, delivered to its framework if that gave
- * it an id, and forgotten when the end is acknowledged. What nobody waits for the master acknowledges itself.
- * See docs/protocol.md#operation-feedback.
+ * The lifecycle of an offer operation. It is sent to its agent, resolved by the agent's update, reported to its
+ * framework if it has an id, and deleted once the outcome is acknowledged. The master acknowledges outcomes that no
+ * framework waits for. See docs/protocol.md#operation-feedback.
  */
 import { randomUuidBytes } from '../../../../base/random.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -18,7 +18,10 @@ import { tellAgent } from '../tell/agent.js';
 import { tellOperation } from '../tell/framework.js';
 import { anticipated, settleTotal } from './totals.js';
 
-/** Enters an operation whose effect is counted already, and sends it. `framework` undefined: an operator's. */
+/**
+ * Records an operation that is already applied speculatively, and sends it to the agent. `framework` is undefined for
+ * operator calls.
+ */
 export function startOperation(
   context: Context,
   agent: AgentRecord,
@@ -57,14 +60,14 @@ function frameworkOf({ state }: Context, { frameworkId }: OperationRecord): Fram
   return frameworkId === undefined ? undefined : state.frameworks.get(frameworkId);
 }
 
-// What the agent says.
+// Updates from agents.
 
 export function handleOperationUpdate(context: Context, agent: AgentRecord, update: link.OperationUpdate): void {
   context.counters.add('messages_operation_status_update');
   const { uuid, status, total_resources } = update;
   const record = agent.operations.get(operationKey(uuid));
   if (record === undefined) {
-    // Its end was acknowledged, and the acknowledgement lost.
+    // The terminal update was already acknowledged, but the agent missed the acknowledgement.
     context.counters.add('invalid_operation_status_updates');
     acknowledge(context, agent, uuid, status);
     return;
@@ -97,18 +100,18 @@ function settle(
     context.outbox.log('warn', 'total of an operation update ignored', { ...fields, reason: invalid.message });
     return;
   }
-  // One that says nothing of its total answers a reconciliation, before which it told all of it.
+  // An update without a total is a reconciliation reply. The agent reported its total just before.
   if (reported.length > 0) settleTotal(context, agent, Resources.of(reported));
 }
 
-/** By the names of Mesos (docs/protocol.md#metrics). */
+/** Counts an operation's final state under the Mesos metric names (docs/protocol.md#metrics). */
 export function countEnding(context: Context, { type }: mesos.Offer_Operation, state: mesos.OperationState): void {
   const name = state.slice('OPERATION_'.length).toLowerCase();
   context.counters.add(`operations/${name}`);
   if (type !== undefined) context.counters.add(`operations/${type.toLowerCase()}/${name}`);
 }
 
-/** To the framework that asked to hear of it; one that is away hears it when the agent repeats it. */
+/** Forwards the status if the framework requested feedback. A disconnected framework gets it when the agent retries. */
 function deliver(context: Context, agent: AgentRecord, record: OperationRecord): void {
   const framework = frameworkOf(context, record);
   if (record.id === undefined || isOrphan(context, agent, record)) {
@@ -122,7 +125,7 @@ function deliver(context: Context, agent: AgentRecord, record: OperationRecord):
   if (record.status.uuid === undefined) forget(context, record);
 }
 
-/** Its framework is removed, or has not been heard of since long. */
+/** Returns whether the operation's framework is removed or has been unknown for `ORPHAN_OPERATION_MS`. */
 function isOrphan(context: Context, agent: AgentRecord, record: OperationRecord): boolean {
   const framework = frameworkOf(context, record);
   if (framework !== undefined) return framework.removing;
@@ -141,15 +144,17 @@ function acknowledge(
   tellAgent(context, agent, { acknowledge_operation: { operation_uuid, status_uuid: uuid.value } });
 }
 
-/** The scheduler has it: the agent may forget it, and so does the master. */
+/** Forwards the scheduler's acknowledgement to the agent, and deletes the operation if it is terminal. */
 export function acknowledgeOperation(context: Context, agent: AgentRecord, record: OperationRecord): void {
   acknowledge(context, agent, record.uuid, record.status);
   if (record.isTerminal) forget(context, record);
 }
 
-// An agent returns or leaves, a framework ends.
+// Agent re-registration, agent removal and framework removal.
 
-/** Operations that an agent reports and the books do not have; their effect belongs to the total it reports. */
+/**
+ * Adds the reported operations that the master does not know. Their effect is part of the total that the agent reports.
+ */
 export function enterReported(context: Context, agent: AgentRecord, reported: readonly mesos.Operation[]): void {
   for (const operation of reported) {
     const known = agent.operations.get(operationKey(operation.uuid.value));
@@ -159,8 +164,9 @@ export function enterReported(context: Context, agent: AgentRecord, reported: re
 }
 
 /**
- * The agent is registered here and returned with `reported`. What it does not have never reached it, or is over: it is asked for
- * the former, and only its answer ends them; their effect does not count any more.
+ * Reconciles a re-registering agent's operations with `reported`. A missing operation is no longer applied
+ * speculatively. If it is terminal, it is deleted. If it is pending, it never arrived: the agent is queried, and only
+ * its reply terminates the operation.
  */
 export function reconcileOperations(context: Context, agent: AgentRecord, reported: readonly mesos.Operation[]): void {
   const keys = new Set(reported.map(({ uuid }) => operationKey(uuid.value)));
@@ -178,12 +184,15 @@ export function reconcileOperations(context: Context, agent: AgentRecord, report
   }
 }
 
-/** `reported` of an agent with the effect of those of its operations that it has not carried out. */
+/** Returns the agent's `reported` total with its pending operations applied. */
 export function totalWithOperations(agent: AgentRecord, reported: Resources): Resources {
   return anticipated(reported, agent.operations.values());
 }
 
-/** The agent leaves the books with its operations; those who wait for one hear so once, without having to acknowledge it. */
+/**
+ * Deletes the operations of a departing agent. Frameworks get one update per pending operation, which needs no
+ * acknowledgement.
+ */
 export function endOperations(
   context: Context,
   agent: AgentRecord,
@@ -201,7 +210,7 @@ export function endOperations(
   }
 }
 
-/** The framework is gone: nobody acknowledges what ended, so the master does. What is under way ends as an orphan. */
+/** Acknowledges the terminal operations of a removed framework. Its pending operations complete as orphans. */
 export function abandonOperations(context: Context, framework: FrameworkRecord): void {
   for (const record of [...framework.operations.values()]) {
     if (!record.isTerminal) continue;

@@ -1,6 +1,6 @@
 /**
- * What an agent has in total: its own word, and on top of it the effect of operations that are on their way to it. The
- * allocator counts the same. An operation that failed so takes its effect back, and with it the offers that were made of it.
+ * Maintains an agent's total resources, in the master and the allocator: the reported total with pending operations
+ * applied speculatively. When an operation fails, its effect is reverted and the offers based on it are rescinded.
  */
 import { isRejection } from '../../../../base/rejection.js';
 import { applyOperation } from '../../../../offers/resources/operations.js';
@@ -11,7 +11,7 @@ import { rescindOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
 import { tell } from '../tell/tell.js';
 
-/** The agent says that it has `reported`. */
+/** Updates the agent's total from the resources that it has `reported`. */
 export function settleTotal(context: Context, agent: AgentRecord, reported: Resources): void {
   const total = anticipated(reported, agent.operations.values());
   if (total.equals(agent.total)) return;
@@ -22,7 +22,7 @@ export function settleTotal(context: Context, agent: AgentRecord, reported: Reso
   context.allocation.requestNow(context.now.monotonicMs, agent.id);
 }
 
-/** Offers of what the agent does not have any more beside what its tasks use. */
+/** Rescinds offers that no longer fit into the agent's unused resources. */
 function rescindExcess(context: Context, agent: AgentRecord): void {
   let free = agent.unused();
   for (const offer of agent.offers.values()) {
@@ -32,7 +32,7 @@ function rescindExcess(context: Context, agent: AgentRecord): void {
   }
 }
 
-/** `reported` with the effect of what is anticipated; what cannot be applied any more has none. */
+/** Applies the speculative operations to `reported`, skipping those that no longer apply. */
 export function anticipated(reported: Resources, operations: Iterable<OperationRecord>): Resources {
   let total = reported;
   for (const { isAnticipated, message } of operations) {
@@ -43,7 +43,10 @@ export function anticipated(reported: Resources, operations: Iterable<OperationR
   return total;
 }
 
-/** Speculatively: `from` becomes `to`, both allocated or not. The caller has told the allocator. */
+/**
+ * Speculatively converts `from` to `to` in the agent's total, ignoring allocation info. The caller has already updated
+ * the allocator.
+ */
 export function convertTotal(context: Context, agent: AgentRecord, from: Resources, to: Resources): void {
   const { total } = agent;
   agent.setTotal(total.subtract(from.unallocated()).add(to.unallocated().describedAs(total)));

@@ -1,7 +1,7 @@
 /**
- * Operator calls about one agent: MARK_AGENT_GONE, DRAIN_AGENT, DEACTIVATE_AGENT, REACTIVATE_AGENT. Answered when the registry has
- * the change; changes of one agent are made one after the other, each judged when it is its turn.
- * See docs/protocol.md#operator-calls.
+ * Handles MARK_AGENT_GONE, DRAIN_AGENT, DEACTIVATE_AGENT and REACTIVATE_AGENT. The response is sent once the registry
+ * has committed the change. Changes to one agent are serialized, and each is validated when it reaches the front of the
+ * queue. See docs/protocol.md#operator-calls.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as master from '../../../../wire/gen/master.js';
@@ -38,7 +38,7 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
   });
 }
 
-/** `max_grace_period` was validated. */
+/** Handles DRAIN_AGENT. `max_grace_period` has already been validated. */
 export function drainAgent(context: Context, requestId: RequestId, call: master.Call_DrainAgent): void {
   const { agent_id, max_grace_period: grace, mark_gone } = call;
   const config: mesos.DrainConfig = {
@@ -113,9 +113,9 @@ function validateReactivation({ state }: Context, agentId: string): Rejection | 
 interface AgentChange {
   readonly agentId: string;
   readonly operation: registry.Operation;
-  /** Why not, as of now. */
+  /** Validates the change against the current state and returns the error, if any. */
   objection(): Rejection | undefined;
-  /** The registry has it. */
+  /** Applies the change in memory after the registry has committed it. */
   apply(): void;
 }
 
@@ -148,7 +148,7 @@ function drainObjection(context: Context, agentId: string): Rejection | undefine
     : invalid(`Agent '${agentId}' is not capable of draining (AGENT_DRAINING)`);
 }
 
-/** Registered, recovered or unreachable. */
+/** Returns whether the agent is registered, recovered or unreachable. */
 function isKnown({ state }: Context, agentId: string): boolean {
   return state.agents.has(agentId) || state.recoveredAgents.has(agentId) || state.unreachableAgents.has(agentId);
 }

@@ -1,6 +1,7 @@
 /**
- * Which operator calls somebody may make: all actions that a call comes to are allowed, or the call is refused as a whole. Of things that are not
- * there nothing is forbidden: the call says that they are not known. Changes of resources are judged with their operation (resource-calls.ts).
+ * Authorizes operator calls. A call is rejected as a whole unless every action that it implies is allowed. Calls on
+ * unknown objects pass, so that the handler can report them as unknown. Resource changes are authorized with their
+ * operation (resource-calls.ts).
  */
 import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import type { MesosActionName } from '../../../../security/rules/actions.js';
@@ -32,7 +33,7 @@ function tearingDown(scope: FrameworkScope): Asked {
   return ['teardown_frameworks', object.owner === SERVICES_PRINCIPAL ? { ...object, roles: undefined } : object];
 }
 
-/** undefined: nobody has said, so nobody may. */
+/** Returns the permissions that a call requires. Undefined for an unlisted call type, which is denied. */
 function askedBy({ state }: Context, call: master.Call): readonly Asked[] | undefined {
   switch (call.type) {
     case 'TEARDOWN': {

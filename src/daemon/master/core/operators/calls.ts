@@ -1,6 +1,6 @@
 /**
- * Operator calls that change something, each to its part of the core. Answered when the registry has the change; changes of an
- * agent's resources when they are on their way to it. See docs/protocol.md#operator-calls.
+ * Dispatches mutating operator calls. The response is sent once the registry has committed the change, or, for resource
+ * changes, once the operation has been sent to the agent. See docs/protocol.md#operator-calls.
  */
 import { reject } from '../../../../base/rejection.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
@@ -33,7 +33,10 @@ export function handleOperatorCall(context: Context, { requestId, caller, call }
   context.outbox.refuse(requestId, 501, rejection);
 }
 
-/** Validation has seen to it before that each call has the member named after it; undefined: not taken here. */
+/**
+ * Returns the call's handler, or undefined for an unsupported type. Validation has ensured that the field for the
+ * call's type is set.
+ */
 function handlerOf(context: Context, requestId: RequestId, call: master.Call): Handler | undefined {
   const given = <T>(message: T | undefined, handle: (message: T) => void): Handler | undefined =>
     message === undefined ? undefined : () => handle(message);

@@ -1,6 +1,6 @@
 /**
- * CHECK of the extension API: what an operator call would be answered with now, by the same judgement and without doing it. Another change
- * may come first: the call itself is judged again. Source: mesoctl/api.proto, `Call.check`.
+ * CHECK of the extension API: a dry run of an operator call, with the same validation. The real call is validated
+ * again, because another change may come first. Source: mesoctl/api.proto, `Call.check`.
  */
 import { reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
@@ -14,7 +14,7 @@ import type { Context } from '../step/context.js';
 import { checkAgentChange, checkMarkGone } from './agent-calls.js';
 import { mayCall } from './call-rights.js';
 
-/** Validated. */
+/** Responds with the result that `call` would have now. `call` has passed schema validation. */
 export function checkCall(context: Context, requestId: RequestId, caller: Caller, call: master.Call): void {
   const verdict = verdictOn(context, call);
   if (verdict?.status !== 501 && !mayCall(context, caller, call)) {
@@ -25,7 +25,7 @@ export function checkCall(context: Context, requestId: RequestId, caller: Caller
   else context.outbox.refuse(requestId, verdict.status, verdict.rejection);
 }
 
-/** undefined: it would be carried out. */
+/** Returns the error that the call would get, or undefined if it would succeed. */
 function verdictOn(context: Context, call: master.Call): Complaint | undefined {
   switch (call.type) {
     case 'UPDATE_QUOTA':

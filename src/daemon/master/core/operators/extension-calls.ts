@@ -1,4 +1,4 @@
-/** Calls of the extension API that change something, or ask what a change would be answered with, each to its part of the core. */
+/** Dispatches the mutating and dry-run calls of the extension API. */
 import { reject } from '../../../../base/rejection.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';

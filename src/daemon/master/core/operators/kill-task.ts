@@ -1,6 +1,7 @@
 /**
- * KILL_TASK of the extension API: an operator kills a task of any framework, as its scheduler's KILL would. It is judged first and
- * refused with the reason where there is nothing to kill; a dry run stops there. Source: mesoctl/api.proto, `KillTask`.
+ * KILL_TASK of the extension API: lets an operator kill any framework's task, like the scheduler's KILL. If there is
+ * nothing to kill, the call is rejected with the reason. A dry run stops after validation. Source: mesoctl/api.proto,
+ * `KillTask`.
  */
 import { isRejection } from '../../../../base/rejection.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';

@@ -1,6 +1,6 @@
 /**
- * Finds the task that an operator means: of a framework that may not be named, and only one that still runs. Killing or resizing it needs
- * `teardown_frameworks` in the task's own role; tasks of other frameworks are not looked at.
+ * Resolves the running task that an operator call refers to. The framework id is optional. Killing or resizing a task
+ * requires `teardown_frameworks` in the task's own role, and frameworks for which the caller lacks it are ignored.
  */
 import { type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
@@ -20,7 +20,7 @@ export function statusOf({ code }: Rejection): 403 | 404 | 409 {
   return STATUS[code] ?? 409;
 }
 
-/** `wanted`: what is to happen to it. */
+/** Returns the live task or a rejection. `wanted` names the intended action for error messages. */
 export function findLiveTask(
   context: Context,
   caller: Caller,
@@ -54,7 +54,7 @@ function anyTaskOf(
   return tasks.get(taskId) ?? unreachableTasks.get(taskId) ?? completedTasks.find(taskId);
 }
 
-/** One that has not ended, of a framework that is not being removed with its tasks. */
+/** Returns the task unless it is terminal or its framework is being removed. */
 function liveTaskOf(framework: FrameworkRecord, taskId: string): TaskRecord | undefined {
   const task = framework.tasks.get(taskId);
   return task === undefined || task.isTerminal || framework.removing ? undefined : task;
@@ -69,7 +69,7 @@ function severalFrameworks(frameworks: readonly FrameworkRecord[], taskId: strin
   );
 }
 
-/** Nothing of that id can be changed: because it is over, out of reach, or was never there. */
+/** Explains why there is no live task with this id: it is terminal, unreachable or unknown. */
 function whyNot(frameworks: readonly FrameworkRecord[], taskId: string, wanted: Wanted): Rejection {
   for (const framework of frameworks) {
     const lost = framework.unreachableTasks.get(taskId);
@@ -85,7 +85,10 @@ function whyNot(frameworks: readonly FrameworkRecord[], taskId: string, wanted: 
   return reject('not-found', `task '${taskId}' is not known`);
 }
 
-/** Whatever state its framework was told: it may run on. */
+/**
+ * Builds the rejection for a task on an unreachable agent. It may still be running, whichever state its framework was
+ * sent.
+ */
 function outOfReach(task: TaskRecord, wanted: Wanted): Rejection {
   return reject(
     'conflict',

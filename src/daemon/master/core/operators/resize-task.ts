@@ -1,7 +1,7 @@
 /**
- * RESIZE_TASK of the extension API: an operator changes what a running task of any framework has. What it gets more is in the books before its agent hears
- * of it, and what it gives back stays there until the agent has it, so nothing is promised twice. Answered when the agent is done. Source:
- * mesoctl/api.proto, `ResizeTask`.
+ * RESIZE_TASK of the extension API: lets an operator change the resources of any running task. Added resources are
+ * allocated before the agent is contacted, and released ones stay allocated until the agent confirms, so nothing is
+ * allocated twice. The response waits for the agent. Source: mesoctl/api.proto, `ResizeTask`.
  */
 import { present } from '../../../../base/assert.js';
 import { randomUuidBytes } from '../../../../base/random.js';
@@ -30,7 +30,7 @@ interface Change {
   readonly agent: AgentRecord;
   readonly link: AgentLink;
   readonly after: Resources;
-  /** Nothing is to change. */
+  /** Whether this is a dry run. */
   readonly isTrial: boolean;
 }
 
@@ -41,7 +41,7 @@ export function handleResizeTask(context: Context, event: CallEvent, call: api.C
   else begin(context, event, change);
 }
 
-/** Whether memory is in use only its agent knows. */
+/** Performs a dry run. A memory reduction goes to the agent, because only the agent knows how much is in use. */
 function tryOut(context: Context, { requestId }: CallEvent, change: Change): void {
   const { after, task } = change;
   const before = task.resources;
@@ -80,7 +80,7 @@ function stateComplaint(task: TaskRecord, agent: AgentRecord): string | undefine
   return `agent '${agent.id}' (${agent.info.hostname}) has ${version} of mesoctl, which cannot resize tasks: upgrade it first`;
 }
 
-/** What a task may use at most stays as its framework has said it. */
+/** Returns an error message if the new size exceeds the task's limits, which a resize does not change. */
 function limitComplaint({ id, message }: TaskRecord, wanted: Amounts): string | undefined {
   for (const [name, amount] of wanted) {
     const limit = message.limits?.[name]?.value;
@@ -103,7 +103,7 @@ function begin(context: Context, { caller, requestId }: CallEvent, change: Chang
   tellToResize(context, requestId, change, before);
 }
 
-/** Answered by `handleTaskResized`. */
+/** Sends the resize request to the agent. `handleTaskResized` handles the response. */
 function tellToResize(
   context: Context,
   requestId: RequestId,
@@ -117,7 +117,7 @@ function tellToResize(
   tellAgent(context, agent, { resize_task: { framework_id, task_id, uuid, resources: after.toWire(), dry_run } });
 }
 
-/** Offers that hold what is needed, until enough is free. */
+/** Rescinds overlapping offers until `needed` is free. */
 function takeBack(context: Context, agent: AgentRecord, needed: Resources): void {
   for (const offer of [...agent.offers.values()]) {
     if (agent.unused().subtract(agent.offered().unallocated()).contains(needed)) return;

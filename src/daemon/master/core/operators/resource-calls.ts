@@ -1,8 +1,8 @@
 /**
- * Operator calls that change the resources of an agent: RESERVE_RESOURCES, UNRESERVE_RESOURCES, CREATE_VOLUMES, DESTROY_VOLUMES,
- * GROW_VOLUME, SHRINK_VOLUME. They work on what no task uses: offers are rescinded one by one until enough is free. 202: the
- * change is counted and on its way to the agent; whether it was carried out, the agent's resources show. A call that is refused
- * changes nothing and rescinds nothing. See docs/protocol.md#operator-calls.
+ * Handles RESERVE_RESOURCES, UNRESERVE_RESOURCES, CREATE_VOLUMES, DESTROY_VOLUMES, GROW_VOLUME and SHRINK_VOLUME. They
+ * apply to resources that no task uses, and offers are rescinded one by one until enough is free. 202 means that the
+ * change is applied speculatively and sent to the agent; the agent's resources show whether it succeeded. A rejected
+ * call changes and rescinds nothing. See docs/protocol.md#operator-calls.
  */
 import { isRejection, type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import { type Conversion, resourcesIn } from '../../../../offers/resources/operations.js';
@@ -26,7 +26,7 @@ export interface ResourceCall {
   readonly operation: mesos.Offer_Operation;
 }
 
-/** undefined: the call is another one, or incomplete. */
+/** Converts a resource call to an offer operation. Returns undefined for other or incomplete calls. */
 export function resourceCallOf(call: master.Call): ResourceCall | undefined {
   const of = (agentId: mesos.AgentID | undefined, operation: mesos.Offer_Operation) => ({
     agentId: agentId?.value ?? '',
@@ -82,7 +82,7 @@ const STATUS: Readonly<Partial<Record<RejectionCode, 403 | 409 | 503>>> = {
   unavailable: 503,
 };
 
-/** undefined: it is under way. */
+/** Validates and starts the operation. Returns a rejection, or undefined on success. */
 function convert(
   context: Context,
   agent: AgentRecord,
@@ -103,7 +103,7 @@ function convert(
   if (taken !== undefined) return taken;
   convertTotal(context, agent, conversion.consumed, conversion.converted);
   startOperation(context, agent, undefined, info);
-  // Not at once: operators reserve and create in a row, and each call would take an offer back.
+  // Do not offer immediately: operators often reserve and then create, and each call would rescind the new offer.
   context.allocation.requestAtInterval(context.now.monotonicMs);
   return undefined;
 }
@@ -115,7 +115,10 @@ function invalidOperation(agent: AgentRecord, { type }: mesos.Offer_Operation, e
     : error;
 }
 
-/** Nothing is rescinded in vain: what tasks do not use must be enough. */
+/**
+ * Applies the conversion in the allocator, rescinding offers as needed. Rescinds nothing if the unused resources are
+ * insufficient.
+ */
 function takeAvailable(
   context: Context,
   agent: AgentRecord,
@@ -132,7 +135,10 @@ function takeAvailable(
   return context.allocator.updateAvailable(agent.id, consumed, converted);
 }
 
-/** A shared volume that is destroyed is free although it is offered. */
+/**
+ * Rescinds the offers of a shared volume that is being destroyed, because it is considered available even while
+ * offered.
+ */
 function rescindSharers(context: Context, agent: AgentRecord, consumed: Resources): void {
   const shared = consumed.shared();
   if (shared.isEmpty) return;

@@ -23,7 +23,10 @@ export function handleOperatorSubscribe(context: Context, { requestId, connectio
   newOperators.set(connectionId, caller);
 }
 
-/** When a step ends: what happened in it after they subscribed is in the state that they get. */
+/**
+ * Sends the initial snapshot to new subscribers. Runs at the end of a step, so the snapshot includes all changes of
+ * that step.
+ */
 export function welcomeOperators(context: Context): void {
   const { newOperators, operatorEyes, operators } = context.state;
   for (const [connectionId, caller] of newOperators) {
@@ -38,7 +41,7 @@ export function welcomeOperators(context: Context): void {
   newOperators.clear();
 }
 
-/** Its next heartbeats leave with those of all that subscribed at about this moment of the interval. */
+/** Adds a subscriber to the heartbeat batch for the current offset within the heartbeat interval. */
 function joinRound(context: Context, connectionId: ConnectionId): HeartbeatRound {
   const { now, state } = context;
   const moment = Math.floor((now.monotonicMs % HEARTBEAT_INTERVAL_MS) / HEARTBEAT_ROUND_MS);

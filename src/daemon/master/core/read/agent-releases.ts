@@ -1,4 +1,4 @@
-/** How many agents run which release. */
+/** Counts agents by mesoctl release. */
 import { ReleaseGroups } from '../../../../base/release-groups.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { MasterView } from '../model/view.js';

@@ -1,6 +1,6 @@
 /**
- * What explaining has to be told of the cluster besides the allocator's own books: who is away since when, what operators took out of
- * use, who holds which offer. Reads the view, changes nothing; nothing is made before it is asked for.
+ * Supplies the offer explainer (`why`) with what the allocator does not know: disconnected agents and frameworks,
+ * deactivations, maintenance and outstanding offers. Read-only, and computed on demand.
  */
 import type { AbsentAgent, AgentTrouble, ClusterFacts } from '../../../../offers/explain/answer.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -52,7 +52,9 @@ function troubleOf(agent: AgentView): AgentTrouble | undefined {
   return { code: 'DEACTIVATED', sinceUnixMs };
 }
 
-/** Known agents that are away, and machines that are down and have no agent because of that. */
+/**
+ * Yields recovered and unreachable agents, and the machines that have no agent because they are down for maintenance.
+ */
 function* absentAgents(view: MasterView): Generator<AbsentAgent, void> {
   const told = new Set<mesos.MachineInfo>();
   for (const away of agentsAway(view)) {

@@ -1,6 +1,6 @@
 /**
- * The extension API's picture of the view: what its event stream carries and what FIND and KILL_TASK answer. Reads only, no
- * clock. Amounts that are zero are left out; times are Unix seconds. Source: mesoctl/api.proto.
+ * Converts the view to extension API messages, for the event stream, FIND and KILL_TASK. Read-only, and uses no clock.
+ * Zero amounts are omitted, and times are Unix seconds. Source: mesoctl/api.proto.
  */
 import { FIRST_RELEASE } from '../../../../base/release.js';
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
@@ -23,7 +23,7 @@ const PLACES: Readonly<Record<TaskView['place'], api.Task_Place>> = {
   live: 'LIVE',
   unreachable: 'UNREACHABLE',
   completed: 'COMPLETED',
-  // Never shown.
+  // Evicted tasks are never returned.
   forgotten: 'COMPLETED',
 };
 
@@ -31,7 +31,7 @@ const PLACES: Readonly<Record<TaskView['place'], api.Task_Place>> = {
 
 type Books = Pick<MasterView, 'agents' | 'recoveredAgents' | 'electedAtUnixMs' | 'unreachableAgents' | 'lostAgents'>;
 
-/** In any state; undefined: the master does not know it, or holds it as gone. */
+/** Converts a registered, recovered or unreachable agent. Returns undefined if it is unknown or gone. */
 export function agentPicture(view: Books, agentId: string): api.Agent | undefined {
   const agent = view.agents.get(agentId);
   if (agent !== undefined) return registeredAgent(agent);
@@ -69,7 +69,7 @@ export function agentRelease({ mesoctlVersion }: AgentView): string {
   return mesoctlVersion ?? FIRST_RELEASE;
 }
 
-/** Of one that is registered. */
+/** Returns the extension API state of a registered agent. */
 export function agentState({ connected, deactivation, full }: AgentView): api.Agent_State {
   if (!connected) return 'DISCONNECTED';
   if (deactivation === undefined) return full === undefined ? 'ACTIVE' : 'DEACTIVATED';
@@ -158,7 +158,7 @@ export function frameworkPicture(cluster: Pick<MasterView, 'totals'>, framework:
   };
 }
 
-/** `totals`: of the cluster, in natural units. */
+/** Summarizes a framework's usage. `totals` are the cluster's scalar resources in natural units, not thousandths. */
 export function frameworkUsage(framework: FrameworkView, totals: ReadonlyMap<string, number>): api.FrameworkUsage {
   const { counts, allocatedTally } = framework;
   const count = (suffix: string) => counts.get(suffix) ?? 0;
@@ -216,7 +216,9 @@ export function taskPicture(task: TaskView): api.Task {
   };
 }
 
-/** What the agent said of it; masters say nothing of containers. */
+/**
+ * Returns whether the task is in a task group, based on the nested container id that only the agent's statuses contain.
+ */
 function isInGroup({ executor_id, statuses = [] }: mesos.Task): boolean {
   return (
     executor_id !== undefined &&
@@ -224,7 +226,7 @@ function isInGroup({ executor_id, statuses = [] }: mesos.Task): boolean {
   );
 }
 
-/** Those of `limits` that say something else than the resources do. */
+/** Returns the task's limits that differ from its requested resources. */
 function limitsOf({ message, resources }: TaskView): api.Amounts | undefined {
   const { limits } = message;
   if (limits === undefined) return undefined;
@@ -249,7 +251,7 @@ function someOf<T>(items: T[]): T[] | undefined {
   return items.length === 0 ? undefined : items;
 }
 
-/** Never ends in half a character. */
+/** Truncates a message without splitting a surrogate pair. */
 function cut(text: string | undefined): string | undefined {
   if (text === undefined || text.length <= MAX_MESSAGE_CHARS) return text;
   const isHalf = (text.codePointAt(MAX_MESSAGE_CHARS - 1) ?? 0) > 0xffff;

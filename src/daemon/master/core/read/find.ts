@@ -1,6 +1,7 @@
 /**
- * FIND of the extension API: what a reference that a person typed may mean. One pass over the things of the kind, O(1) memory but
- * for the answer; nothing is sorted as a whole. Reads the view, changes nothing. Source: mesoctl/api.proto, `Find`.
+ * FIND of the extension API: resolves a user-typed reference to matching entities. It makes one read-only pass over the
+ * entities of the requested kind, without a full sort, and uses O(1) memory beyond the result. Source:
+ * mesoctl/api.proto, `Find`.
  */
 import { present } from '../../../../base/assert.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -11,22 +12,22 @@ import { describeAgent, describeFramework } from './v1.js';
 
 const DEFAULT_LIMIT = 10;
 
-/** How well a reference fits, best first; the best that fits anything decides. */
+/** Match qualities, best first. Only the matches of the best quality found are returned. */
 const FITS = { id: 0, name: 1, lastPart: 2, beginning: 3, end: 4, none: 5 } as const;
 type Fit = (typeof FITS)[keyof typeof FITS];
 
-/** `-`, `.` and `/` are neighbours. */
+/** `-`, `.` and `/` have consecutive character codes. */
 const DASH = 0x2d;
 const SLASH = 0x2f;
 
-/** What is told of a thing; with `isOnly`, also the Mesos API's own picture. */
+/** Builds the result for a match. If it is the only match, the full Mesos API message is included. */
 type Describe = (isOnly: boolean) => api.Response_Match;
 
-/** By what the things that fit are put in order. */
+/** The sort key of a match. */
 interface Rank {
-  /** Completion: the text that begins like the reference; else ''. */
+  /** The completed text in completion mode, otherwise ''. */
   readonly text: string;
-  /** 0: live; greater: further away from it. */
+  /** 0 for a live entity, and higher for disconnected, unreachable or completed ones. */
   readonly remoteness: number;
   readonly sinceUnixMs: number;
   readonly id: string;
@@ -36,7 +37,7 @@ interface Candidate extends Rank {
   readonly describe: Describe;
 }
 
-/** `find` passed validation (wire/validation/extension-call). */
+/** Returns the entities that match `find`, which has passed validation (wire/validation/extension-call). */
 export function findThings(view: MasterView, find: api.Call_Find): api.Response_Find {
   const search = new Search(find);
   switch (find.kind) {
@@ -62,12 +63,12 @@ export function findThings(view: MasterView, find: api.Call_Find): api.Response_
   return search.answer();
 }
 
-/** Whoever finds nothing has to know that not everything is known. */
+/** Adds the number of agents that have not re-registered, so that the client knows that tasks may be missing. */
 function withAwaited({ recoveredAgents }: MasterView, answer: api.Response_Find): api.Response_Find {
   return recoveredAgents.size === 0 ? answer : { ...answer, awaited_agents: recoveredAgents.size };
 }
 
-/** Keeps the best so far, at most `limit` of them, in order. Nothing is made of what does not get among them. */
+/** Collects the best `limit` matches in order. Results are built only for those. */
 class Search {
   readonly #reference: string;
   readonly #lowerCase: string;
@@ -85,12 +86,14 @@ class Search {
     this.#completes = complete;
   }
 
-  /** Host names have no case: the one that is meant is taken as it was typed. */
+  /** Makes hostname matching case-insensitive: returns the reference itself if it equals `hostname` apart from case. */
   asTyped(hostname: string | undefined): string | undefined {
     return hostname?.toLowerCase() === this.#lowerCase ? this.#reference : hostname;
   }
 
-  /** Counts a thing that fits; returns whether it is among the first so far, to be kept then. */
+  /**
+   * Counts the entity if it matches. Returns true if it ranks within the limit, and the caller must then call `keep`.
+   */
   wants(id: string, name: string | undefined, remoteness: number, sinceUnixMs: number): boolean {
     const fit = this.#fitOf(id, name);
     if (fit === FITS.none || fit > this.#best) return false;
@@ -108,7 +111,7 @@ class Search {
     return true;
   }
 
-  /** Of the thing that was wanted last. */
+  /** Stores the entity for which `wants` last returned true. */
   keep(describe: Describe): void {
     const wanted = present(this.#wanted, 'what is kept was wanted');
     this.#wanted = undefined;
@@ -130,7 +133,7 @@ class Search {
   }
 }
 
-/** Completions by their text; else live ones first, newest first. */
+/** Orders matches by completion text, then live ones first, then newest first. */
 function compare(a: Rank, text: string, remoteness: number, sinceUnixMs: number, id: string): number {
   return compareText(a.text, text) || a.remoteness - remoteness || sinceUnixMs - a.sinceUnixMs || compareText(a.id, id);
 }

@@ -1,9 +1,12 @@
-/** FRAMEWORK_CALLS of the extension API: a framework's calls as the wire carries them. Source: mesoctl/api.proto, `FrameworkCalls`. */
+/**
+ * FRAMEWORK_CALLS of the extension API: converts a framework's call log to wire format. Source: mesoctl/api.proto,
+ * `FrameworkCalls`.
+ */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { CallLine } from '../model/call-log.js';
 import type { FrameworkView, MasterView } from '../model/view.js';
 
-/** Undefined: no such framework is known. */
+/** Returns the framework's call log, or undefined if the framework is unknown. */
 export function describeCalls(view: MasterView, frameworkId: string): api.Response_FrameworkCalls | undefined {
   const framework = view.frameworks.get(frameworkId) ?? view.completedFrameworks.get(frameworkId);
   return framework === undefined ? undefined : callsOf(framework);

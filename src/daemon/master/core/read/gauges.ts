@@ -1,4 +1,4 @@
-/** Current values by the names of Mesos (docs/protocol.md#metrics), computed when asked. */
+/** Computes gauges on demand, under their Mesos metric names (docs/protocol.md#metrics). */
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
 import { fromMilli, toMilli } from '../../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -38,7 +38,7 @@ const MAX_FRAMEWORKS_WITH_ALL_NAMES = 1_000;
 export function* gaugesOfFrameworks({ state }: Context): Generator<readonly [name: string, value: number], void> {
   let published = 0;
   for (const { connected, counts, id, info, roles, suppressedRoles } of state.frameworks.values()) {
-    // Half a character cannot be encoded.
+    // `encodeURIComponent` throws on a lone surrogate.
     const name = encodeURIComponent(info.name.replace(/\p{Surrogate}/gu, '\ufffd')).replaceAll('~', '%7E');
     const prefix = `master/frameworks/${name}/${id}`;
     yield [`${prefix}/subscribed`, connected ? 1 : 0];
@@ -102,7 +102,7 @@ function frameworkGauges({ state }: Context, set: Set): void {
   set('tasks_unreachable', unreachableTasks);
 }
 
-/** Frameworks know what they have and are offered: to walk what each has on each agent would take long. */
+/** Sets the resource gauges from the frameworks' running totals, because scanning every allocation would be slow. */
 function resourceGauges({ state }: Context, values: Map<string, number>, set: Set): void {
   const frameworks = [...state.frameworks.values()];
   const total = new Tally();
@@ -146,7 +146,9 @@ function allocatorGauges({ allocator }: Context, values: Map<string, number>): v
     values.set(`allocator/mesos/quota/roles//resources/${resource}/consumed`, fromMilli(milli));
 }
 
-/** What a role consumes is there for every role, the rest for those with quota. Amounts are those of the subtree. */
+/**
+ * Sets `consumed` for any role, and the other quota gauges for roles with a quota. Amounts include descendant roles.
+ */
 function quotaGauges({ name, guarantee, limit, consumed, allocated, offered }: RoleUse, values: Map<string, number>) {
   const set = (resource: string, what: string, amount: number) =>
     values.set(`allocator/mesos/quota/roles/${name}/resources/${resource}/${what}`, amount);

@@ -1,9 +1,10 @@
 /**
- * What `/roles` and GET_ROLES tell of roles: every one that a framework subscribes to or holds something under, that has a weight or a
- * quota or that something is reserved to, and all above them. Amounts are those of the role with everything below it. Where `--roles`
- * lists the roles there are, it is those. Source: Mesos, Master::knownRoles and RoleResourceBreakdown.
+ * Builds the role list of `/roles` and GET_ROLES. It includes every role with a subscription, allocation, weight, quota
+ * or reservation, and their ancestors. If `--roles` is set, it has those roles instead. Amounts include descendant
+ * roles. Source: Mesos, Master::knownRoles and RoleResourceBreakdown.
  *
- * Frameworks and agents are told by what they have of roles, which does not change with them: whoever asks again works it out only of those that did.
+ * The inputs are immutable per-role summaries of frameworks and agents, so a later request recomputes only those that
+ * changed.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
@@ -13,7 +14,7 @@ import type { AgentView, FrameworkView } from '../model/view.js';
 export interface RoleReport {
   readonly name: string;
   readonly weight: number;
-  /** Of the role itself. */
+  /** The frameworks subscribed to this exact role. */
   readonly frameworkIds: readonly string[];
   readonly allocated: Resources;
   readonly offered: Resources;
@@ -24,7 +25,7 @@ type ByRole = ReadonlyMap<string, Resources>;
 
 export interface FrameworkRoles {
   readonly id: string;
-  /** It subscribes to them. */
+  /** The roles that the framework subscribes to. */
   readonly names: readonly string[];
   readonly allocated: ByRole;
   readonly offered: ByRole;
@@ -39,7 +40,7 @@ export function rolesOfFramework(framework: FrameworkView): FrameworkRoles {
   };
 }
 
-/** What of some agents is reserved to each role or to one below it. */
+/** Sums the reservations on `agents` by role, including those of descendant roles. */
 export function reservedOf(agents: readonly AgentView[]): ByRole {
   const parts = new Map<string, Resources[]>();
   for (const { total } of agents) {
@@ -57,16 +58,16 @@ export function reservedOf(agents: readonly AgentView[]): ByRole {
 export interface RoleFacts {
   /** Configured weights. */
   readonly weights: ReadonlyMap<string, number>;
-  /** Roles that have one. */
+  /** The roles that have a quota. */
   readonly quotas: Iterable<string>;
   /** The value of `--roles`. */
   readonly listed: readonly string[] | undefined;
   readonly frameworks: readonly FrameworkRoles[];
-  /** Of all agents, some at a time. */
+  /** The reservations of all agents, with one entry per batch of agents. */
   readonly reserved: readonly ByRole[];
 }
 
-/** By name; may pause at each `yield`. */
+/** Builds the role reports, sorted by name. The caller may pause at each `yield`. */
 export function* reportRoles(facts: RoleFacts): Generator<void, readonly RoleReport[], void> {
   const { weights, quotas, listed, frameworks, reserved } = facts;
   const parts = new RoleParts();
@@ -107,7 +108,7 @@ class RoleParts {
     return [...this.#ofRole.keys()];
   }
 
-  /** With it, all above it are known. */
+  /** Returns the role's accumulator, creating it and those of its ancestors if needed. */
   of(role: string): Parts {
     const known = this.#ofRole.get(role);
     if (known !== undefined) return known;

@@ -1,13 +1,14 @@
 /**
- * Books of which somebody sees a part: nothing is copied, and each page is looked through when it is asked for, again only when it has changed. What
- * is shown of a thing stays one object as long as the thing does not change, so documents can be written of pieces as those of all are.
+ * Filtered views of collections, for callers with restricted visibility. Nothing is copied: a page is filtered on
+ * demand and again only after it changes. A filtered item keeps its identity until the item changes, so the response
+ * cache works as it does for unfiltered views.
  */
 import type { PagedView, PageView, Revised } from '../model/paged.js';
 
-/** What is shown of a thing: the thing itself, a part of it, or nothing. */
+/** Returns the visible form of an item: the item itself, a redacted version, or undefined if it is hidden. */
 export type Show<Item> = (item: Item) => Item | undefined;
 
-/** `show`, made once for each state of a thing. */
+/** Memoizes `show` per item and revision. */
 export function showOnce<Item extends Revised>(show: Show<Item>): Show<Item> {
   const shown = new WeakMap<Item, { readonly revision: number; readonly as: Item | undefined }>();
   return (item) => {
@@ -19,7 +20,7 @@ export function showOnce<Item extends Revised>(show: Show<Item>): Show<Item> {
   };
 }
 
-/** Those of many that are shown. */
+/** Lazily iterates over the visible items of a collection. */
 export class SeenIterable<Item> implements Iterable<Item> {
   constructor(
     private readonly items: () => Iterable<Item>,

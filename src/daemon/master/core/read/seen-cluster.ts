@@ -1,6 +1,7 @@
 /**
- * The view as somebody sees it who may not see everything: the one place that leaves things out, for documents, calls and streams alike. What does
- * not concern single frameworks, roles or machines (counts, when the master was elected) is as it is.
+ * The `MasterView` for a caller with restricted visibility. This is the only place that filters state, for endpoints,
+ * calls and streams alike. Data that is not specific to a framework, role or machine (counters, the election time)
+ * passes through unchanged.
  */
 import { resourcesIn } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -19,7 +20,7 @@ import type { Eyes, Sight } from '../validation/eyes.js';
 import { SeenBook, SeenIterable, SeenMap, SeenPages, type Show, showOnce } from './seen-book.js';
 import { showing } from './seen-part.js';
 
-/** Eyes, and what they see of one framework. */
+/** A caller's view authorizer, with its task and executor filters for one framework. */
 interface FrameworkEyes {
   readonly eyes: Eyes;
   readonly tasks: Show<TaskView>;
@@ -79,7 +80,7 @@ const showFramework = showing<FrameworkView, FrameworkEyes>()(
   },
 );
 
-/** undefined: it is not seen. */
+/** Returns the framework filtered for the caller, or undefined if it is hidden. */
 export function seenFramework(framework: FrameworkView, eyes: Eyes): FrameworkView | undefined {
   const sight = eyes.of(framework.scope);
   if (sight === undefined) return undefined;
@@ -124,7 +125,7 @@ function frameworkEyes(eyes: Eyes, sight: Sight): FrameworkEyes {
   };
 }
 
-/** Everybody sees agents; of what is on them only what is theirs to see. */
+/** Filters an agent for a caller. Agents are always visible, but their tasks, offers and resources may be hidden. */
 export const seenAgent = showing<AgentView, Eyes>()(
   [
     ...(['revision', 'id', 'version', 'mesoctlVersion', 'pid', 'ip', 'port', 'capabilities', 'connected'] as const),
@@ -166,7 +167,10 @@ export const seenAgent = showing<AgentView, Eyes>()(
   },
 );
 
-/** Whoever launches something has to know what is left; not who has the rest. */
+/**
+ * Sums the resources held by hidden frameworks, so that the caller can tell what is free without learning who uses the
+ * rest.
+ */
 function takenByOthers({ holdings, offers }: AgentView, eyes: Eyes): Resources {
   const isSeen = ({ frameworkId }: { readonly frameworkId: string }) => eyes.ofFramework(frameworkId) !== undefined;
   const used = Array.from(holdings.values(), (holding) => {
@@ -247,9 +251,9 @@ function frameworksSeen(eyes: Eyes): Show<FrameworkView> {
   return showOnce((framework) => seenFramework(framework, eyes));
 }
 
-/** `eyes` must find the frameworks of `view`. */
+/** Returns `view` filtered for a caller. `eyes` must look up frameworks in the same view. */
 export function seenCluster(view: MasterView, eyes: Eyes): MasterView {
-  // It changes as the cluster does.
+  // The schedule can be replaced, so this getter must not be cached like the others.
   const maintenanceSchedule = {
     get: () => (eyes.may('get_maintenance_schedules') ? view.maintenanceSchedule : undefined),
   };

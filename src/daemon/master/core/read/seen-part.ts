@@ -1,7 +1,7 @@
 /**
- * Objects that show another one but for some fields. Which fields are passed on as they are is said once for each kind of thing, and what becomes of
- * all others: a new field does not compile before somebody has said what of it may be seen. There may be as many of them as there are agents, so
- * each is made of nothing but what it shows and for whom; what it says is worked out when it is asked.
+ * Creates wrappers that expose an object with some fields filtered. Every field of a type must be declared as passed
+ * through or filtered, so a new field does not compile until its visibility is decided. There can be one wrapper per
+ * agent, so each stores only the object and the authorizer, and computes its fields lazily.
  */
 
 const BASE: unique symbol = Symbol('base');
@@ -12,7 +12,10 @@ interface Seen<Thing, Eyes> {
   [EYES]: Eyes;
 }
 
-/** `passed`: fields, no methods. The others are asked once for each object, so they must not change with the base, or change with it as it does. */
+/**
+ * Defines a filtered wrapper. `passed` lists the fields (not methods) to pass through. Each function in `others` runs
+ * once per wrapper, so it must return a constant or a live view.
+ */
 export function showing<Thing extends object, Eyes>() {
   return <Passed extends keyof Thing>(
     passed: readonly Passed[],

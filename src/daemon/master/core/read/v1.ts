@@ -1,7 +1,7 @@
 /**
- * The v1 operator API's picture of the view: what GET_STATE, GET_AGENTS, GET_FRAMEWORKS, GET_EXECUTORS, GET_TASKS, GET_OPERATIONS and
- * GET_ROLES answer and what event streams carry. What agents and frameworks have is in endpoint format, offers are as their framework got
- * them. Reads only. See docs/protocol.md#reservations for the formats.
+ * Converts the view to v1 operator API messages, for GET_STATE, GET_AGENTS, GET_FRAMEWORKS, GET_EXECUTORS, GET_TASKS,
+ * GET_OPERATIONS, GET_ROLES and event streams. Agent and framework resources use the endpoint format, and offers keep
+ * the format in which they were sent (docs/protocol.md#reservations).
  */
 import { STANDARD_NAMES } from '../../../../offers/resources/resource-kind.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -12,7 +12,7 @@ import { canonicalInt64 } from '../../../../wire/int64.js';
 import type { AgentView, ExecutorView, FrameworkView, MasterView, OfferView } from '../model/view.js';
 import type { RoleReport } from './role-reports.js';
 
-/** Unix milliseconds as the wire's nanoseconds. */
+/** Converts Unix milliseconds to a `TimeInfo` in nanoseconds. */
 export function timeInfo(unixMs: number): mesos.TimeInfo {
   return { nanoseconds: canonicalInt64(BigInt(Math.round(unixMs * 1000)) * 1000n) };
 }
@@ -48,7 +48,7 @@ export function describeFrameworkInEvent(framework: FrameworkView): master.Respo
   };
 }
 
-/** Without its offers, which may be as many as there are agents. */
+/** Describes a framework without its offers, of which there can be one per agent. */
 export function describeFrameworkAlone(framework: FrameworkView): master.Response_GetFrameworks_Framework {
   return {
     framework_info: framework.info,
@@ -65,7 +65,7 @@ export function describeFrameworkAlone(framework: FrameworkView): master.Respons
   };
 }
 
-/** With whom it is allocated to, which frameworks of one role are not told. */
+/** Returns the offer with allocation_info, which is omitted in offers sent to single-role frameworks. */
 export function describeOffer({ message, role, resources }: OfferView): mesos.Offer {
   if (message.allocation_info !== undefined) return message;
   return { ...message, allocation_info: { role }, resources: resources.allocatedTo(role).toWire() };
@@ -75,7 +75,7 @@ export function describeExecutor({ agentId, info }: ExecutorView): master.Respon
   return { executor_info: hideInExecutor(info), agent_id: { value: agentId } };
 }
 
-/** They do not change: who goes on has others. */
+/** Returns a snapshot of all operations. The messages are immutable: a status update replaces them. */
 export function operationsOf({ agents }: MasterView): readonly mesos.Operation[] {
   const operations: mesos.Operation[] = [];
   for (const agent of agents.values())

@@ -1,4 +1,4 @@
-/** The view of a core: its own books, read-only by type. */
+/** Exposes the core's live state through read-only types. */
 import type { MasterView } from '../model/view.js';
 import type { MasterCoreOptions } from '../options.js';
 import type { Context } from '../step/context.js';

@@ -1,6 +1,6 @@
 /**
- * How an operator changes what the registry holds: one change of a thing after the other, each judged when it is its turn, made in the
- * books and answered when the registry has it.
+ * Runs operators' registry changes. Changes with the same key are serialized, and each is validated when it reaches the
+ * front of the queue. After the registry commits, the change is applied in memory and the response is sent.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
@@ -13,14 +13,14 @@ export interface Complaint {
 }
 
 interface RegistryChange {
-  /** Whose turn it waits for. */
+  /** The key of the queue that serializes this change. */
   readonly turn: string;
-  /** Of what, in words. */
+  /** Names the changed object in error messages. */
   readonly of: string;
   readonly operation: registry.Operation;
-  /** Why not, as of now. */
+  /** Validates the change against the current state and returns the error, if any. */
   objection(): Complaint | undefined;
-  /** The registry has it. */
+  /** Applies the change in memory after the registry has committed it. */
   apply(): void;
 }
 

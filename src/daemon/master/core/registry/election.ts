@@ -1,8 +1,9 @@
 /**
- * From the election on: the books as the registry has them, and what happens to those who do not come back. Admitted
- * agents have `agentReregisterTimeoutMs` to re-register, a few that are missing `absentAgentTimeoutMs`. Frameworks that were connected when the last leader died have
- * max(failover_timeout, agentReregisterTimeoutMs); those that were away already keep their deadline, but at least 60 s
- * (docs/protocol.md#after-an-election).
+ * Restores the core's state from the registry after an election and starts these timeouts
+ * (docs/protocol.md#after-an-election):
+ * - Agents have `agentReregisterTimeoutMs` to re-register, or `absentAgentTimeoutMs` if only a few are missing.
+ * - Frameworks that were connected to the previous leader have max(failover_timeout, agentReregisterTimeoutMs).
+ * - Frameworks that were already disconnected keep their deadline, but get at least 60 s.
  */
 import { assert } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -44,11 +45,11 @@ export function handleElected(context: Context, { term, registry }: ElectedEvent
   context.outbox.log('info', 'elected', fields);
 }
 
-/** What operators asked for; the allocator hears of deactivated agents when they are back. */
+/** Restores deactivations, maintenance and quotas. The allocator learns of a deactivated agent when it re-registers. */
 function recoverOperators(context: Context, registry: RegistryState): void {
   const { state } = context;
   for (const [id, deactivation] of registry.deactivated) state.deactivatedAgents.set(id, deactivation);
-  // An agent that was drained to be marked gone is so, also when the last leader died in between.
+  // Finish `mark_gone` drains, in case the previous leader died before marking the drained agent gone.
   for (const [id, { drain }] of registry.deactivated) if (drain?.state === 'DRAINED') state.maybeDrained.add(id);
   for (const [key, info] of registry.machines) state.machines.set(key, info);
   state.maintenanceSchedule = registry.schedule;

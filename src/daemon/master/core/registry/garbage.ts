@@ -1,6 +1,6 @@
 /**
- * Forgets unreachable and gone agents that are too old or too many, oldest first (docs/protocol.md#registry): proposed to the
- * registry in lots, so that no entry of its log is too large, and applied when it agrees.
+ * Prunes unreachable and gone agents beyond the age or count limit, oldest first (docs/protocol.md#registry). Deletions
+ * are proposed in batches to limit the size of log entries, and applied once committed.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
@@ -32,7 +32,7 @@ function prune(context: Context, which: 'unreachable' | 'gone', ids: readonly st
   });
 }
 
-/** Unless it is back by now. */
+/** Deletes a pruned agent from memory, unless it has re-registered in the meantime. */
 function forgetUnreachable(context: Context, id: string): void {
   const { unreachableAgents, lostAgents, deactivatedAgents } = context.state;
   const isForgotten = unreachableAgents.delete(id);

@@ -1,6 +1,6 @@
 /**
- * The maintenance schedule and the modes of its machines: judged one change after the other, made durable, then applied to the
- * agents, one per unit of sliced work. See docs/protocol.md#maintenance.
+ * Changes the maintenance schedule and machine modes. Changes are validated sequentially, persisted, and then applied
+ * to the agents incrementally. See docs/protocol.md#maintenance.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
@@ -31,13 +31,13 @@ export function changeMaintenance(context: Context, requestId: RequestId, operat
   });
 }
 
-/** What the change would be refused with now. */
+/** Returns the error with which the change would be rejected now. */
 export function maintenanceObjection(context: Context, operation: MaintenanceOperation): Rejection | undefined {
   const plan = planAfter(context, operation);
   return typeof plan === 'string' ? reject('invalid', plan) : undefined;
 }
 
-/** What the registry will hold, or why it will not. */
+/** Returns the plan that results from the operation, or an error message. */
 function planAfter({ state }: Context, operation: MaintenanceOperation): MaintenancePlan | string {
   const plan = { machines: state.machines, schedule: state.maintenanceSchedule };
   const { update_schedule: update, start_maintenance: start, stop_maintenance: stop } = operation;

@@ -1,6 +1,7 @@
 /**
- * Whether a role may use more without an offer, as a task does that grows: the limits of the role and of all above it hold, and what guarantees of others
- * lack is kept for them. Offers may be in the way of either afterwards; those are taken back. See docs/protocol.md#quota.
+ * Enforces quota when a role gains resources without an offer, as in a task resize. The limits of the role and its
+ * ancestors apply, and headroom is retained for the unmet guarantees of other roles. Offers that then conflict with
+ * either are rescinded. See docs/protocol.md#quota.
  */
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
 import { formatExactAmounts } from '../../../../offers/resources/amount-text.js';
@@ -9,13 +10,13 @@ import { parentRole } from '../../../../offers/resources/roles.js';
 import type { Context } from '../step/context.js';
 import { firmOf, isWithin, rescindWhatIsInTheWay } from './quota.js';
 
-/** What the role is to use more, by name, in natural units. */
+/** A role's additional resources by name, in natural units. */
 interface Growth {
   readonly role: string;
   readonly amounts: ReadonlyMap<string, number>;
 }
 
-/** undefined: quota has nothing to say. */
+/** Returns the part of `more` that counts against quota, or undefined if quota does not apply. */
 function growthOf({ state }: Context, more: Resources): Growth | undefined {
   const firm = firmOf(more);
   const role = more.allocationRole;
@@ -23,7 +24,7 @@ function growthOf({ state }: Context, more: Resources): Growth | undefined {
   return { role, amounts: new Map([...firm].map(([name, milli]) => [name, milli / 1000])) };
 }
 
-/** `more` is allocated to the role. undefined: nothing is in the way. */
+/** Returns an error message if allocating `more` to its role would violate a limit or another role's guarantee. */
 export function quotaComplaint(context: Context, more: Resources): string | undefined {
   const growth = growthOf(context, more);
   if (growth === undefined) return undefined;
@@ -43,7 +44,10 @@ function limitComplaint(uses: readonly RoleUse[], { amounts, role }: Growth): st
   return undefined;
 }
 
-/** What is guaranteed to the role itself, or to one above it, it may have in any case. */
+/**
+ * Checks that the increase leaves enough for other roles' guarantees. The guarantees of the role and its ancestors are
+ * always available to it.
+ */
 function guaranteeComplaint(
   uses: readonly RoleUse[],
   unused: ReadonlyMap<string, number>,
@@ -60,7 +64,10 @@ function guaranteeComplaint(
   return undefined;
 }
 
-/** What of unreserved resources guarantees lack, each for the roles below it as well. */
+/**
+ * Returns the unreserved amount of a resource needed to satisfy all unmet guarantees. A guarantee also covers
+ * descendant roles.
+ */
 function lackOf(uses: readonly RoleUse[], name: string, growth?: Growth): number {
   const kept = new Map<string | undefined, number>();
   const depthOf = (use: RoleUse) => use.name.split('/').length;
@@ -73,7 +80,7 @@ function lackOf(uses: readonly RoleUse[], name: string, growth?: Growth): number
   return kept.get(undefined) ?? 0;
 }
 
-/** The role has `more` now. */
+/** Rescinds the offers that conflict with quota after `more` has been allocated. */
 export function rescindForQuota(context: Context, more: Resources): void {
   const growth = growthOf(context, more);
   if (growth === undefined) return;

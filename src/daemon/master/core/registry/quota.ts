@@ -1,8 +1,7 @@
 /**
- * Quotas of roles: UPDATE_QUOTA and the deprecated SET_QUOTA and REMOVE_QUOTA are judged by what the cluster has and uses, one
- * after the other, go to the registry as a whole and bind the allocator from its answer on (docs/protocol.md#quota). Then
- * offers that are in the way are rescinded, as far as that goes: those beyond a new limit, and as much as a new guarantee
- * lacks.
+ * Handles UPDATE_QUOTA and the deprecated SET_QUOTA and REMOVE_QUOTA (docs/protocol.md#quota). Changes are validated
+ * sequentially against cluster capacity and usage, committed atomically, and then passed to the allocator. Afterwards,
+ * offers that exceed a new limit or are needed for a new guarantee are rescinded on a best-effort basis.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { RoleUse } from '../../../../offers/allocator/allocator.js';
@@ -33,12 +32,14 @@ export function recoverQuotas(context: Context, registered: RegistryState['quota
   for (const config of registered.values()) apply(context, config);
 }
 
-/** `quota_configs` were validated: role names, amounts. An empty one removes the quota of its role. */
+/**
+ * Handles UPDATE_QUOTA, whose role names and amounts are already validated. An empty config removes its role's quota.
+ */
 export function updateQuota(context: Context, requestId: RequestId, call: master.Call_UpdateQuota): void {
   change(context, requestId, quotaUpdate(call));
 }
 
-/** What UPDATE_QUOTA would be refused with now. */
+/** Returns the error with which UPDATE_QUOTA would be rejected now. */
 export function quotaObjection(context: Context, call: master.Call_UpdateQuota): Rejection | undefined {
   return objectionTo(context, quotaUpdate(call))?.rejection;
 }
@@ -47,7 +48,7 @@ function quotaUpdate({ quota_configs: configs = [], force = false }: master.Call
   return { configs, force, overcommitted: 400, objection: () => undefined };
 }
 
-/** Validated. What is guaranteed is the limit as well, as in Mesos. */
+/** Handles a validated SET_QUOTA. The guarantee is also the limit, as in Mesos. */
 export function setQuota(context: Context, requestId: RequestId, request: quota.QuotaRequest): void {
   const { role = '', guarantee = [], force = false } = request;
   const guarantees = guaranteesOf(guarantee);
@@ -76,9 +77,9 @@ export function removeQuota(context: Context, requestId: RequestId, role: string
 interface QuotaChange {
   readonly configs: readonly quota.QuotaConfig[];
   readonly force: boolean;
-  /** Answer when the cluster has less than what is guaranteed. */
+  /** The HTTP status to return if the guarantees exceed the cluster's capacity. */
   readonly overcommitted: 400 | 409;
-  /** What is wrong with the call itself, as of now. */
+  /** Runs the call-specific validation against the current state. */
   objection(): Rejection | undefined;
 }
 
@@ -102,7 +103,7 @@ function change(context: Context, requestId: RequestId, wanted: QuotaChange): vo
   });
 }
 
-/** The registry has it already. */
+/** Applies a committed quota to the state and the allocator. */
 function apply(context: Context, config: quota.QuotaConfig): void {
   const { state, allocator } = context;
   const { role } = config;
@@ -138,7 +139,7 @@ function quotasAfter(before: Quotas, configs: readonly quota.QuotaConfig[]): Quo
   return after;
 }
 
-/** A limit below what is in use now. */
+/** Rejects a limit below the role's current usage. */
 function limitComplaint({ allocator }: Context, configs: readonly quota.QuotaConfig[]): Rejection | undefined {
   const uses = new Map(allocator.roles().map(({ name, consumed }) => [name, consumed]));
   for (const { role, limits } of configs)
@@ -152,7 +153,9 @@ function limitComplaint({ allocator }: Context, configs: readonly quota.QuotaCon
   return undefined;
 }
 
-/** More guaranteed than all agents have; of what is guaranteed no more than before nothing is said. */
+/**
+ * Rejects guarantees that exceed the cluster's capacity. Only resources whose total guarantee increases are checked.
+ */
 function capacityComplaint({ state }: Context, after: Quotas): Rejection | undefined {
   const before = guaranteedBy(state.quotas);
   const wanted = guaranteedBy(after);
@@ -171,7 +174,7 @@ function capacityComplaint({ state }: Context, after: Quotas): Rejection | undef
   return undefined;
 }
 
-/** In natural units; the guarantee of a role covers those below it. */
+/** Sums all guarantees in natural units. A role's guarantee already includes those of its descendants. */
 function guaranteedBy(quotas: Quotas): Amounts {
   const sums = new Map<string, number>();
   for (const { role, guarantees = {} } of quotas.values())
@@ -186,7 +189,10 @@ function isCovered(quotas: Quotas, role: string, name: string): boolean {
   return false;
 }
 
-/** Best effort: of the offers of now, those that a limit forbids, then as many as new guarantees lack. Ends when none is in the way any more. */
+/**
+ * Rescinds outstanding offers that exceed a limit or are needed for a guarantee in `configs`. Best effort; stops once
+ * no conflict remains.
+ */
 export function* rescindWhatIsInTheWay(context: Context, configs: readonly quota.QuotaConfig[]): Generator<void, void> {
   const { offers } = context.state;
   const uses = new Map(context.allocator.roles().map((use) => [use.name, use]));
@@ -212,7 +218,7 @@ export function* rescindWhatIsInTheWay(context: Context, configs: readonly quota
   }
 }
 
-/** By role that has any: how much the offers to it and those below it are beyond its limits, in thousandths. */
+/** Returns how far each role's usage and offers, including descendants, exceed its limits, in thousandths. */
 function excessOf(configs: readonly quota.QuotaConfig[], uses: Uses): Excess {
   const excess: Excess = new Map();
   for (const { role, limits } of configs)
@@ -223,7 +229,7 @@ function excessOf(configs: readonly quota.QuotaConfig[], uses: Uses): Excess {
   return excess;
 }
 
-/** What guarantees lack that neither use nor offers to those roles cover, in thousandths. */
+/** Returns the part of the guarantees that neither usage nor offers cover, in thousandths. */
 function missingOf(configs: readonly quota.QuotaConfig[], uses: Uses): Map<string, number> {
   const missing = new Map<string, number>();
   for (const { role, guarantees } of configs)
@@ -234,7 +240,7 @@ function missingOf(configs: readonly quota.QuotaConfig[], uses: Uses): Map<strin
   return missing;
 }
 
-/** In thousandths. */
+/** Returns a role's consumed plus offered amount of a resource, in thousandths. */
 function usedOrOffered(use: RoleUse | undefined, name: string): number {
   return toMilli(use?.consumed.get(name) ?? 0) + toMilli(use?.offeredFirm.get(name) ?? 0);
 }
@@ -246,7 +252,7 @@ function lessen(excess: Excess, role: string, amounts: Amounts): void {
   if (over.size === 0) excess.delete(role);
 }
 
-/** The role and all above it. */
+/** Returns the role and its ancestors. */
 function lineageOf(role: string): readonly string[] {
   const above = parentRole(role);
   return above === undefined ? [role] : [role, ...lineageOf(above)];
@@ -269,7 +275,7 @@ function subtract(from: Map<string, number>, amounts: Amounts): void {
   }
 }
 
-/** In thousandths. */
+/** Returns the scalars that count against quota, in thousandths. */
 export function firmOf(resources: Resources): Amounts {
   const amounts = new Map<string, number>();
   addScalars(amounts, resources, isFirm);
@@ -278,12 +284,12 @@ export function firmOf(resources: Resources): Amounts {
 
 type Entry = Resources['entries'][number];
 
-/** What quota counts of an offer. */
+/** Returns whether an offered resource counts against quota: it is unreserved and not revocable. */
 function isFirm({ kind }: Entry): boolean {
   return kind.reservations.length === 0 && !kind.revocable;
 }
 
-/** In thousandths. */
+/** Adds the scalars that satisfy `counts` to `to`, in thousandths. */
 function addScalars(to: Map<string, number>, resources: Resources, counts: (entry: Entry) => boolean): void {
   for (const entry of resources.entries)
     if (entry.kind.type === 'SCALAR' && counts(entry))

@@ -1,7 +1,7 @@
 /**
- * Weights of roles: UPDATE_WEIGHTS goes to the registry first and counts from its answer on (docs/protocol.md#weights). Then
- * all outstanding offers are rescinded, as in Mesos, if a weight is another one than before and anybody takes part in its
- * role: it changes everybody's share. What was rescinded is offered by the new weights at the next allocation interval.
+ * Role weights. UPDATE_WEIGHTS takes effect once the registry has committed it (docs/protocol.md#weights). If the
+ * weight of a role in use changes, every share changes, so all outstanding offers are rescinded, as in Mesos. The
+ * resources are offered under the new weights at the next allocation interval.
  */
 import { reject } from '../../../../base/rejection.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
@@ -16,7 +16,10 @@ const DEFAULT_WEIGHT = 1;
 
 type Weights = ReadonlyMap<string, number>;
 
-/** The registry's word counts; --weights only founds it (docs/protocol.md#weights). */
+/**
+ * Restores the weights from the registry. --weights only initializes a registry that has none
+ * (docs/protocol.md#weights).
+ */
 export function recoverWeights(context: Context, registered: RegistryState['weights']): void {
   const given = new Map(Object.entries(context.config.weights));
   applyWeights(context, registered);
@@ -35,7 +38,10 @@ function foundWeights(context: Context, given: Weights): void {
   });
 }
 
-/** `infos` were validated: role names, weights above 0. If a role is there twice, its last weight counts. */
+/**
+ * Handles UPDATE_WEIGHTS, whose role names and positive weights are already validated. For a repeated role, the last
+ * weight wins.
+ */
 export function updateWeights(context: Context, requestId: RequestId, infos: readonly mesos.WeightInfo[]): void {
   const weights = new Map(infos.map(({ role = '', weight }) => [role, weight]));
   const unlisted = unlistedComplaint(context.config, weights.keys());
@@ -60,7 +66,7 @@ export function updateWeights(context: Context, requestId: RequestId, infos: rea
   });
 }
 
-/** Adds to what is known; the registry has them already. */
+/** Merges committed weights into the state and the allocator. */
 function applyWeights(context: Context, weights: Weights): void {
   for (const [role, weight] of weights) context.state.weights.set(role, weight);
   context.allocator.updateWeights(weights);
@@ -71,13 +77,13 @@ function infosOf(weights: Weights): mesos.WeightInfo[] {
   return Array.from(weights, ([role, weight]) => ({ role, weight }));
 }
 
-/** The roles that have another weight now. */
+/** Returns the roles whose weight would change. */
 function changesOf({ state }: Context, weights: Weights): ReadonlySet<string> {
   const changed = [...weights].filter(([role, weight]) => (state.weights.get(role) ?? DEFAULT_WEIGHT) !== weight);
   return new Set(changed.map(([role]) => role));
 }
 
-/** A framework takes part in its roles and in all above them. */
+/** Returns whether any framework subscribes to one of `roles` or to a descendant. */
 function isAnyInUse({ state }: Context, roles: ReadonlySet<string>): boolean {
   for (const framework of state.frameworks.values())
     for (const own of framework.roles)
@@ -86,7 +92,7 @@ function isAnyInUse({ state }: Context, roles: ReadonlySet<string>): boolean {
   return false;
 }
 
-/** Those of now; what is made meanwhile follows the new weights. */
+/** Rescinds the currently outstanding offers. Those made in the meantime already use the new weights. */
 function* rescindAll(context: Context): Generator<void, void> {
   const { offers } = context.state;
   for (const offer of [...offers.values()]) {

@@ -6,31 +6,31 @@ import type { Context } from '../step/context.js';
 import { addUse } from '../tasks/tasks.js';
 import type { TaskPreparation } from '../validation/preparation.js';
 
-/** What the operations of one ACCEPT work on. */
+/** The state shared by the operations of one ACCEPT call. */
 export interface AcceptScope {
   readonly context: Context;
   readonly framework: FrameworkRecord;
   readonly agent: AgentRecord;
-  /** The scheduler, as rules see it. */
+  /** The scheduler's identity for authorization. */
   readonly caller: Caller;
   /** Allocation role of the offers. */
   readonly role: string;
   /** Sum of the offers, with the conversions of earlier operations. */
   offered: Resources;
-  /** What earlier operations left of it. */
+  /** The part of `offered` that earlier operations have not consumed. */
   remaining: Resources;
-  /** Volumes that were resized: they go back, and no later operation may use them. */
+  /** Resized volumes. They return to the allocator, and later operations of the call cannot use them. */
   withheld: Resources;
   readonly preparation: TaskPreparation;
-  /** What launches took of the offers and is still to be told to the allocator. */
+  /** Offered resources consumed by launches and not yet reported to the allocator. */
   paid: Resources[];
-  /** What tasks use that is still to be entered in the books of their holding. */
+  /** Task resources not yet added to the framework's `Holding`. */
   used: Resources[];
 }
 
 /**
- * Enters what the launches so far have taken, all of it at once: it costs as much as for one task. Nothing between two launches
- * looks at these sums; whatever else does comes after this.
+ * Flushes the resource accounting of the launches so far in one batch, which costs about as much as a single task.
+ * Launches never read these sums; call this before any code that does.
  */
 export function settleLaunches(scope: AcceptScope): void {
   const { context, framework, agent, paid, used } = scope;

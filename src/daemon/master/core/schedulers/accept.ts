@@ -1,7 +1,7 @@
 /**
- * ACCEPT: consumes offers of one agent and one role and carries out operations on their sum, in order. An operation that
- * fails leaves the others alone; what is left over goes back with the call's filter. The HTTP answer is already given:
- * everything wrong is an event. See docs/protocol.md#accept.
+ * Handles ACCEPT: consumes offers of one agent and role, and applies the operations to their sum in order. A failed
+ * operation does not affect the others. Unused resources are declined with the call's filter. The HTTP response has
+ * already been sent, so errors are reported as events. See docs/protocol.md#accept.
  */
 import { present } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
@@ -45,7 +45,9 @@ export function handleAccept(
   giveBack(carryOut(context, framework, caller, offers, operations), offers, untilMs);
 }
 
-/** What operations made is offered again at once; what was offered and not used is declined. */
+/**
+ * Returns leftover resources. Those produced by operations are offered again immediately, and the rest are declined.
+ */
 function giveBack(
   scope: AcceptScope,
   offers: readonly [OfferRecord, ...OfferRecord[]],
@@ -61,7 +63,7 @@ function giveBack(
   context.allocation.requestNow(context.now.monotonicMs, agent.id);
 }
 
-/** All of them outstanding, each once, this framework's, of one agent and one role. */
+/** Looks up the offers. They must be outstanding, distinct, owned by the framework, and for one agent and role. */
 function offersMeant(
   context: Context,
   framework: FrameworkRecord,
@@ -109,7 +111,7 @@ function refuse(
   }
 }
 
-/** Of offers that were taken. */
+/** Applies the operations to offers that `takeOffer` has already removed. */
 function carryOut(
   context: Context,
   framework: FrameworkRecord,

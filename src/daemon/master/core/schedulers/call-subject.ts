@@ -1,4 +1,4 @@
-/** What a scheduler call is about, in a few ids: what is remembered of it. */
+/** Summarizes a scheduler call as a few ids for the call log. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type CallSubject, named } from '../model/call-log.js';
@@ -11,7 +11,7 @@ const itself = (name: string) => name;
 const taskOf = ({ task_id }: { readonly task_id: Id }) => task_id.value;
 const operationOf = ({ operation_id }: { readonly operation_id: Id }) => operation_id.value;
 
-/** `call` passed validation (wire/validation). */
+/** Summarizes `call`, which has passed validation (wire/validation). */
 export function subjectOf(call: scheduler.Call): CallSubject {
   const { type = 'UNKNOWN' } = call;
   if (type === 'ACCEPT') return subjectOfAccept(call.accept ?? {});
@@ -28,7 +28,7 @@ function subjectOfAccept({ offer_ids, operations = [], filters }: scheduler.Call
     if (launched === undefined) others.push(operation);
     else launches.push(launched);
   }
-  // Nearly always there is one.
+  // Avoid the copy in the common case of a single launch.
   const tasks = (launches.length === 1 ? launches[0] : launches.flat()) ?? [];
   return {
     type: 'ACCEPT',
@@ -38,12 +38,12 @@ function subjectOfAccept({ offer_ids, operations = [], filters }: scheduler.Call
   };
 }
 
-/** The tasks of a launch; undefined: it is another operation. */
+/** Returns the tasks of a LAUNCH or LAUNCH_GROUP, or undefined for other operations. */
 export function launchedBy({ launch, launch_group }: mesos.Offer_Operation): readonly mesos.TaskInfo[] | undefined {
   return launch?.task_infos ?? launch_group?.task_group.tasks;
 }
 
-/** As its framework calls it. */
+/** Returns the operation's id, or its type if it has none. */
 export function nameOf({ id, type = 'UNKNOWN' }: mesos.Offer_Operation): string {
   return id?.value ?? type;
 }

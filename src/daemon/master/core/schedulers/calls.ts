@@ -1,6 +1,7 @@
 /**
- * Every scheduler call but SUBSCRIBE: whose is it, is it on its stream, then the call itself. The status is decided
- * here; what goes wrong later is an event. See docs/protocol.md#requests-and-answers, checks 8 and 9.
+ * Dispatches all scheduler calls except SUBSCRIBE, after checking the framework, principal and stream id. The HTTP
+ * status is decided here, and later failures are reported as events. See docs/protocol.md#requests-and-answers, checks
+ * 8 and 9.
  */
 import { type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
@@ -95,7 +96,10 @@ function dispatch(context: Context, framework: FrameworkRecord, asked: AskedCall
 
 type Handler = (() => void) | 'unknown' | 'incomplete';
 
-/** Each call needs the member named after it; validation has seen to that before, so 'incomplete' is a safety net. */
+/**
+ * Returns the call's handler. Validation has ensured that the field for the call's type is set, so 'incomplete' is only
+ * a safety net.
+ */
 function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller, call: scheduler.Call): Handler {
   const given = <T>(message: T | undefined, handle: (message: T) => void): Handler =>
     message === undefined ? 'incomplete' : () => handle(message);
@@ -121,7 +125,7 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
     case 'MESSAGE':
       return given(call.message, (message) => handleMessage(context, framework, message));
     case 'REQUEST':
-      // Taken and left alone, as by the hierarchical allocator of Mesos.
+      // Accepted and ignored, as in the hierarchical allocator of Mesos.
       return given(call.request, () => {
         context.counters.add('messages_resource_request');
         framework.calls.drop('requests are ignored: offers come as there are resources');

@@ -1,7 +1,7 @@
 /**
- * RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME and SHRINK_VOLUME in an ACCEPT: speculative, that is, the books have the effect
- * at once and later operations of the ACCEPT may use it, while the agent is still to carry it out. The effect of a resize cannot be
- * used before it is offered again. An operation that is refused changes nothing. See docs/protocol.md#accept.
+ * Handles RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME and SHRINK_VOLUME in an ACCEPT. They are speculative: the
+ * master applies them before the agent does, and later operations of the call can use the result. A resized volume
+ * cannot be used until it is offered again. A rejected operation changes nothing. See docs/protocol.md#accept.
  */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { applyConversion, type Conversion } from '../../../../offers/resources/operations.js';
@@ -40,7 +40,7 @@ function rejectionOf(...outcomes: readonly unknown[]): Rejection {
   return outcomes.find(isRejection) ?? reject('invalid', 'it cannot be carried out');
 }
 
-/** Admitted, and covered by what the offers still hold. */
+/** Returns the operation's conversion if it is valid, authorized, and covered by the remaining offered resources. */
 function paidConversion(scope: AcceptScope, info: mesos.Offer_Operation): Conversion | Rejection {
   const { context, framework, agent, caller, remaining } = scope;
   const { principal } = framework.info;
@@ -54,14 +54,14 @@ function paidConversion(scope: AcceptScope, info: mesos.Offer_Operation): Conver
   return info.type === 'DESTROY' ? { consumed: allCopies(remaining, consumed), converted } : conversion;
 }
 
-/** A shared volume may have been offered several times; all of them go with it. */
+/** Includes every offered copy of a shared volume, because destroying it consumes them all. */
 function allCopies(remaining: Resources, volumes: Resources): Resources {
   if (!volumes.hasShared) return volumes;
   const keys = sharedKeys(volumes);
   return Resources.sum([volumes.nonShared(), remaining.filter(({ kind }) => kind.shared && keys.has(kind.key))]);
 }
 
-/** Nobody else may still accept a shared volume that is destroyed. */
+/** Rescinds other offers that contain a destroyed shared volume. */
 function rescindSharers({ context, agent }: AcceptScope, consumed: Resources): void {
   if (!consumed.hasShared) return;
   const keys = sharedKeys(consumed);

@@ -1,4 +1,4 @@
-/** What happens to the streams of old scheduler drivers alone. See docs/drivers.md. */
+/** Handles the events that are specific to legacy scheduler drivers. See docs/drivers.md. */
 import { stopOffering } from '../frameworks/lifecycle.js';
 import { DOUBTED_OFFER_MS } from '../limits.js';
 import { rescindOffer } from '../offers/offer-book.js';
@@ -6,7 +6,10 @@ import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { tell } from '../tell/tell.js';
 
-/** Offers come back, tasks stay, and no failover timeout runs as long as the driver is there. */
+/**
+ * Deactivates a framework and rescinds its offers. Its tasks keep running, and no failover timer runs while the driver
+ * stays connected.
+ */
 export function handleDeactivated(context: Context, connectionId: ConnectionId): void {
   context.counters.add('messages_deactivate_framework');
   const framework = context.state.frameworksByStream.get(connectionId);
@@ -17,7 +20,10 @@ export function handleDeactivated(context: Context, connectionId: ConnectionId):
   tell(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
 }
 
-/** Nobody answers an offer that never arrived. Updates need no care: agents repeat them. */
+/**
+ * After possible message loss, rescinds the offers that stay unanswered. Status updates need no handling, because
+ * agents retry them.
+ */
 export function handleGap(context: Context, connectionId: ConnectionId): void {
   const framework = context.state.frameworksByStream.get(connectionId);
   if (framework === undefined || framework.offers.size === 0) return;

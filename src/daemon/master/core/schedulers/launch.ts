@@ -1,6 +1,6 @@
 /**
- * LAUNCH: each task on its own. A valid one is in the books, paid for and on its way to the agent; an invalid one is
- * TASK_ERROR and uses nothing. See docs/protocol.md#task-validation.
+ * Handles LAUNCH, treating each task independently. A valid task is recorded, deducted from the offers and sent to the
+ * agent. An invalid one gets TASK_ERROR and consumes nothing. See docs/protocol.md#task-validation.
  */
 import { isRejection } from '../../../../base/rejection.js';
 import { type ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
@@ -57,7 +57,7 @@ function launchTask(scope: AcceptScope, prepared: PreparedTask): void {
   tellAgent(context, agent, { run_tasks });
 }
 
-/** Pays for the task and enters it; its use is entered by `settleLaunches`. */
+/** Deducts the task's resources from the offers and records the task. `settleLaunches` accounts for its usage later. */
 export function admitTask(scope: AcceptScope, { info, resources }: PreparedTask): void {
   const { context, framework, agent } = scope;
   const record = new TaskRecord(taskOf(info, framework.wireId), resources, context.now.unixMs);
@@ -67,7 +67,10 @@ export function admitTask(scope: AcceptScope, { info, resources }: PreparedTask)
   scope.used.push(resources);
 }
 
-/** Pays for the executor and enters it, unless it runs already; returns whether the agent has to start it. */
+/**
+ * Deducts the executor's resources and records it, unless it is already running. Returns whether the agent must start
+ * it.
+ */
 export function admitExecutor(scope: AcceptScope, info: mesos.ExecutorInfo): boolean {
   const { context, framework, agent } = scope;
   if (agent.holdings.get(framework.id)?.executors.has(info.executor_id.value) === true) return false;
@@ -77,7 +80,10 @@ export function admitExecutor(scope: AcceptScope, info: mesos.ExecutorInfo): boo
   return true;
 }
 
-/** A shared volume was offered once however many tasks use it: whoever comes after the first holds it beside the offer. */
+/**
+ * Deducts resources from the offers. A shared volume is offered once, so further uses are allocated on top of the
+ * offer.
+ */
 function pay(scope: AcceptScope, resources: Resources): void {
   if (resources.isEmpty) return;
   const { context, framework, agent, remaining } = scope;
@@ -105,7 +111,7 @@ export function refuseTask(
   refuseLaunch(context, framework, task, { state: 'TASK_ERROR', reason, message });
 }
 
-/** It never becomes a task. */
+/** Rejects a launch with a status update, without creating a task record. */
 export function refuseLaunch(
   context: Context,
   framework: FrameworkRecord,

@@ -9,7 +9,7 @@ import { recoverOffered, takeOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
 import { tell } from '../tell/tell.js';
 
-/** Unknown offers are ignored, and so are offers of other frameworks: declining those is nobody's business. */
+/** Declines offers. Unknown offers and those of other frameworks are ignored. */
 export function declineOffers(
   context: Context,
   framework: FrameworkRecord,
@@ -35,7 +35,10 @@ export function handleDecline(context: Context, framework: FrameworkRecord, decl
   declineOffers(context, framework, decline.offer_ids ?? [], decline.filters);
 }
 
-/** One role that is not the framework's spoils the whole call; no roles means all. */
+/**
+ * Returns the roles that a call applies to; an empty list means all. Drops the call and returns undefined if a role is
+ * not subscribed.
+ */
 function rolesMeant(
   context: Context,
   framework: FrameworkRecord,
@@ -69,7 +72,7 @@ export function handleRevive(context: Context, framework: FrameworkRecord, roles
   context.allocation.requestNow(context.now.monotonicMs, 'all');
 }
 
-/** Unknown ones are skipped: they were answered, or taken back meanwhile. */
+/** Accepts or declines inverse offers. Unknown ids, which were already answered or rescinded, are skipped. */
 export function answerInverseOffers(
   context: Context,
   framework: FrameworkRecord,

@@ -1,6 +1,6 @@
 /**
- * What a framework hears of its operations, if it gave them an id, and what it acknowledges. An operation that never reached an
- * agent is OPERATION_ERROR without uuid: there is nothing to acknowledge. See docs/protocol.md#operation-feedback.
+ * Status updates and acknowledgements for operations that have an id. An operation rejected by the master gets
+ * OPERATION_ERROR without a uuid, so it needs no acknowledgement. See docs/protocol.md#operation-feedback.
  */
 
 import { sameBytes } from '../../../../base/same-bytes.js';
@@ -31,7 +31,10 @@ export function refuseOperation(
   tellOperation(context, framework, { operation_id: operation.id, state: 'OPERATION_ERROR', message });
 }
 
-/** Of the status that was sent last, while the agent is there to hear of it: else the agent repeats it, and so may the scheduler. */
+/**
+ * Forwards the acknowledgement if it matches the latest status and the agent is connected. Otherwise the agent retries
+ * the update, and the scheduler can acknowledge it again.
+ */
 export function handleAcknowledgeOperation(
   context: Context,
   framework: FrameworkRecord,

@@ -1,7 +1,7 @@
 /**
- * RECONCILE and RECONCILE_OPERATIONS: one answer per task, one task per unit of sliced work, so that a million tasks
- * neither block the master nor make one giant message. States are those of the moment of the answer.
- * See docs/protocol.md#reconciliation.
+ * Handles RECONCILE and RECONCILE_OPERATIONS incrementally, with one update per task, so that a million tasks neither
+ * block the master nor form one huge message. Each update has the state at the time it is sent. See
+ * docs/protocol.md#reconciliation.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
@@ -20,7 +20,7 @@ export function handleReconcile(context: Context, framework: FrameworkRecord, ca
   begin(context, framework, work);
 }
 
-/** Whether one more may be begun: a scheduler cannot pile up work without end. */
+/** Returns whether the framework is below its limit of concurrent reconciliations. */
 export function mayReconcile(framework: FrameworkRecord): boolean {
   return framework.reconciliations.size < MAX_RECONCILIATIONS;
 }
@@ -30,14 +30,15 @@ function begin(context: Context, framework: FrameworkRecord, work: Job): void {
   context.jobs.add(whileRead(framework, work));
 }
 
-/** The scheduler has caught up with what it was told. */
+/** Resumes paused reconciliations after the scheduler has drained its stream. */
 export function continueReconciliations(context: Context, framework: FrameworkRecord): void {
   for (const work of framework.reconciliations) context.jobs.add(whileRead(framework, work));
 }
 
 /**
- * Nobody reads as fast as this master answers, and who leaves too much unread is cut off: the rest waits until there is room again. But who
- * asks on and on and does not read is to be cut off, so only some wait.
+ * Runs `work` until the stream is back-pressured. The master writes faster than schedulers read, and would otherwise
+ * overflow the stream. Only a limited number of reconciliations pause, so a scheduler that keeps requesting without
+ * reading is still disconnected.
  */
 function* whileRead(framework: FrameworkRecord, work: Job): Generator<void, void> {
   while (!framework.backPressured || framework.reconciliations.size > MAX_WAITING_RECONCILIATIONS) {
@@ -71,7 +72,7 @@ function* reconcileEach(
   }
 }
 
-/** Answers for one task; says nothing while the answer may still change by itself. */
+/** Sends the reconciliation update for one task. Sends nothing while an agent may still report the task. */
 export function reconcileTask(
   context: Context,
   framework: FrameworkRecord,
@@ -97,7 +98,10 @@ export function reconcileTask(
   tellUpdate(context, framework, status);
 }
 
-/** Agents that have not been heard of since the election, or whose fate is with the registry, may still report it. */
+/**
+ * Returns whether an agent may still report the task: it has not re-registered since the election, or has a registry
+ * change pending.
+ */
 function isUndecided(context: Context, agentId: string | undefined): boolean {
   const { recoveredAgents } = context.state;
   if (agentId === undefined) return recoveredAgents.size > 0;
@@ -121,7 +125,7 @@ function stateOfUnknownTask(context: Context, agentId: string | undefined): Unkn
   return goneAgents.has(agentId) ? 'TASK_GONE_BY_OPERATOR' : 'TASK_UNKNOWN';
 }
 
-/** None named: all that are known. */
+/** Handles RECONCILE_OPERATIONS. An empty list means all known operations. */
 export function handleReconcileOperations(
   context: Context,
   framework: FrameworkRecord,
@@ -134,7 +138,9 @@ export function handleReconcileOperations(
   begin(context, framework, reconcileOperations(context, framework, isAsked ? asked : all, isAsked));
 }
 
-/** `isAsked`: the scheduler named them, so that unknown ones are answered too. */
+/**
+ * Sends one update per operation. If the scheduler listed them explicitly (`isAsked`), unknown ones get an update too.
+ */
 function* reconcileOperations(
   context: Context,
   framework: FrameworkRecord,
@@ -151,7 +157,7 @@ function* reconcileOperations(
   }
 }
 
-/** Judged by where it would be. */
+/** Derives the status of an unknown operation from the state of its agent. */
 function statusOfUnknownOperation(
   context: Context,
   { operation_id, agent_id, resource_provider_id }: scheduler.Call_ReconcileOperations_Operation,

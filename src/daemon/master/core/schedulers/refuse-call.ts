@@ -1,4 +1,7 @@
-/** Calls that the HTTP answer refuses: the framework that they name remembers them, one that has ended as well. */
+/**
+ * Rejects scheduler calls with an HTTP error and records them in the framework's call log, even if the framework is
+ * completed.
+ */
 import type { Rejection } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
@@ -36,7 +39,7 @@ export function handleMalformedCall(context: Context, call: scheduler.Call, refu
   rememberRefusal(context, call, refusal);
 }
 
-/** Of a framework that is or was. */
+/** Adds a rejected call to the log of the active or completed framework that it names. */
 export function rememberRefusal({ state, now }: Context, call: scheduler.Call, refusal: Refusal): void {
   const id = call.framework_id?.value ?? call.subscribe?.framework_info.id?.value ?? '';
   const framework = state.frameworks.get(id) ?? state.completedFrameworks.get(id);

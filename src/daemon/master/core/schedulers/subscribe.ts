@@ -1,6 +1,6 @@
 /**
- * SUBSCRIBE: register, re-register or take over. Everything wrong is said after the 200, as one ERROR event before the
- * stream closes; the registry has the framework before SUBSCRIBED is sent. See docs/protocol.md#subscribing.
+ * Handles SUBSCRIBE: registration, re-registration and failover. Errors are reported after the 200, as one ERROR event
+ * before the stream closes. The framework is persisted before SUBSCRIBED is sent. See docs/protocol.md#subscribing.
  */
 import { isRejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -65,7 +65,7 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
   );
 }
 
-/** "" is what clients send that have none. */
+/** Defaults the framework's principal to the authenticated one. Clients without a principal send "". */
 function withPrincipal(info: mesos.FrameworkInfo, principal: string | undefined): mesos.FrameworkInfo {
   return (info.principal ?? '') === '' && principal !== undefined ? { ...info, principal } : info;
 }
@@ -94,10 +94,11 @@ function objectionOfKnown(
   { caller, driver, facts: { info } }: Subscription,
 ): string | undefined {
   if (known === undefined) return undefined;
-  // Nobody has one that has not been back since the election.
+  // A recovered framework has no current scheduler, so any driver may claim it without `force`.
   if (driver?.force === false && !known.recovered && known.pid !== driver.pid) return FAILED_OVER;
   const before = known.info.principal ?? '';
-  // Whoever had none may get one, once, by proving it: clusters are secured while their frameworks run.
+  // A framework without a principal may adopt its authenticated one, once, so that a cluster can be secured while
+  // frameworks run.
   return before === (info.principal ?? '') || (before === '' && info.principal === caller.principal)
     ? undefined
     : `the principal of a framework cannot change: it is '${before}', not '${info.principal ?? ''}'`;
@@ -130,7 +131,10 @@ function accept(context: Context, subscription: Subscription): void {
   if (overflow !== undefined) handleClosed(context, connectionId, overflow);
 }
 
-/** Returns the `overflow` of a stream that closed while it waited; undefined: it is open. */
+/**
+ * Stops tracking a pending stream. Returns its `overflow` flag if it closed while waiting, or undefined if it is still
+ * open.
+ */
 function endWaiting(context: Context, connectionId: ConnectionId): boolean | undefined {
   const { waitingStreams, closedWhileWaiting } = context.state;
   waitingStreams.delete(connectionId);
@@ -156,7 +160,7 @@ function fail(
   rememberRefusal(context, where.call, { message });
 }
 
-/** The stream of a scheduler ended, from either side. */
+/** Handles a scheduler stream that either side has closed. */
 export function handleClosed(context: Context, connectionId: ConnectionId, overflow: boolean): void {
   const framework = context.state.frameworksByStream.get(connectionId);
   if (framework === undefined) {

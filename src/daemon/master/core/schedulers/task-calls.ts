@@ -1,6 +1,6 @@
 /**
- * KILL, ACKNOWLEDGE, SHUTDOWN, MESSAGE: what a scheduler says about its running tasks and executors, passed on to the
- * agent. See docs/protocol.md#calls-about-tasks.
+ * Handles KILL, ACKNOWLEDGE, SHUTDOWN and MESSAGE by forwarding them to the agent. See
+ * docs/protocol.md#calls-about-tasks.
  */
 import { present } from '../../../../base/assert.js';
 import { sameBytes } from '../../../../base/same-bytes.js';
@@ -16,7 +16,7 @@ import { reconcileTask } from './reconcile.js';
 
 const AGENT_AWAY = 'the agent is not connected';
 
-/** A known task's kill is remembered until it is seen dead; an unknown one is reconciled instead. */
+/** Kills a live task. For an unknown task, sends a reconciliation update instead. */
 export function handleKill(context: Context, framework: FrameworkRecord, kill: scheduler.Call_Kill): void {
   context.counters.add('messages_kill_task');
   const task = framework.tasks.get(kill.task_id.value);
@@ -41,7 +41,9 @@ function whyNotLive({ state }: Context, { unreachableTasks }: FrameworkRecord, t
     : 'unknown task: it has ended, or never was';
 }
 
-/** Remembered until it is seen dead: an agent that is away is told when it returns. */
+/**
+ * Sends a kill to the agent. It stays pending until the task is terminal, and is resent when the agent re-registers.
+ */
 export function killLiveTask(context: Context, task: TaskRecord, kill_policy: mesos.KillPolicy | undefined): void {
   const { frameworkId } = task;
   const agent = present(context.state.agents.get(task.agentId), 'a live task has an agent');
@@ -55,7 +57,10 @@ export function killLiveTask(context: Context, task: TaskRecord, kill_policy: me
   context.outbox.log('info', 'kill waits for the agent to re-register', fields);
 }
 
-/** Only what was forwarded can be acknowledged; the acknowledged terminal state ends the task in the books. */
+/**
+ * Passes on the acknowledgement of an update that the master forwarded. Acknowledging the terminal update completes the
+ * task.
+ */
 export function handleAcknowledge(
   context: Context,
   framework: FrameworkRecord,
@@ -96,7 +101,7 @@ export function handleShutdownExecutor(
   }
 }
 
-/** Best effort by contract. */
+/** Forwards a framework message to an executor. The API promises only best-effort delivery. */
 export function handleMessage(
   context: Context,
   framework: FrameworkRecord,

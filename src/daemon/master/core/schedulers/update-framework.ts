@@ -1,4 +1,7 @@
-/** UPDATE_FRAMEWORK: all or nothing, answered only when the registry has it. See docs/protocol.md#framework-updates. */
+/**
+ * Handles UPDATE_FRAMEWORK atomically and responds once the registry has committed it. See
+ * docs/protocol.md#framework-updates.
+ */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';

@@ -1,6 +1,6 @@
 /**
- * What every part of the core works with. One per core; `now` is that of the running step. Parts are functions over
- * this.
+ * The state and services that all functions of the core share. There is one per core, and `now` is the time of the
+ * current step.
  */
 import type { Instant } from '../../../../base/clock.js';
 import type { Random } from '../../../../base/random.js';
@@ -53,7 +53,7 @@ export class Context {
     this.removals = new RemovalLimiter(this.timers, options.config.agentRemovalRateLimit);
   }
 
-  /** Whether a node may be that agent. */
+  /** Returns whether the node may register under this agent id: it owns the id, or the id has no owner. */
   mayBe(nodeId: string | undefined, agentId: string): boolean {
     const owner = this.#ownerOf?.(agentId);
     return owner === undefined || owner === nodeId;

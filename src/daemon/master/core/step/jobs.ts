@@ -1,7 +1,7 @@
 /**
- * Long work in small units, so that no step holds up the loop (docs/architecture.md#cores-and-shells): each `next` of a
- * job is one unit. Jobs run in the order they came, one at a time; events between two slices see a consistent state,
- * and a job looks at the state anew in every unit.
+ * Runs long work incrementally, so that no step blocks the event loop (docs/architecture.md#cores-and-shells). Each
+ * `next` call is one unit of work. Iterators run one at a time in FIFO order. Each unit must re-read the state and
+ * leave it consistent, because events are handled between slices.
  */
 export type Job = Iterator<void, void>;
 

@@ -1,7 +1,4 @@
-/**
- * Collects the effects of one step in the order they were decided. Answering an exchange twice is a bug of the core and
- * asserts at once.
- */
+/** Collects the effects of one step in order. Responding twice to a request is a bug and fails an assertion. */
 import { assert } from '../../../../base/assert.js';
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as master from '../../../../wire/gen/master.js';
@@ -14,19 +11,20 @@ type ErrorStatus = Extract<HttpOutcome, { rejection: Rejection }>['status'];
 
 export class Outbox {
   #effects: MasterEffect[] = [];
-  /** Exchanges that wait for their answer. */
+  /** Requests that still need a response. */
   #open = new Set<RequestId>();
 
-  /** The effects since the last call. */
+  /** Returns and clears the collected effects. */
   take(): MasterEffect[] {
     const taken = this.#effects;
     this.#effects = [];
-    // A young Set is cheaper to fill and empty: an old one makes each new table in the old generation.
+    // Replace the Set so that it stays in V8's young generation. A promoted Set allocates each new table in the old
+    // generation.
     if (this.#open.size === 0) this.#open = new Set();
     return taken;
   }
 
-  /** Every exchange is opened once, before it is answered. */
+  /** Registers a request that needs a response. Call it exactly once, before responding. */
   openExchange(requestId: RequestId): void {
     assert(!this.#open.has(requestId), 'a request id is used once');
     this.#open.add(requestId);

@@ -1,6 +1,6 @@
 /**
- * Changes of the registry that were asked for and not answered yet. What depends on one runs in `onApplied`, so nothing
- * uncommitted is ever visible (docs/architecture.md#the-way-of-a-write).
+ * Tracks proposed registry changes until they are applied. Dependent work runs in `onApplied`, so uncommitted state is
+ * never visible (docs/architecture.md#the-way-of-a-write).
  */
 import { assert, present } from '../../../../base/assert.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';

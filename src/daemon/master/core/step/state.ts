@@ -1,4 +1,7 @@
-/** The books of the master. Frameworks, agents, tasks and offers are indexed by id; see the records for invariants. */
+/**
+ * The master's in-memory state. Frameworks, agents, tasks and offers are indexed by id; the record classes document
+ * their invariants.
+ */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
@@ -15,58 +18,58 @@ import type { LostAgent } from '../model/view.js';
 import type { ConnectionId, Deactivation } from '../protocol.js';
 import type { Eyes } from '../validation/eyes.js';
 
-/** What is known of one channel of an agent link. */
+/** The state of one channel of an agent link. */
 export interface Channel {
   readonly link: AgentLink;
-  /** Registered under this id; undefined: not (yet, or no longer). */
+  /** The agent registered on this channel, if any. */
   agentId: string | undefined;
   /** A Register or Reregister frame of this channel waits for the registry. */
   registering: boolean;
-  /** Told once that it has to re-register; reset when it does. */
+  /** Whether the agent was already asked to re-register. Reset when it does. */
   toldToReregister: boolean;
 }
 
-/** Subscribers whose heartbeats leave together. */
+/** Operator subscribers that share one heartbeat timer. */
 export type HeartbeatRound = Set<ConnectionId>;
 
 export class MasterState {
   term = 0;
   electedAtUnixMs: number | undefined;
   readonly frameworks = new Map<string, FrameworkRecord>();
-  /** Bounded, oldest first. */
+  /** The most recently removed frameworks, oldest first. */
   readonly completedFrameworks = new Map<string, FrameworkRecord>();
-  /** Removed frameworks, bounded, oldest first: they never come back. */
+  /** Ids of the most recently removed frameworks, oldest first. They cannot subscribe again. */
   readonly tombstones = new Set<string>();
-  /** The registry's copy of framework registrations; `disconnected`: it holds a time of disconnection. */
+  /** Mirror of the registry's framework records. `disconnected` is true if a disconnection time is stored. */
   readonly registeredFrameworks = new Map<
     string,
     { readonly info: mesos.FrameworkInfo; readonly disconnected: boolean }
   >();
   readonly agents = new PagedMap<AgentRecord>();
   readonly recoveredAgents = new RecoveredAgents();
-  /** When the last of them came back; monotonic. */
+  /** When a recovered agent last re-registered, on the monotonic clock. */
   lastReturnMs = Number.NEGATIVE_INFINITY;
-  /** Of each framework the task that an agent reported last; see `reportedTask`. */
+  /** Each framework's most recently reported task, for sharing memory; see `reportedTask`. */
   readonly lastReported = new WeakMap<FrameworkRecord, TaskRecord>();
   readonly unreachableAgents = new Map<string, mesos.TimeInfo>();
-  /** What was known of unreachable agents; bounded, oldest first. */
+  /** Last known details of a limited number of unreachable agents, oldest first. */
   readonly lostAgents = new Map<string, LostAgent>();
   readonly goneAgents = new Map<string, mesos.TimeInfo>();
-  /** By role, above 0; roles that are absent weigh 1. */
+  /** Positive weights by role. The default is 1. */
   readonly weights = new Map<string, number>();
-  /** Agents that are not offered; registered, recovered and unreachable ones. */
+  /** Deactivated and draining agents by id, whether registered, recovered or unreachable. */
   readonly deactivatedAgents = new Map<string, Deactivation>();
-  /** Agents whose drain may be over: looked at when the step ends. */
+  /** Agents whose drain may be complete. They are checked at the end of the step. */
   readonly maybeDrained = new Set<string>();
-  /** The registry is being asked to mark them gone. */
+  /** Agents with a pending `mark_agent_gone` registry operation. */
   readonly markingGone = new Set<string>();
-  /** Those of the maintenance schedule, by `machineKey`; DRAINING or DOWN. */
+  /** The machines in the maintenance schedule, by `machineKey`. Each is DRAINING or DOWN. */
   readonly machines = new Map<string, mesos.MachineInfo>();
-  /** undefined: nothing is scheduled. */
+  /** Undefined if no maintenance is scheduled. */
   maintenanceSchedule: maintenance.Schedule | undefined;
-  /** While offers wait for agents to be back after the election. */
+  /** Set while offers are paused after an election, until `expected` agents have re-registered. */
   offerHold: { readonly expected: number; readonly timeout: TimerHandle } | undefined;
-  /** By role; roles that are absent have none. */
+  /** Quotas by role. A role without an entry has no quota. */
   readonly quotas = new Map<string, quota.QuotaConfig>();
   /** `ip:port` of an agent's HTTP server -> agent id. */
   readonly agentsByAddress = new Map<string, string>();
@@ -81,11 +84,11 @@ export class MasterState {
   readonly channels = new Map<ConnectionId, Map<number, Channel>>();
   /** Subscribers of the operator stream, oldest first. */
   readonly operators = new Map<ConnectionId, HeartbeatRound>();
-  /** Of those who may not see everything. */
+  /** View authorizers of the operator subscribers with restricted visibility. */
   readonly operatorEyes = new Map<ConnectionId, Eyes>();
-  /** By the moment of the interval, in rounds since it began. */
+  /** Heartbeat batches by their offset within the interval, in multiples of `HEARTBEAT_ROUND_MS`. */
   readonly heartbeatRounds = new Map<number, HeartbeatRound>();
-  /** Those that subscribed in this step: they are told of it as a whole when it ends. */
+  /** Operators that subscribed during this step. They get their initial snapshot at the end of the step. */
   readonly newOperators = new Map<ConnectionId, Caller>();
   /** The unreachable tasks of all frameworks by agent. */
   readonly shelved = new Map<string, Set<TaskRecord>>();
@@ -113,7 +116,7 @@ export class MasterState {
   offerIdOf(offer: number): string {
     return `${this.masterId}-O${offer}`;
   }
-  /** Of an id that this master gave out. */
+  /** Extracts the sequence number from an offer id that this master issued. */
   offerNumberOf(offerId: string): number {
     return Number(offerId.slice(this.masterId.length + 2));
   }

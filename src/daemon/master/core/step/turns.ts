@@ -1,6 +1,6 @@
 /**
- * One registry change at a time for each framework and agent: a later one begins when the earlier one has ended, in the
- * order they came. Keeps "subscribe, teardown, subscribe" in that order although each awaits the registry.
+ * Serializes registry changes per framework and per agent, in FIFO order. This keeps "subscribe, teardown, subscribe"
+ * in order, although each waits for the registry.
  */
 import { assert } from '../../../../base/assert.js';
 import { MAX_WAITING_CHANGES } from '../limits.js';
@@ -11,14 +11,14 @@ export const frameworkTurn = (frameworkId: string): string => `framework/${frame
 type Turn = (done: () => void) => void;
 
 export class Turns {
-  /** Key -> turns that wait behind the one that is running. */
+  /** The changes queued behind the running one, by key. */
   readonly #waiting = new Map<string, Turn[]>();
 
   isBusy(key: string): boolean {
     return this.#waiting.has(key);
   }
 
-  /** True when nothing more may wait: say so to whoever asks. */
+  /** Returns whether the key's queue is full, in which case the caller should reject the request. */
   isFull(key: string): boolean {
     return (this.#waiting.get(key)?.length ?? 0) >= MAX_WAITING_CHANGES;
   }

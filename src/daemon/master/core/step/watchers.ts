@@ -1,6 +1,6 @@
 /**
- * The books of the extension's event stream: who watches what, what waits to be told as one event, and whose usage changed.
- * Only `tell/` and `watchers/` change them. With no watcher of a kind nothing of that kind is in here.
+ * State of the extension event stream: subscribers, the event being batched, and changed usage. Only `tell/` and
+ * `watchers/` modify it. Nothing is tracked for a kind that has no subscriber.
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -12,7 +12,7 @@ import type { Eyes } from '../validation/eyes.js';
 import type { Job } from './jobs.js';
 
 export type WatchedKind = Exclude<api.Kind, 'UNKNOWN_KIND'>;
-/** COUNTED goes to those who take every kind. */
+/** A category of events. COUNTED events go to subscribers that watch every kind. */
 export type Interest = WatchedKind | 'COUNTS';
 
 export const WATCHED_KINDS: readonly WatchedKind[] = ['AGENTS', 'FRAMEWORKS', 'TASKS', 'OFFERS', 'ROLES'];
@@ -22,11 +22,11 @@ export interface Watcher {
   readonly audience: Audience;
   readonly interests: ReadonlySet<Interest>;
   readonly endsAfterOpening: boolean;
-  /** SUBSCRIBED, and all there is anew. */
+  /** Sends SUBSCRIBED and starts a fresh snapshot. */
   readonly begin: () => void;
-  /** What is left of what it is told first; undefined: it has had SNAPSHOT_END. */
+  /** The remaining work of the initial snapshot. Undefined after SNAPSHOT_END. */
   opening: Job | undefined;
-  /** Its stream's queue is above the limit: the opening waits. */
+  /** Whether the stream's queue is above its limit, which pauses the snapshot. */
   backlogged: boolean;
   /** When it was last sent an event, monotonic. */
   lastEventMs: number;
@@ -37,31 +37,34 @@ export interface Watcher {
 export interface Pending {
   readonly key: string;
   readonly items: Set<unknown>;
-  /** Builds and sends. */
+  /** Builds and sends the event. */
   close(): void;
 }
 
-/** Watchers who may see the same: they are told the same events, each built and encoded once. */
+/** A group of subscribers with the same visibility. They receive the same events, each built and encoded once. */
 export class Audience {
-  /** The cluster as they see it. */
+  /** The cluster view filtered for this group. */
   readonly cluster: MasterView;
-  /** undefined: they see everything, and nothing is looked through. */
+  /** The group's view authorizer. Undefined if the group sees everything and needs no filtering. */
   readonly eyes: Eyes | undefined;
   readonly #byInterest = new Map<Interest, Set<Watcher>>();
   /** The event under construction. */
   pending: Pending | undefined;
-  /** Agents and frameworks whose usage changed since it was last told. */
+  /** Agents and frameworks whose usage changed since it was last published. */
   dirtyAgents = new Set<string>();
   dirtyFrameworks = new Set<string>();
-  /** Roles or counts may have changed since they were last told. */
+  /** Whether roles or counts may have changed since they were last published. */
   dirtySums = false;
   usageTimer: TimerHandle | undefined;
-  /** Monotonic. */
+  /** When usage was last published, on the monotonic clock. */
   lastUsageMs = Number.NEGATIVE_INFINITY;
-  /** As they were last told. */
+  /** The roles as last published, for detecting changes. */
   readonly toldRoles = new Map<string, api.Role>();
   toldCounts: api.Counts | undefined;
-  /** Counted of what these eyes see, from when they first watched; of those who see everything the master has counts. */
+  /**
+   * Counts of the events visible to this group since it was created. Unrestricted groups use the master's counters
+   * instead.
+   */
   readonly happenings = new Happenings();
   readonly counters = new Counters();
 
@@ -94,7 +97,7 @@ export class Audience {
     }
   }
 
-  /** What was kept for kinds that nobody watches any more is forgotten. */
+  /** Removes a subscriber and drops the state of kinds that have no subscribers left. */
   remove(watcher: Watcher): void {
     for (const interest of watcher.interests) {
       const others = this.#byInterest.get(interest);
@@ -117,11 +120,11 @@ export class Audience {
 const NOBODY: ReadonlySet<Watcher> = new Set();
 
 export class Watchers {
-  /** Oldest first. */
+  /** All subscribers, oldest first. */
   readonly #open = new Map<ConnectionId, Watcher>();
-  /** By who they are; '': those who see everything. Mostly there is none other. */
+  /** Subscriber groups by visibility key. '' is the unrestricted group, which is usually the only one. */
   readonly #audiences = new Map<string, Audience>();
-  /** The same, to be walked for each change. */
+  /** The subscriber groups as an array, for fast iteration on each change. */
   audiences: readonly Audience[] = [];
 
   get size(): number {
@@ -136,7 +139,7 @@ export class Watchers {
     return this.#open.get(connectionId);
   }
 
-  /** Kept as long as there is a watcher in it. */
+  /** Returns the group for `key`, creating it if needed. It is deleted with its last subscriber. */
   audience(key: string, create: () => Audience): Audience {
     const known = this.#audiences.get(key);
     if (known !== undefined) return known;

@@ -1,7 +1,8 @@
 /**
- * Updates of tasks that were left alone on purpose: nobody is there to acknowledge them, and the agent holds each back until the
- * one before it is. So the master takes them in, and the end of such a task is known, and out of the way of a drain, when its
- * process ends. Whoever launched it waits for TASK_RUNNING, over lost connections too: what comes before is theirs.
+ * Decides when the master acknowledges the updates of a detached task (`task launch --detach`). No scheduler is
+ * connected to do so, and the agent withholds each update until the previous one is acknowledged, so the terminal
+ * update would never arrive and drains would block. Updates up to the first TASK_RUNNING are left to the launching
+ * client, which waits for them across reconnections.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
@@ -15,7 +16,7 @@ const OF_CHECKS: ReadonlySet<mesos.TaskStatus_Reason> = new Set<mesos.TaskStatus
   'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED',
 ]);
 
-/** Whether `status` is the master's to acknowledge; of a task that is entered, and whose earlier updates are recorded. */
+/** Returns whether the master should acknowledge `status`. The task's earlier updates must already be recorded. */
 export function isLeftAlone(
   context: Context,
   framework: FrameworkRecord,
@@ -23,11 +24,11 @@ export function isLeftAlone(
   { reason, state, uuid }: mesos.TaskStatus,
 ): boolean {
   if (uuid === undefined || framework.connected || !isDetachedLaunch(framework.info.labels)) return false;
-  // What checks find is told of tasks that are known to run: the word of that was acknowledged before.
+  // A check result implies that the first TASK_RUNNING was already acknowledged.
   const isOfCheck = reason !== undefined && OF_CHECKS.has(reason);
   const isFirstWord = state === 'TASK_STARTING' || (state === 'TASK_RUNNING' && !isOfCheck);
   const wasSeenToRun =
     !isFirstWord && task.message.statuses?.some((status) => status.state === 'TASK_RUNNING') === true;
-  // Whoever launched it did not come back for the news.
+  // After the grace period, assume that the launching client will not reconnect.
   return wasSeenToRun || context.now.unixMs - framework.stateSinceUnixMs >= MIN_GRACE_MS;
 }

@@ -1,6 +1,6 @@
 /**
- * How tasks end with their agent, as the master tells it: PARTITION_AWARE frameworks hear what happened, the others know only
- * TASK_LOST and that the agent was removed. See docs/protocol.md#lost-agents.
+ * Builds the status updates for tasks whose agent is lost. PARTITION_AWARE frameworks get the precise state and reason;
+ * others get TASK_LOST with REASON_AGENT_REMOVED. See docs/protocol.md#lost-agents.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -19,7 +19,7 @@ export const GONE: Loss = {
   aware: { state: 'TASK_GONE_BY_OPERATOR', reason: 'REASON_AGENT_REMOVED_BY_OPERATOR' },
 };
 
-/** The agent left for good, by nobody's order about the agent itself. */
+/** Returns the task outcome for an agent that was removed permanently without being marked gone. */
 export function removed(message: string): Loss {
   return { message, aware: { state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' } };
 }

@@ -31,7 +31,7 @@ export function masterStatus(context: Context, status: MasterStatus): mesos.Task
   };
 }
 
-/** The present state of a known task, with what its last update said of it. */
+/** Builds an update with a known task's latest state, and the health and container status of its last update. */
 export function presentStatus(
   context: Context,
   task: TaskRecord,

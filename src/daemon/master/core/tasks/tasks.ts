@@ -1,7 +1,6 @@
 /**
- * The life of a task in the master's books: added, updated, removed. Only here do tasks change state, do their resources
- * go back to the allocator, and do they move between live, unreachable and completed.
- * See docs/protocol.md#task-states-and-reasons.
+ * Adds, updates and removes tasks in the master's state. Only this module changes a task's state, returns its resources
+ * to the allocator, or moves it between live, unreachable and completed. See docs/protocol.md#task-states-and-reasons.
  */
 import { assert, present } from '../../../../base/assert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -32,13 +31,16 @@ function dropIfEmpty(agent: AgentRecord, framework: FrameworkRecord, holding: Ho
   framework.holdings.delete(agent.id);
 }
 
-/** Enters a task whose resources the allocator counts already (reported by a re-registering agent). */
+/** Adds a task reported by a re-registering agent. The allocator must already account for its resources. */
 export function addTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
   enterTask(context, framework, agent, task);
   if (task.holdsResources) addUse(context, framework, agent, task.resources);
 }
 
-/** As `addTask`, but for its use, which is entered by `addUse` before anybody looks: for many tasks at once. */
+/**
+ * Like `addTask`, but without resource accounting. The caller batches that with `addUse` before anything reads the
+ * totals.
+ */
 export function enterTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
   assert(!framework.tasks.has(task.id), 'a task id is live once');
   noteRoleOf(context, framework, task);
@@ -60,7 +62,7 @@ function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }:
   tell(context, { type: 'framework-widened', framework, before });
 }
 
-/** Of tasks that were entered on the agent. */
+/** Accounts for the resources of tasks added with `enterTask`. */
 export function addUse(context: Context, framework: FrameworkRecord, agent: AgentRecord, resources: Resources): void {
   const holding = present(agent.holdings.get(framework.id), 'a task has a holding');
   changeUse(context, framework, holding, resources, 1);
@@ -71,7 +73,7 @@ function countLive(context: Context, framework: FrameworkRecord, state: mesos.Ta
   framework.count(ACTIVE_COUNTS.get(state), by);
 }
 
-/** A shared volume counts once, however many use it. */
+/** Adds or subtracts used resources. A shared volume is counted once, regardless of how many tasks use it. */
 function changeUse(
   context: Context,
   framework: FrameworkRecord,
@@ -88,7 +90,7 @@ function changeUse(
   tell(context, { type: 'use-changed', frameworkId: framework.id, agentId: holding.agentId });
 }
 
-/** Enters an executor whose resources the allocator counts already. */
+/** Adds an executor. The allocator must already account for its resources. */
 export function addExecutor(
   context: Context,
   framework: FrameworkRecord,
@@ -101,7 +103,7 @@ export function addExecutor(
   changeUse(context, framework, holding, executor.resources, 1);
 }
 
-/** Its resources go back and may be offered at once. */
+/** Removes an executor and releases its resources, which can be offered immediately. */
 export function removeExecutor(
   context: Context,
   framework: FrameworkRecord,
@@ -116,8 +118,8 @@ export function removeExecutor(
 }
 
 /**
- * Takes in a status: `latestState` is the newest state the agent knows, which may be ahead of the update that is being
- * delivered. A terminal state is final.
+ * Applies a status update. `latestState` is the agent's newest state, which may be ahead of the update being delivered.
+ * A terminal state is final.
  */
 export function updateTask(
   context: Context,
@@ -146,7 +148,7 @@ function checksChanged(before: mesos.TaskStatus | undefined, status: mesos.TaskS
   return before?.healthy !== status.healthy || status.reason === 'REASON_TASK_CHECK_STATUS_UPDATED';
 }
 
-/** It has other resources from now on, whether or not an offer paid for them. What it had beyond them may be offered at once. */
+/** Changes a task's resources without consuming an offer. Released resources can be offered immediately. */
 export function resizeTask(context: Context, framework: FrameworkRecord, task: TaskRecord, resources: Resources): void {
   const before = task.resources;
   if (before.equals(resources)) return;
@@ -177,7 +179,7 @@ function giveBack(context: Context, frameworkId: string, agentId: string, resour
   context.allocation.requestNow(context.now.monotonicMs, agentId);
 }
 
-/** Out of the live books; the caller says where to. What it still holds goes back. */
+/** Removes a task from the live tasks and releases its resources. The caller moves it to another collection. */
 function removeTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   const agent = present(context.state.agents.get(task.agentId), 'a live task has an agent');
   const holding = present(agent.holdings.get(framework.id), 'a live task has a holding');
@@ -191,13 +193,13 @@ function removeTask(context: Context, framework: FrameworkRecord, task: TaskReco
   tell(context, { type: 'use-changed', frameworkId: framework.id, agentId: agent.id });
 }
 
-/** Live to completed. */
+/** Moves a live task to the completed history. */
 export function completeTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   removeTask(context, framework, task);
   retireTask(context, framework, task);
 }
 
-/** Into the history of a framework; the task is in no other book. */
+/** Appends a task to its framework's completed history. The task must not be in any other collection. */
 export function retireTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   noteRoleOf(context, framework, task);
   task.place = 'completed';
@@ -206,13 +208,16 @@ export function retireTask(context: Context, framework: FrameworkRecord, task: T
   if (forgotten !== undefined) forgetTask(context, framework, forgotten);
 }
 
-/** It is in no book any more. */
+/** Marks a task as evicted from all collections and publishes the change. */
 export function forgetTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   task.place = 'forgotten';
   tell(context, { type: 'task-forgotten', framework, task });
 }
 
-/** Live to unreachable, bounded. The agent may bring it back. */
+/**
+ * Moves a live task to the unreachable tasks, evicting the oldest beyond the limit. It becomes live again if its agent
+ * reports it.
+ */
 export function shelveTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   removeTask(context, framework, task);
   task.place = 'unreachable';
@@ -229,7 +234,7 @@ export function shelveTask(context: Context, framework: FrameworkRecord, task: T
   }
 }
 
-/** Out of the unreachable tasks; the caller says where to. Does nothing for an id that is not among them. */
+/** Removes a task from the unreachable tasks, if present. The caller moves it to another collection. */
 export function unshelveTask(context: Context, framework: FrameworkRecord, taskId: string): void {
   const task = framework.unreachableTasks.get(taskId);
   if (task === undefined) return;

@@ -1,7 +1,8 @@
 /**
- * How happenings become events: those of one sort that follow one another within a step are one event, built when it is closed
- * (by another sort, by its size, by the end of the step). So a thing that changed twice is told once, as it is by then, and the
- * order of sorts is the order in which things happened. Each event goes to all who see the same and watch its kind, to be encoded once.
+ * Batches changes into events of the extension stream. Consecutive changes of one topic form one event, which is built
+ * when the topic changes, the batch is full, or the step ends. An entity that changes twice is therefore sent once, in
+ * its latest state, and the order between topics is preserved. Each event is encoded once for all interested
+ * subscribers of a group.
  */
 import { merged } from '../../../../base/merged.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -11,16 +12,16 @@ import type { Audience, Interest, Pending, Watcher } from '../step/watchers.js';
 
 export type EventBody = Omit<api.Event, 'time'>;
 
-/** A sort of happenings. Equal keys mean the same sort. */
+/** A category of changes that can be batched into one event. Topics with equal keys are the same. */
 export interface Topic<Item> {
   readonly key: string;
-  /** Everybody of the audience with this interest, or one watcher. */
+  /** The recipients: all subscribers of the group with this interest, or a single subscriber. */
   readonly to: Interest | Watcher;
-  /** undefined: there is nothing to tell after all. */
+  /** Builds the event for a batch. Returns undefined if there is nothing to send. */
   build(audience: Audience, items: readonly Item[]): EventBody | undefined;
 }
 
-/** Says `item` with the others of its sort. */
+/** Adds `item` to the current batch, flushing it first if it is full or has another topic. */
 export function join<Item>(context: Context, audience: Audience, topic: Topic<Item>, item: Item): void {
   if (typeof topic.to === 'string' && !audience.watches(topic.to)) return;
   let { pending } = audience;
@@ -44,7 +45,7 @@ function open<Item>(context: Context, audience: Audience, topic: Topic<Item>): P
   };
 }
 
-/** Sends what is under construction. At the end of each step, and before whoever watches changes. */
+/** Flushes the current batch. Called at the end of each step and before the set of subscribers changes. */
 export function closeEvent(audience: Audience): void {
   const { pending } = audience;
   if (pending === undefined) return;
@@ -52,7 +53,7 @@ export function closeEvent(audience: Audience): void {
   pending.close();
 }
 
-/** An event of its own, after what is under construction. */
+/** Flushes the current batch, then sends a standalone event. */
 export function tellEvent(context: Context, audience: Audience, to: Interest | Watcher, body: EventBody): void {
   if (typeof to === 'string' && !audience.watches(to)) return;
   closeEvent(audience);

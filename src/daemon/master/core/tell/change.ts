@@ -1,6 +1,6 @@
 /**
- * What changes in the books, in the words of those who change them: each change is said once, by `tell`, right after it was made.
- * Streams and counts make of it what they need; a new listener needs no word from those who change books.
+ * The state changes that the core publishes. Each is passed to `tell` once, right after it is made. Streams and
+ * counters derive their output from them, so a new listener needs no change in the code that mutates state.
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -12,33 +12,33 @@ import type { FrameworkScope } from '../model/view.js';
 
 interface Changes {
   'task-added': { task: TaskRecord };
-  /** `isNews`: not the same again. `hasEnded`: by this. */
+  /** `isNews` is false for a duplicate update. `hasEnded` is true if this update made the task terminal. */
   'task-updated': { task: TaskRecord; status: mesos.TaskStatus; isNews: boolean; hasEnded: boolean };
-  /** It has other resources. */
+  /** The task's resources changed. */
   'task-resized': { task: TaskRecord };
-  /** To the unreachable or the completed ones. */
+  /** The task moved to the unreachable or completed tasks. */
   'task-moved': { task: TaskRecord };
-  /** It is in no book any more. */
+  /** The task was evicted from the history. */
   'task-forgotten': { framework: FrameworkRecord; task: TaskRecord };
-  /** Of a scheduler. `refusal`: how it ended without having been a task. */
+  /** A scheduler's launch was validated. `refusal` is the status sent if it was rejected. */
   'launch-judged': { framework: FrameworkRecord; refusal?: mesos.TaskStatus };
-  /** What the framework's tasks and executors use on the agent, or how many there are. */
+  /** The number or the resource usage of the framework's tasks and executors on the agent changed. */
   'use-changed': { frameworkId: string; agentId: string };
   'offer-made': { offer: OfferRecord };
   'offer-ended': { offer: OfferRecord; ending: OfferEnding };
   'agent-added': { agent: AgentRecord };
-  /** It came, changed, or its connection did. */
+  /** The agent registered, or its details or connection state changed. */
   'agent-changed': { agentId: string; reason: Known<api.Event_AgentsUpdated_Reason>; message?: string | undefined };
   'agent-removed': { agentId: string; reason: Known<api.Event_AgentRemoved_Reason>; hostname: string | undefined };
   'framework-added': { framework: FrameworkRecord; reason: FrameworkReason };
-  /** What it says of itself. */
+  /** The framework's FrameworkInfo was replaced. */
   'framework-updated': { framework: FrameworkRecord; before: FrameworkScope; reason: FrameworkReason };
   /** An agent reported a task in a role that the framework has not subscribed to under this master. */
   'framework-widened': { framework: FrameworkRecord; before: FrameworkScope };
-  /** Anything else about it. */
+  /** Any other change to a framework, such as a disconnection or suppression. */
   'framework-changed': { framework: FrameworkRecord; reason: FrameworkReason };
   'framework-removed': { framework: FrameworkRecord; reason: Known<api.Event_FrameworkRemoved_Reason> };
-  /** Roles, shares or counts, by none of the above. */
+  /** Roles, shares or counts changed for a reason not covered above. */
   'sums-changed': object;
 }
 

@@ -1,4 +1,4 @@
-/** What is counted of changes, and since when a framework has its state: kept whether somebody listens or not. */
+/** Updates counters and framework state timestamps from changes, whether or not there are subscribers. */
 import { TERMINAL_COUNTS } from '../metrics/framework-counts.js';
 import { countTaskEnding, countTaskReason } from '../metrics/task-metrics.js';
 import type { Context } from '../step/context.js';
@@ -21,7 +21,7 @@ export function countChange(context: Context, change: Change): void {
   }
 }
 
-/** What rates are made of. */
+/** Updates the task and offer counters from which rates are computed. */
 export function countHappening(
   { counters, happenings }: Pick<Context, 'counters' | 'happenings'>,
   change: Change,

@@ -1,5 +1,5 @@
 /**
- * Events to schedulers. A framework without a stream hears nothing: it reconciles when it is back
+ * Sends events to schedulers. Events for a disconnected framework are dropped, and it reconciles after resubscribing
  * (docs/protocol.md#framework-failover).
  */
 import { toPreRefinement } from '../../../../offers/resources/validation.js';
@@ -26,7 +26,7 @@ export function tellLost(context: Context, agentId: string): void {
   for (const framework of context.state.frameworksByStream.values()) tellFramework(context, framework, event);
 }
 
-/** In the formats that the framework understands. */
+/** Sends an operation status update, with resources formatted for the framework's capabilities. */
 export function tellOperation(context: Context, framework: FrameworkRecord, status: mesos.OperationStatus): void {
   const { converted_resources } = status;
   const shown =

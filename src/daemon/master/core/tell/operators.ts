@@ -1,4 +1,4 @@
-/** What the operator stream makes of changes. See docs/protocol.md#operator-events. */
+/** Converts state changes to events of the operator stream. See docs/protocol.md#operator-events. */
 import { merged } from '../../../../base/merged.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -23,7 +23,7 @@ export function tellOperators(context: Context, change: Change): void {
   }
 }
 
-/** `event`: for those who see everything. */
+/** Filters the unrestricted `event` for one subscriber. Returns undefined if it is hidden. */
 function seenEvent(change: Change, event: master.Event, eyes: Eyes): master.Event | undefined {
   if (!seesChange(eyes, change)) return undefined;
   switch (change.type) {
@@ -77,7 +77,7 @@ function eventOf(change: Change): master.Event | undefined {
   }
 }
 
-/** A copy: the record changes on, an event must not. */
+/** Copies the task, because the record keeps changing and the event must not. */
 function copyOfTask(message: mesos.Task): mesos.Task {
   const { statuses } = message;
   return merged(message, { statuses: statuses === undefined ? undefined : [...statuses] });

@@ -1,4 +1,4 @@
-/** Which agents and frameworks show something else after a change: their revisions are what caches of documents go by. */
+/** Increments the revisions of the agents and frameworks that a change affects, which invalidates cached responses. */
 import type { Context } from '../step/context.js';
 import type { Change } from './change.js';
 

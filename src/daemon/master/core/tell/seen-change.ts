@@ -1,4 +1,4 @@
-/** Whether somebody who may not see everything hears of a change: for operators and watchers alike. */
+/** Decides whether a change is visible to a restricted subscriber of the operator or extension stream. */
 import type { Eyes } from '../validation/eyes.js';
 import type { Change } from './change.js';
 
@@ -24,7 +24,7 @@ export function seesChange(eyes: Eyes, change: Change): boolean {
     case 'framework-changed':
     case 'framework-removed':
       return eyes.of(change.framework.scope) !== undefined;
-    // Everybody sees agents; what of them is told apart in their pictures.
+    // Agents are visible to all callers. Their contents are filtered when the event is built.
     case 'agent-added':
     case 'agent-changed':
     case 'agent-removed':

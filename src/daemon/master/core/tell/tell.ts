@@ -1,6 +1,6 @@
 /**
- * Says a change of the books to all who listen, at once: what a stream is told is in order with answers and offers of the same step.
- * With nobody on a stream only counts and revisions are kept.
+ * Publishes a state change synchronously, so that stream events stay in order with the responses and offers of the same
+ * step. Without subscribers, only counters and revisions are updated.
  */
 import type { Context } from '../step/context.js';
 import type { Change } from './change.js';

@@ -1,6 +1,7 @@
 /**
- * What changes with every task and offer: usage of agents and frameworks, roles, counts. Noted when it changes, told at most
- * once a second, and only what changed. The telling is sliced work: an agent per unit, read anew. No watcher, no timer.
+ * Throttles the values that change with every task and offer: agent and framework usage, roles and counts. Changed
+ * entries are marked dirty and published at most once a second, incrementally, with each agent read when it is sent. No
+ * timer runs without subscribers.
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { WATCH_USAGE_INTERVAL_MS } from '../limits.js';
@@ -23,7 +24,7 @@ const FRAMEWORKS_USED: Topic<api.FrameworkUsage> = {
   build: (_audience, usages) => ({ type: 'FRAMEWORKS_USED', frameworks_used: [...usages] }),
 };
 
-/** What the framework has on the agent changed: tasks, executors, offers. */
+/** Marks the usage of a framework and an agent as dirty after their tasks, executors or offers changed. */
 export function noteUse(
   context: Context,
   audience: Audience,
@@ -34,21 +35,21 @@ export function noteUse(
   noteSums(context, audience);
 }
 
-/** The same of a framework that is not seen. */
+/** Marks only the agent's usage as dirty, for a change by a hidden framework. */
 export function noteAgent(context: Context, audience: Audience, agentId: string): void {
   if (!audience.watches('AGENTS')) return;
   audience.dirtyAgents.add(agentId);
   noteSums(context, audience);
 }
 
-/** What all agents have together changed, and with it every share. */
+/** Marks all frameworks as dirty, because a change of the cluster total affects every share. */
 export function noteTotals(context: Context, audience: Audience): void {
   if (audience.watches('FRAMEWORKS'))
     for (const id of audience.cluster.frameworks.keys()) audience.dirtyFrameworks.add(id);
   noteSums(context, audience);
 }
 
-/** Roles, shares or counts may have changed. */
+/** Marks roles and counts as dirty and schedules the next publication. */
 export function noteSums(context: Context, audience: Audience): void {
   if (audience.watches('ROLES') || audience.watches('COUNTS')) audience.dirtySums = true;
   if (audience.usageTimer !== undefined || !isDirty(audience)) return;
@@ -64,7 +65,7 @@ function isDirty({ dirtyAgents, dirtyFrameworks, dirtySums }: Audience): boolean
   return dirtySums || dirtyAgents.size > 0 || dirtyFrameworks.size > 0;
 }
 
-/** Takes the notes first: what changes meanwhile is noted for the next time. */
+/** Publishes the dirty entries. The sets are swapped first, so that concurrent changes go into the next round. */
 function* tellUsage(context: Context, audience: Audience): Generator<void, void> {
   const { cluster, dirtyAgents, dirtyFrameworks, dirtySums } = audience;
   audience.dirtyAgents = new Set();
@@ -87,7 +88,7 @@ function* tellUsage(context: Context, audience: Audience): Generator<void, void>
   tellCounts(context, audience);
 }
 
-/** Those that are not as they were last told, to all who watch roles. */
+/** Publishes the roles that changed since they were last sent. */
 export function tellRoles(context: Context, audience: Audience): void {
   if (!audience.watches('ROLES')) return;
   const { cluster, toldRoles } = audience;

@@ -1,4 +1,7 @@
-/** What the extension's event stream makes of changes, for each audience of what it sees. See `Event` in mesoctl/api.proto. */
+/**
+ * Converts state changes to events of the extension stream, filtered for each subscriber group. See `Event` in
+ * mesoctl/api.proto.
+ */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { FrameworkView, OfferView, TaskView } from '../model/view.js';
@@ -18,12 +21,12 @@ export function tellWatchers(context: Context, change: Change): void {
     const { eyes } = audience;
     if (eyes !== undefined) {
       if ((change.type === 'framework-updated' || change.type === 'framework-widened') && comesOrGoes(eyes, change)) {
-        // With all that is its own.
+        // All of the framework's tasks and offers appear or disappear with it, so send a new snapshot.
         for (const watcher of audience.watchers) watcher.begin();
         continue;
       }
       if (!seesChange(eyes, change)) {
-        // What others take of an agent is not free.
+        // A hidden framework's usage still changes what is free on the agent.
         const agentId = agentUsedBy(change);
         if (agentId !== undefined) noteAgent(context, audience, agentId);
         continue;
@@ -42,7 +45,7 @@ function comesOrGoes(
   return (eyes.of(before) === undefined) !== (eyes.of(framework.scope) === undefined);
 }
 
-/** By which change other amounts of an agent are in use, or offered. */
+/** Returns the agent whose used or offered resources the change affects, if any. */
 function agentUsedBy(change: Change): string | undefined {
   switch (change.type) {
     case 'task-added':
@@ -126,7 +129,7 @@ const TASKS_REMOVED: Topic<TaskView> = {
   }),
 };
 
-/** Another task of its id may be in the books: then that one is what there is. */
+/** Publishes a task's eviction. If another task has the same id, publishes that task instead. */
 function tellForgotten(context: Context, audience: Audience, { framework, task }: ChangeOf<'task-forgotten'>): void {
   if (!audience.watches('TASKS')) return;
   const { tasks, unreachableTasks, completedTasks } = asSeen(audience, framework) ?? framework;
@@ -171,7 +174,9 @@ function agentRemoved({ agentId, reason, hostname }: ChangeOf<'agent-removed'>):
   return { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: agentId }, reason, hostname } };
 }
 
-/** Pictures, not records: one that ends within the step was in its last state first. */
+/**
+ * Batches copies, not live records, so that a framework removed within the step is first reported in its earlier state.
+ */
 function frameworksUpdated(reason: FrameworkReason): Topic<api.Framework> {
   return {
     key: `FRAMEWORKS_UPDATED ${reason}`,
@@ -193,7 +198,10 @@ function tellFrameworkState(
   if (seen !== undefined) join(context, audience, frameworksUpdated(reason), frameworkPicture(audience.cluster, seen));
 }
 
-/** With a framework that is forgotten go its tasks; any other is a completed one now. */
+/**
+ * Publishes a removal. An evicted framework's tasks are removed with it; any other framework is then reported as
+ * completed.
+ */
 function tellFrameworkRemoved(
   context: Context,
   audience: Audience,
@@ -207,7 +215,7 @@ function tellFrameworkRemoved(
   if (!isForgotten) tellFrameworkState(context, audience, { framework, reason: 'CHANGED' });
 }
 
-/** undefined: it is not seen. */
+/** Returns the framework filtered for the group, or undefined if it is hidden. */
 function asSeen({ eyes }: Audience, framework: FrameworkRecord): FrameworkView | undefined {
   return eyes === undefined ? framework : seenFramework(framework, eyes);
 }

@@ -1,4 +1,4 @@
-/** Executors of tasks and groups. See docs/protocol.md#task-validation. */
+/** Validates the executors of tasks and task groups. See docs/protocol.md#task-validation. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateExecutorInfo } from '../../../../wire/validation/task.js';
 import { sameInAnyOrder, sameMessage } from '../model/equality.js';
@@ -11,7 +11,9 @@ export function isRunning({ agent, framework }: Site, executorId: string): boole
   return agent.holdings.get(framework.id)?.executors.has(executorId) === true;
 }
 
-/** A prepared executor. One that runs already must be told apart by its id alone: the rest has to be identical. */
+/**
+ * Returns an error message if a normalized executor is invalid, or differs from a running executor with the same id.
+ */
 export function executorComplaint(site: Site, executor: mesos.ExecutorInfo): string | undefined {
   const { framework, agent } = site;
   if (executor.framework_id?.value !== framework.id)
@@ -23,7 +25,7 @@ export function executorComplaint(site: Site, executor: mesos.ExecutorInfo): str
   return `executor '${executor.executor_id.value}' runs on the agent already, with a different ExecutorInfo`;
 }
 
-/** Only the arguments of its command have an order. */
+/** Compares two executors, ignoring the order of all lists except the command's arguments. */
 export function sameExecutor(left: mesos.ExecutorInfo, right: mesos.ExecutorInfo): boolean {
   return sameMessage(left.command?.arguments ?? [], right.command?.arguments ?? []) && sameInAnyOrder(left, right);
 }

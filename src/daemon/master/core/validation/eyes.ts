@@ -1,6 +1,6 @@
 /**
- * What somebody who may not see everything sees of single things, as in Mesos: frameworks, tasks and executors by their users and their own roles, resources by the
- * roles that they are reserved and allocated to. Nobody is told that something is kept from them.
+ * Decides which objects a restricted caller may view, as in Mesos. Frameworks, tasks and executors are authorized by
+ * their user and role, and resources by their reservation and allocation roles. Hidden objects are omitted silently.
  */
 import type { ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
@@ -12,13 +12,13 @@ import { frameworkObject } from './rights.js';
 
 type Frameworks = ReadonlyMap<string, { readonly scope: FrameworkScope }>;
 
-/** Where frameworks are found, also those that have ended. */
+/** Lookup tables for active and completed frameworks. */
 interface Books {
   readonly frameworks: Frameworks;
   readonly completedFrameworks: Frameworks;
 }
 
-/** Of a framework that is seen. */
+/** Describes which parts of a visible framework the caller may view. */
 export interface Sight {
   /** False if the framework also has roles that the caller may not see. */
   readonly isWhole: boolean;
@@ -44,18 +44,21 @@ export class Eyes {
     this.#seesAllRoles = approver.approvesAll(caller, 'view_roles');
   }
 
-  /** Roles of the account, of which it sees everything; undefined: other rules say what it sees. */
+  /**
+   * The roles to which the caller's account is restricted, and which it sees completely. Undefined if other rules
+   * apply.
+   */
   get boundTo(): string[] | undefined {
     const { level, roles } = this.#caller;
     return roles === undefined || level === 'framework' ? undefined : [...roles];
   }
 
-  /** What concerns no single thing. */
+  /** Authorizes a read that does not refer to a specific object. */
   may(action: 'get_maintenance_schedules' | 'get_maintenance_statuses' | 'view_flags'): boolean {
     return this.#approver.approves(this.#caller, action);
   }
 
-  /** undefined: the framework is not seen, nor anything of it. */
+  /** Returns the caller's visibility of a framework, or undefined if the framework is hidden entirely. */
   of(scope: FrameworkScope): Sight | undefined {
     const known = this.#sights.get(scope);
     if (known !== undefined) return known.sight;
@@ -112,12 +115,12 @@ export class Eyes {
     return this.#approver.approves(this.#caller, 'get_quotas', { value: role });
   }
 
-  /** The part that is reserved and allocated to roles that are seen. */
+  /** Returns the resources whose reservation and allocation roles are all visible. */
   resources(resources: Resources): Resources {
     return this.#seesAllRoles ? resources : resources.filter((entry) => this.#seesEntry(entry));
   }
 
-  /** The part whose reservations are seen, whoever has it. */
+  /** Returns the resources whose reservation roles are visible, regardless of their allocation role. */
   reserved(resources: Resources): Resources {
     return this.#seesAllRoles ? resources : resources.filter(({ kind }) => this.#seesRolesOf(kind.reservations));
   }

@@ -1,6 +1,6 @@
 /**
- * What a SUBSCRIBE or UPDATE_FRAMEWORK may say of a framework on this master: the rules of the message, and those that
- * the flags of the master add. See docs/protocol.md#subscribing.
+ * Validates the framework settings in SUBSCRIBE and UPDATE_FRAMEWORK against the message rules and the master's flags.
+ * See docs/protocol.md#subscribing.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';

@@ -9,7 +9,7 @@ import { affordComplaint, type LaunchSite, sharesCgroups, taskComplaint } from '
 const MIN_EXECUTOR_CPUS_MILLI = 10;
 const MIN_EXECUTOR_MEM_MILLI = 32_000;
 
-/** Prepared tasks and their prepared executor. */
+/** Returns an error message if the group is invalid. The tasks and the executor must already be normalized. */
 export function groupComplaint(
   site: LaunchSite,
   prepared: readonly PreparedTask[],
@@ -37,7 +37,7 @@ function memberComplaint(task: mesos.TaskInfo, executor: mesos.ExecutorInfo): st
   if (task.container?.type === 'DOCKER') return 'a Docker container cannot be part of a group';
   const hasNetwork = (task.container?.network_infos ?? []).length > 0;
   const checkType = task.health_check?.type;
-  // The built-in executor reaches them there; one with a program of its own asks in its own network.
+  // The default executor can check a task in the task's own network. A custom executor checks from its own.
   if (executor.type !== 'DEFAULT' && hasNetwork && (checkType === 'HTTP' || checkType === 'TCP'))
     return `a ${checkType} health check needs the network of the group, the task has its own`;
   const isLimited = Object.keys(task.limits ?? {}).length > 0;

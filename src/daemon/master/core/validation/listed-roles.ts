@@ -2,7 +2,7 @@
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { MasterCoreConfig } from '../options.js';
 
-/** Why the first role that is not listed cannot be had. */
+/** Returns a rejection for the first role that `--roles` does not list. */
 export function unlistedComplaint(
   { roles: listed }: Pick<MasterCoreConfig, 'roles'>,
   roles: Iterable<string>,

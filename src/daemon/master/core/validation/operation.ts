@@ -1,7 +1,6 @@
 /**
- * Whether an operation on reservations or volumes may be carried out here and by whoever asks: the rules that need a framework,
- * a principal or an agent. What the resources themselves must be, offers/resources/operations.ts says.
- * See docs/protocol.md#operations.
+ * Validates reservation and volume operations against the framework, principal and agent. Rules that depend only on the
+ * resources are in offers/resources/operations.ts. See docs/protocol.md#operations.
  */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import {
@@ -19,23 +18,23 @@ import type { FrameworkRecord } from '../model/framework.js';
 
 export interface OperationSite {
   readonly agent: AgentRecord;
-  /** Of the framework, or of the authenticated operator. */
+  /** The principal of the framework or of the authenticated operator. */
   readonly principal: string | undefined;
-  /** undefined: an operator asks, who may do whatever is consistent. */
+  /** Undefined for an operator call, to which the framework-specific rules do not apply. */
   readonly framework: FrameworkRecord | undefined;
-  /** Roles of this master; undefined: all. */
+  /** The value of `--roles`. Undefined if all roles are allowed. */
   readonly roles: readonly string[] | undefined;
 }
 
 const PROVIDERS_MISSING = 'is not supported: it needs a resource provider, and this master takes none';
 
-/** Agents of releases before that one skip what they are sent: nothing would ever be heard of the operation. */
+/** Agents without this capability ignore operations, so an operation would stay pending forever. */
 const FEEDBACK_MISSING =
   "the agent's release does not support changes of its resources, nor feedback on them (AGENT_OPERATION_FEEDBACK): upgrade it";
 
 const TOO_MANY = `${MAX_OPERATIONS_PER_AGENT} operations of the agent are under way or not acknowledged: try again later`;
 
-/** Of a prepared operation. Nothing has changed when it is rejected. */
+/** Validates a normalized operation and returns its resource conversion. Has no side effects. */
 export function admittedConversion(site: OperationSite, operation: mesos.Offer_Operation): Conversion | Rejection {
   if (operation.type === 'CREATE_DISK' || operation.type === 'DESTROY_DISK')
     return reject('unimplemented', `${operation.type} ${PROVIDERS_MISSING}`);
