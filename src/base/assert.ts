@@ -1,4 +1,6 @@
-/** A broken invariant: a bug of ours. Ends the process; asserts stay on in production. */
+/**
+ * A violated invariant, which means a bug in mesoctl. It crashes the process. Assertions stay enabled in production.
+ */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
@@ -7,7 +9,7 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** For values that the surrounding invariant says are there. */
+/** Asserts that `value` is neither undefined nor null, and returns it. */
 export function present<T>(value: T | undefined | null, message: string): T {
   if (value === undefined || value === null) throw new AssertionError(message);
   return value;

@@ -1,8 +1,8 @@
-/** A point in time as the cores see it; always injected, never read. */
+/** A point in time on both clocks. Cores receive it as an argument and never read a clock themselves. */
 export interface Instant {
-  /** Milliseconds of a clock that never goes back; only differences mean something. */
+  /** Monotonic time in ms. Only differences are meaningful. */
   readonly monotonicMs: number;
-  /** Wall clock, Unix milliseconds, fraction allowed; only for what people and protocols read. */
+  /** Wall-clock time in Unix ms, possibly fractional. Use it only for display and protocol timestamps. */
   readonly unixMs: number;
 }
 

@@ -1,12 +1,15 @@
 import type { Instant } from './clock.js';
 
 /**
- * A decision machine: synchronous, no I/O, no clock, no randomness of its own (docs/architecture.md#cores-and-shells).
- * The shell performs effects in this order: all `persist` of the batch in one transaction, then `afterPersist`; `now`
- * effects need not wait. Within a kind the order of the array is kept.
+ * A deterministic, synchronous state machine with no I/O, clock or randomness of its own
+ * (docs/architecture.md#cores-and-shells). The shell writes all `persist` effects of a batch in one transaction and
+ * then performs the `afterPersist` effects. `now` effects need not wait. Effects of one kind run in array order.
  */
 export interface Core<Event, Effect> {
   step(events: readonly Event[], now: Instant): readonly Effect[];
-  /** Monotonic milliseconds at which the core wants a step although nothing happened; undefined: never. */
+  /**
+   * Returns the monotonic time in ms at which the core must be stepped even without events, or undefined if it has no
+   * deadline.
+   */
   nextDeadlineMs(): number | undefined;
 }

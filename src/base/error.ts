@@ -1,6 +1,6 @@
 /**
- * Operating errors: the machine, the network or the user's surroundings failed, not our code and not a request.
- * `code` is closed and is what programs match on; never match on `message`.
+ * Codes of operational errors: failures of the machine, the network or the user's environment, as opposed to bugs and
+ * bad requests. Programs match on this closed set, never on `message`.
  */
 export type MesoErrorCode =
   | 'NO_MASTER' // no configured master answers
@@ -10,41 +10,41 @@ export type MesoErrorCode =
   | 'AMBIGUOUS'
   | 'BAD_INPUT'
   | 'NO_FIT'
-  | 'OVERLOADED' // a bound is reached: try again soon
+  | 'OVERLOADED' // a limit was reached; retry soon
   | 'TIMEOUT'
   | 'OUTCOME_UNKNOWN'
-  | 'REFUSED' // refused by state
+  | 'REFUSED' // not possible in the current state
   | 'NOT_ALLOWED'
-  | 'NOT_AUTHENTICATED' // a master or agent wants to know who asks
+  | 'NOT_AUTHENTICATED' // a master or agent requires credentials
   | 'AUTH_EXPIRED'
   | 'JOIN_REFUSED'
-  | 'TLS_UNKNOWN_CA' // the certificate is of nobody who is trusted
+  | 'TLS_UNKNOWN_CA' // no trusted CA signed the certificate
   | 'TLS_REQUIRED'
   | 'PORT_IN_USE'
   | 'ADDRESS_NOT_ALLOWED'
-  | 'ADDRESS_MISSING' // this machine has not got it yet
+  | 'ADDRESS_MISSING' // the address is not assigned to this machine yet
   | 'WORK_DIR_LOCKED'
   | 'WORK_DIR_CORRUPT'
   | 'WORK_DIR_NEWER'
   | 'WORK_DIR_OLDER'
   | 'ISOLATION_MISSING'
   | 'SUPERVISOR_MISSING'
-  | 'SQLITE_MISSING' // or it cannot be loaded
+  | 'SQLITE_MISSING' // not installed, or failed to load
   | 'NOT_LINUX'
   | 'LAUNCH_FAILED'
-  | 'IMAGE_FAILED' // an image cannot be had
-  | 'ENGINE_AWAY' // no Docker engine answers
-  | 'ENGINE_REFUSED' // a Docker engine does not do what it is asked for
+  | 'IMAGE_FAILED' // an image cannot be provisioned
+  | 'ENGINE_AWAY' // the Docker daemon is unreachable
+  | 'ENGINE_REFUSED' // the Docker daemon rejected a request
   | 'PROTOCOL'
   | 'CONNECTION_LOST'
   | 'TASK_FAILED'
-  | 'OUTPUT_LOST' // the task ended well, and not all that it wrote could be had
+  | 'OUTPUT_LOST' // the task succeeded, but part of its output could not be read
   | 'AGENT_REFUSED'
-  | 'AGENT_UNREACHABLE' // what only an agent has cannot be had now
+  | 'AGENT_UNREACHABLE' // the agent that has the data is unreachable
   | 'DISK'
   | 'INTERNAL';
 
-/** The one table from error code to CLI exit status (docs/operations.md#commands-of-the-client). */
+/** Maps each error code to a CLI exit status (docs/operations.md#commands-of-the-client). */
 export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   NO_MASTER: 5,
   NO_LEADER: 5,
@@ -88,12 +88,12 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   INTERNAL: 1,
 };
 
-/** Exit status where no restart helps: EX_CONFIG of sysexits.h. */
+/** Exit status for failures that a restart cannot fix: EX_CONFIG in sysexits.h. */
 export const NEEDS_MENDING_STATUS = 78;
 
 export interface MesoErrorOptions {
   readonly cause?: unknown;
-  /** Facts for the log and for `--json`; plain data. */
+  /** Plain-data fields for the log and for `--json` output. */
   readonly details?: Readonly<Record<string, unknown>>;
   /** One or two commands or flags the user can paste. */
   readonly suggestions?: readonly string[];
@@ -115,10 +115,12 @@ export class MesoError extends Error {
   }
 }
 
-/** What OpenSSL says stands between numbers and a place in its source. */
+/**
+ * Extracts the reason from an OpenSSL error string, where it follows the error code and precedes the source location.
+ */
 const SAID_BY_OPENSSL = /\berror:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+):[^:]*\.c:/;
 
-/** Text of anything that was thrown. */
+/** Returns a readable message for any thrown value. */
 export function messageOf(thrown: unknown): string {
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   const said = SAID_BY_OPENSSL.exec(message)?.[1];

@@ -1,4 +1,4 @@
-/** A map that keeps no entries of its own: who says which keys it has, and what stands at one, gets the rest. */
+/** Base class for read-only maps that compute their entries. Subclasses implement `size`, `has`, `get` and `keys`. */
 export abstract class MapView<Value> implements ReadonlyMap<string, Value> {
   abstract readonly size: number;
   abstract has(key: string): boolean;

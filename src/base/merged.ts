@@ -1,6 +1,7 @@
 /**
- * `{ ...object, ...more }`, for what is made for every task, offer or frame. Where a literal begins with a spread and adds a member, V8 of Node 20 gives each
- * object a hidden class of its own: ten times the time to make it, and a miss of the inline cache for whoever reads it.
+ * A faster `{ ...object, ...more }` for objects created per task, offer or frame. When a literal starts with a spread
+ * and adds a property, V8 in Node 20 gives each object its own hidden class. Creation is then ten times slower, and
+ * every read misses the inline cache.
  */
 export function merged<Base extends object, More extends object>(
   object: Base,

@@ -1,4 +1,6 @@
-/** Errors on their way between threads: plain data, because a class does not survive the copy. */
+/**
+ * Serializes errors as plain data for passing between threads, because structured cloning does not preserve classes.
+ */
 import { MesoError, type MesoErrorCode, messageOf } from './error.js';
 
 export interface PlainError {

@@ -1,4 +1,4 @@
-/** Randomness as the cores see it; always injected, seeded in tests. */
+/** A source of random numbers. It is injected into cores so that tests can seed it. */
 export interface Random {
   /** Uniform in [0, 1). */
   next(): number;

@@ -1,23 +1,23 @@
 /**
- * A bad request as a value: returned, never thrown (docs/architecture.md#errors). The caller of the API learns
- * `message`; programs look at `code` only.
+ * Codes for bad requests. A `Rejection` is returned, never thrown (docs/architecture.md#errors). Its `message` is shown
+ * to the API caller; programs match only on `code`.
  */
 export type RejectionCode =
   | 'malformed' // cannot be parsed
   | 'invalid' // parsed, but breaks a rule
   | 'too-large'
   | 'timeout' // the sender was too slow
-  | 'unauthenticated' // nobody known asks, and somebody has to
+  | 'unauthenticated' // valid credentials are required
   | 'forbidden'
   | 'not-found'
   | 'method-not-allowed'
   | 'not-acceptable'
   | 'unsupported-media-type'
   | 'conflict'
-  | 'too-many' // of this kind, lately
+  | 'too-many' // rate limit exceeded
   | 'unimplemented'
   | 'unavailable'
-  | 'unknown-outcome'; // it was tried, and may or may not have happened
+  | 'unknown-outcome'; // the operation was attempted and may have taken effect
 
 export class Rejection<Code extends RejectionCode = RejectionCode> {
   constructor(
@@ -34,7 +34,7 @@ export function isRejection(value: unknown): value is Rejection {
   return value instanceof Rejection;
 }
 
-/** The one table from rejection to HTTP status. */
+/** Maps each rejection code to an HTTP status. */
 export const HTTP_STATUS_OF_REJECTION: Readonly<Record<RejectionCode, number>> = {
   malformed: 400,
   invalid: 400,

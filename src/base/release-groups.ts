@@ -1,14 +1,14 @@
-/** How many agents run which release: counted by a leader, or by a client whose leader is too old for that. */
+/** Counts agents by release. The leader does this, or the client if the leader is too old to support it. */
 
 export interface ReleaseGroup<Version> {
   readonly version: Version;
   connected: number;
   disconnected: number;
-  /** Of a few that are connected. */
+  /** Hostnames of the first few connected agents. */
   readonly hostnames: string[];
 }
 
-/** Enough to name the last few of an upgrade. */
+/** Maximum hostnames per group: enough to identify the last agents that still need an upgrade. */
 const NAMED_HOSTS = 3;
 
 export class ReleaseGroups<Version> {
@@ -24,7 +24,7 @@ export class ReleaseGroups<Version> {
     else if (group.connected++ < NAMED_HOSTS) group.hostnames.push(hostname);
   }
 
-  /** In the order in which their first agents were added. */
+  /** Returns the groups in insertion order. */
   list(): ReleaseGroup<Version>[] {
     return [...this.#groups.values()];
   }

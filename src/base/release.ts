@@ -1,6 +1,8 @@
-/** Releases of mesoctl by their versions (semver.org): `0.2.0`, `0.2.0-rc.1`, and with the commit of a build `0.2.0+abc1234`. */
+/**
+ * Parses and compares mesoctl versions (semver.org): `0.2.0`, `0.2.0-rc.1`, or `0.2.0+abc1234` with the build's commit.
+ */
 
-/** Its agents do not tell their release, and its masters not to each other. */
+/** The oldest release. Its agents do not report their version, and its masters do not report theirs to peers. */
 export const FIRST_RELEASE = '0.1.0';
 
 const VERSION = /^(\d+\.\d+\.\d+)(?:-([0-9A-Za-z-]+(?:\.[0-9A-Za-z-]+)*))?(?:\+[0-9A-Za-z-]+(?:\.[0-9A-Za-z-]+)*)?$/;
@@ -10,7 +12,10 @@ export function isVersion(text: string): boolean {
   return VERSION.test(text);
 }
 
-/** Below 0: `left` is older. 0: the same, or builds that differ behind the `+` alone. What is no version is older than all. */
+/**
+ * Compares two versions; the result is negative if `left` is older. Build metadata after `+` is ignored. Invalid
+ * versions sort first.
+ */
 export function compareVersions(left: string, right: string): number {
   const [, leftNumbers = '', leftPreview] = VERSION.exec(left) ?? [];
   const [, rightNumbers = '', rightPreview] = VERSION.exec(right) ?? [];
@@ -21,7 +26,7 @@ export function compareVersions(left: string, right: string): number {
   return rightPreview === undefined ? -1 : compareParts(leftPreview, rightPreview);
 }
 
-/** `wanted` without a commit means any build of it. */
+/** Whether `version` matches `wanted`. A `wanted` without a commit matches every build of that version. */
 export function isBuildOf(version: string, wanted: string): boolean {
   return version === wanted || version.startsWith(`${wanted}+`);
 }
@@ -36,7 +41,7 @@ function compareParts(left: string, right: string): number {
   return leftParts.length - rightParts.length;
 }
 
-/** Numbers by their value, and before all words. */
+/** Compares two semver identifiers. Numeric ones compare by value and sort before all others. */
 function comparePart(left: string, right: string): number {
   const [isLeftNumber, isRightNumber] = [NUMBER.test(left), NUMBER.test(right)];
   if (isLeftNumber && isRightNumber) return Math.sign(Number(BigInt(left) - BigInt(right)));

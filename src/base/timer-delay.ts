@@ -1,6 +1,6 @@
 /**
- * Delays as Node's timers take them: one that is longer would be over after a millisecond. Who waits that long (25 days) for an answer
- * does not notice that it ends a little earlier. Pure.
+ * Clamps delays to Node's maximum of about 25 days, because a longer timer would fire after 1 ms. Firing early is
+ * harmless for timeouts that long. Pure.
  */
 
 export const LONGEST_TIMER_MS = 2 ** 31 - 1;

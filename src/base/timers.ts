@@ -11,8 +11,8 @@ interface Timer<T> {
 export type TimerHandle = number;
 
 /**
- * All timers of one core: a binary heap by (deadline, order of arming), so that the firing order is a function of the
- * calls alone. O(log n) arm, cancel and fire.
+ * The timers of one core, in a binary heap ordered by deadline and then arming order, so that firing is deterministic.
+ * Arming, cancelling and firing are O(log n).
  */
 export class Timers<T> {
   readonly #heap: Timer<T>[] = [];

@@ -1,6 +1,6 @@
 /**
- * Where a daemon listens: as users write it, `HOST:PORT`, `HOST`, `[::1]:5050`, several joined by commas, and as programs do. Pure.
- * A `zk://` address of Mesos is refused with the reason: nobody of ours looks for masters there.
+ * Parses and formats daemon addresses: `HOST:PORT`, `HOST`, `[::1]:5050`, or a comma-separated list. Mesos `zk://`
+ * addresses are rejected with an explanation, because mesoctl does not discover masters through ZooKeeper. Pure.
  */
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { splitList } from '../base/text/split-list.js';
@@ -11,30 +11,28 @@ export interface Address {
   readonly port: number;
 }
 
-/** Where a server listens, or is reached. */
+/** The IP address and port on which a server listens or is reachable. */
 export interface Endpoint {
   readonly ip: string;
   readonly port: number;
 }
 
-/** The port of a master when none is written. */
 export const DEFAULT_MASTER_PORT = 5050;
-/** Where a master is looked for when nobody says. */
+/** The master address used when none is configured. */
 export const DEFAULT_MASTERS = `127.0.0.1:${DEFAULT_MASTER_PORT}`;
-/** The port of an agent when none is written. */
 export const DEFAULT_AGENT_PORT = 5051;
 
 const MAX_ADDRESSES = 64;
 
 export function parseAddress(text: string, defaultPort: number = DEFAULT_MASTER_PORT): Address | Rejection<'invalid'> {
   const trimmed = text.trim();
-  // Looked up as a name, a secret would go to every name server on the way.
+  // Resolving a token as a hostname would leak it to DNS servers.
   if (/^["']?mc[tj]_[a-z0-9]{10}\./.test(trimmed))
     return reject('invalid', 'a token stands where an address belongs: write HOST:PORT, for example 127.0.0.1:5050');
   if (trimmed.startsWith('zk://'))
     return reject(
       'invalid',
-      // Not quoted: it may have a password.
+      // Do not echo the address, which may contain a password.
       'zk:// is a ZooKeeper address: write the masters themselves, HOST:PORT[,HOST:PORT...]',
     );
   const match = /^(?:https?:\/\/)?(?:\[([0-9a-fA-F:.]+(?:%[\w.-]+)?)\]|([^\s:/?#[\]@]+))(?::(\d{1,5}))?\/?$/.exec(
@@ -48,7 +46,7 @@ export function parseAddress(text: string, defaultPort: number = DEFAULT_MASTER_
   return { host, port };
 }
 
-/** Reads `HOST:PORT[,HOST:PORT...]`; at least one, each once, in the order written. */
+/** Parses a non-empty list `HOST:PORT[,HOST:PORT...]`, keeping the order and dropping duplicates. */
 export function parseAddresses(
   text: string,
   defaultPort: number = DEFAULT_MASTER_PORT,
@@ -73,7 +71,7 @@ export function hostAndPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Reads what `hostAndPort` writes, and nothing else. */
+/** The strict inverse of `hostAndPort`. Returns undefined for any other format. */
 export function splitAddress(text: string): Address | undefined {
   const [, bracketed, plain, digits] = /^(?:\[([^[\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text) ?? [];
   const host = bracketed ?? plain;

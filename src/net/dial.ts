@@ -1,4 +1,4 @@
-/** Every connection that this program opens begins here. Deadlines, and what a failure means, are the caller's. */
+/** Opens all of mesoctl's outgoing connections. Callers handle deadlines and errors. */
 import { closeSync, openSync } from 'node:fs';
 import {
   Agent,
@@ -23,15 +23,16 @@ import type { Address } from './address.js';
 import type { Place } from './place.js';
 import { proofFor, speaksNoTls, type Trust } from './trust.js';
 
-/** Of the address of a socket. */
+/** Maximum length of a Unix socket path. */
 const MAX_PATH_BYTES = 107;
 
-/** Whom Node trusts by itself. */
+/** Node's built-in root CAs. */
 export { rootCertificates } from 'node:tls';
 
 /**
- * A connection on its way. With `trust` it speaks TLS: what is written waits until the server is known to be the right one, and of
- * another one there is an error and nothing is sent. `secureConnect` tells that it is known, `connect` only that somebody listens.
+ * Starts a TCP connection, with TLS if `trust` is given. TLS writes are buffered until the server is verified; if
+ * verification fails, the socket emits an error and sends nothing. Only `secureConnect` signals a verified server, not
+ * `connect`.
  */
 export function dial({ host, port }: Address, trust?: Trust): Socket {
   if (trust === undefined) return connect({ host, port, noDelay: true });
@@ -46,7 +47,10 @@ export function dial({ host, port }: Address, trust?: Trust): Socket {
   return socket;
 }
 
-/** As `dial`, for `plainToo`: done when it is known how the server speaks. */
+/**
+ * Connects with TLS and falls back to plaintext if the server does not speak it (`plainToo`). Calls `done` once the
+ * protocol is known.
+ */
 function dialEither(address: Address, trust: Trust, done: Connected): void {
   const socket = dial(address, trust);
   const onError = (error: Error) => {
@@ -58,7 +62,7 @@ function dialEither(address: Address, trust: Trust, done: Connected): void {
   });
 }
 
-/** To a process of this machine, by the name of its socket. */
+/** Connects to a Unix socket. */
 export function dialLocal(path: string): Socket {
   return connect({ path });
 }
@@ -67,7 +71,7 @@ export function dialPlace(place: Place): Socket {
   return 'socket' in place ? dialLocal(place.socket) : dial(place.address);
 }
 
-/** To a process of this machine, by a socket in a directory, however long the path is. */
+/** Connects to the Unix socket `name` in `directory`, even if the path exceeds the socket address limit. */
 export function dialIn(directory: string, name: string): Socket {
   const path = join(directory, name);
   if (Buffer.byteLength(path) <= MAX_PATH_BYTES) return dialLocal(path);
@@ -83,11 +87,11 @@ export function dialIn(directory: string, name: string): Socket {
 }
 
 export interface HttpOptions extends Omit<RequestOptions, 'host' | 'port' | 'createConnection'> {
-  /** Of a connection of its own; one of `agent` has the agent's. */
+  /** TLS trust for a dedicated connection. Ignored if `agent` is set. */
   readonly trust?: Trust | undefined;
 }
 
-/** An HTTP request on its way, over a connection of its own or of `agent`. */
+/** Starts an HTTP request on a dedicated connection or through the pool `agent`. */
 export function dialHttp({ host, port }: Address, { trust, ...options }: HttpOptions): ClientRequest {
   if (trust === undefined || options.agent) return request({ ...options, agent: options.agent ?? false, host, port });
   return request({
@@ -107,10 +111,10 @@ function connectWith(trust: Trust, address: Address, done: Connected): Socket | 
   return undefined;
 }
 
-/** Makes connections for those who may not make them themselves. */
+/** An HTTP forward proxy. */
 export interface HttpProxy extends Address {
   readonly isSecure: boolean;
-  /** `name:password` */
+  /** Basic authentication credentials as `name:password`. */
   readonly credentials?: string | undefined;
 }
 
@@ -125,11 +129,14 @@ export interface UrlTls {
 
 interface UrlOptions extends Pick<SecureRequestOptions, 'headers' | 'maxHeaderSize' | 'method' | 'signal'> {
   readonly tls?: UrlTls | undefined;
-  /** Keeps connections that need no proxy. */
+  /** Keep-alive pool for direct connections. Proxied requests do not use it. */
   readonly kept?: KeptConnections | undefined;
 }
 
-/** A request for what an `http:` or `https:` URL names, on its way over a connection of its own, of `kept`, or of `proxy`. */
+/**
+ * Starts a request to an `http:` or `https:` URL on a dedicated connection, through the pool `kept`, or through
+ * `proxy`.
+ */
 export function dialUrl(url: URL, { kept, tls, ...options }: UrlOptions, proxy?: HttpProxy): ClientRequest {
   const isSecure = url.protocol === 'https:';
   const secureContext = tls === undefined ? undefined : contextOf(tls);
@@ -153,7 +160,7 @@ export function dialUrl(url: URL, { kept, tls, ...options }: UrlOptions, proxy?:
 
 const contexts = new WeakMap<UrlTls, SecureContext>();
 
-/** Reading all that a machine trusts takes longer than most requests: once for each list. */
+/** Returns a cached TLS context, because parsing the system's CA list takes longer than most requests. */
 function contextOf(tls: UrlTls): SecureContext {
   // As in Go and curl, a trusted intermediate CA is sufficient without its root.
   const known =
@@ -170,7 +177,7 @@ function askProxy({ credentials, host, isSecure, port }: HttpProxy, options: Sec
   return (isSecure ? requestSecurely : request)({ ...options, headers, host, port, agent: false });
 }
 
-/** TLS with the server itself: the proxy passes on what it cannot read. */
+/** Opens an end-to-end TLS connection through an HTTP CONNECT tunnel. */
 function dialThrough(
   proxy: HttpProxy,
   { hostname, port }: URL,
@@ -191,31 +198,31 @@ function dialThrough(
   asked.end();
 }
 
-/** One HTTP request over a connection that was dialled for it, and ends with it. */
+/** Sends a single HTTP request over `socket`, which is closed afterwards. */
 export function requestOver(socket: Duplex, options: Omit<RequestOptions, 'host' | 'port'>): ClientRequest {
   return request({ ...options, createConnection: () => socket });
 }
 
-/** TLS with whoever is at the other end: its certificate is not looked at, so nothing secret may be said. */
+/** Starts TLS on `socket` without verifying the server's certificate. Never send secrets over it. */
 export function encryptUnverified(socket: Duplex): Duplex {
   return connectTls({ socket, rejectUnauthorized: false });
 }
 
-/** The same to an address. */
+/** Connects with TLS without verifying the server's certificate. Never send secrets over it. */
 export function dialUnverified({ host, port }: Address): Socket {
   return connectTls({ host, port, rejectUnauthorized: false }).setNoDelay(true);
 }
 
 /**
- * To somebody who is client and server at once, with the keys and authorities of our own port. `verifies`: its certificate must be of one of those; its names
- * do not count, as they do not of a client.
+ * Connects to a peer that is both client and server, using the keys and CAs of our own listener. With `verifies`, one
+ * of those CAs must have signed the peer's certificate. Hostnames are not checked, as for client certificates.
  */
 export function dialAsServer({ host, port }: Address, own: SecureContextOptions, verifies: boolean): Socket {
   const options = { ...own, host, port, rejectUnauthorized: verifies, checkServerIdentity: () => undefined };
   return connectTls(options).setNoDelay(true);
 }
 
-/** Connections that requests use one after the other. */
+/** Creates a pool of keep-alive HTTP connections. */
 export function keptConnections(maxSockets: number, trust?: Trust): Agent {
   const options = { keepAlive: true, maxSockets };
   return trust === undefined ? new Agent(options) : new TrustingAgent(options, trust);
@@ -234,7 +241,7 @@ class TrustingAgent extends Agent {
   }
 }
 
-/** The same for whatever URLs name. */
+/** Keep-alive connection pools for `http:` and `https:` URLs. */
 export class KeptConnections {
   readonly open = new Agent({ keepAlive: true });
   readonly secure = new SecureAgent({ keepAlive: true });

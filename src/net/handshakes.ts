@@ -1,16 +1,17 @@
 /**
- * How many TLS handshakes are under way at once: each takes far more memory than a silent connection. More clients than that wait for their
- * turn, unless the oldest handshake has had time enough: whoever begins many and ends none must not keep the others out.
+ * Limits concurrent TLS handshakes, which use far more memory than idle connections. Further clients queue. The oldest
+ * handshake is evicted after a grace period, so that a client that never completes its handshakes cannot lock others
+ * out.
  */
 import type { Socket } from 'node:net';
 
 const MOST = 1_000;
-/** What any client needs for its part, ms. */
+/** Time that a handshake gets before it may be evicted. It is enough for any legitimate client. */
 const TIME_ENOUGH_MS = 2_000;
 
 export class Handshakes {
   readonly #begin: (socket: Socket) => void;
-  /** By `nameOf`, oldest first, with the time of their beginning. */
+  /** Active handshakes and their start times, keyed by `nameOf`, oldest first. */
   readonly #underWay = new Map<string, { readonly socket: Socket; readonly sinceMs: number }>();
   readonly #waiting = new Set<Socket>();
 
@@ -23,7 +24,7 @@ export class Handshakes {
     this.#next();
   }
 
-  /** `socket`: one that was added, or what TLS made of it. */
+  /** Removes a queued or active handshake. `socket` is the raw socket or its TLS wrapper. */
   remove(socket: Socket): void {
     this.#waiting.delete(socket);
     if (this.#underWay.delete(nameOf(socket))) this.#next();
@@ -48,7 +49,7 @@ export class Handshakes {
   }
 }
 
-/** The other end of a connection, which its socket and what TLS makes of it name alike, also when it is closed. */
+/** Returns a connection key that is the same for a raw socket and its TLS wrapper, even after closing. */
 function nameOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -1,13 +1,13 @@
-/** IP addresses: what a text is, and which one of this machine others reach. */
+/** Classifies IP addresses and finds this machine's external address. */
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
-/** IPv4 or IPv6, without brackets. */
+/** Whether `text` is an IPv4 or IPv6 literal without brackets. */
 export function isIpAddress(text: string): boolean {
   return isIP(text) !== 0;
 }
 
-/** Without the prefix of IPv4 addresses that came to a port of both kinds. */
+/** Strips the `::ffff:` prefix that dual-stack sockets add to IPv4 addresses. */
 export function plainIp(ip = ''): string {
   return ip.replace(/^::ffff:/, '');
 }
@@ -24,20 +24,23 @@ export function isOwnIp(ip: string): boolean {
   );
 }
 
-/** 0.0.0.0 and ::, the addresses that mean all of them. */
+/** Whether `ip` is 0.0.0.0 or ::, which bind all interfaces. */
 export function isWildcard(ip: string): boolean {
   return ip === '0.0.0.0' || ip === '::';
 }
 
-/** Where a server that listens at a wildcard address is reached from its own machine. */
+/** Returns the loopback address of the same family as a wildcard address. */
 export function loopbackOf(wildcard: string): string {
   return wildcard === '::' ? '::1' : '127.0.0.1';
 }
 
-/** Bridges that agents make for containers: their addresses are the same on many machines. */
+/** Names of the container bridges that agents create. Their addresses repeat across machines. */
 const OF_CONTAINERS = /^mesoctl\d+$/;
 
-/** The first one that is not of this machine alone; `before`, if the machine still has it and it was more than a makeshift. */
+/**
+ * Returns the first external IPv4 address, or 127.0.0.1 if there is none. Prefers the previous address `before` if it
+ * is still assigned and not loopback.
+ */
 export function externalIp(before?: string, interfaces = networkInterfaces()): string {
   const outside = Object.entries(interfaces).filter(([name]) => !OF_CONTAINERS.test(name));
   const addresses = outside.flatMap(([, list]) => list ?? []);

@@ -1,6 +1,6 @@
 /**
- * The identity of this process for all its connections: listeners and dialers share one ring, so that a renewed certificate or a new authority
- * counts everywhere at once, without a restart. Open connections stay.
+ * The TLS identity of this process. All listeners and dialers share one key ring, so a renewed certificate or a new CA
+ * takes effect everywhere without a restart. Existing connections stay open.
  */
 import type { NodeIdentity } from '../security/identity.js';
 
@@ -21,7 +21,7 @@ export class KeyRing {
     for (const listener of [...this.#listeners]) listener(identity);
   }
 
-  /** Returns a function that ends it. */
+  /** Subscribes to identity changes and returns an unsubscribe function. */
   onChange(listener: (identity: NodeIdentity) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

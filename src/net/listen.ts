@@ -1,4 +1,4 @@
-/** Every port that this program listens on is opened here. What an error means to the user is the caller's to say. */
+/** Opens all of mesoctl's listening sockets. Callers turn errors into user-facing messages. */
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { chmodSync, closeSync, openSync, rmSync } from 'node:fs';
 import {
@@ -13,11 +13,14 @@ import type { Endpoint } from './address.js';
 import { SecureDoor, type SecurePort, type SilencePolicy } from './secure-port.js';
 import { PLAIN_REFUSAL } from './trust.js';
 
-/** For answers that are written by hand. */
+/** Helpers for writing raw HTTP responses. */
 /** The base class for the `IncomingMessage` option of `createHttpServer`. */
 export { IncomingMessage, STATUS_CODES, validateHeaderValue } from 'node:http';
 
-/** `secure`: what comes is decrypted; clients that do not speak TLS are cut where that is refused. */
+/**
+ * Creates a TCP server. With `secure`, `onSocket` receives decrypted sockets, and plaintext clients are disconnected
+ * unless allowed.
+ */
 export function createSocketServer(onSocket: (socket: Socket) => void, secure?: SecurePort): Server {
   if (secure === undefined) return createServer({ noDelay: true }, onSocket);
   const door = new SecureDoor({ secure, onSocket, refusePlain: (socket) => socket.destroy() });
@@ -25,8 +28,9 @@ export function createSocketServer(onSocket: (socket: Socket) => void, secure?: 
 }
 
 /**
- * `secure`: the server gets decrypted requests, and its `connection` event the sockets below them. `sort` sees each connection first, decrypted, and
- * hands those to `serve` that are the server's. `silence` applies to a TLS port before it knows whether a client speaks TLS.
+ * Creates an HTTP server. With `secure` it terminates TLS, and its `connection` event emits the raw sockets. `sort`
+ * sees each decrypted connection first and passes those meant for this server to `serve`. `silence` applies to a TLS
+ * port until the client's first byte.
  */
 export function createHttpServer(
   options: ServerOptions,
@@ -40,7 +44,8 @@ export function createHttpServer(
   const serve = (socket: Socket) => readRequests?.call(server, socket);
   ways.set(server, serve);
   if (secure === undefined && sort === undefined) return server;
-  // The server listens itself, so that its deadlines and bounds hold. Only its way to a request is another.
+  // The HTTP server still does the listening, so that its timeouts and limits apply. Only its connection handler is
+  // replaced.
   server.removeAllListeners('connection');
   const onSocket = sort === undefined ? serve : (socket: Socket) => sort(socket, serve);
   if (secure === undefined) return server.on('connection', onSocket);
@@ -48,15 +53,17 @@ export function createHttpServer(
   return server.on('connection', (socket) => door.receive(socket)).once('close', () => door.close());
 }
 
-/** From a socket to its requests, past whatever else a server does with a connection. */
+/** Each server's original connection handler, which parses HTTP and bypasses TLS and protocol detection. */
 const ways = new WeakMap<HttpServer, (socket: Socket) => void>();
 
-/** Has a connection that began otherwise answered by a server of `createHttpServer`, in clear. */
+/** Serves plaintext HTTP on an externally accepted socket, using a server from `createHttpServer`. */
 export function serveSocket(server: HttpServer, socket: Socket): void {
   ways.get(server)?.(socket);
 }
 
-/** For the rest of a request: closing with unread input would destroy the answer on its way. */
+/**
+ * Time allowed for draining the request. Closing with unread input would reset the connection and lose the response.
+ */
 const DRAIN_MS = 2_000;
 
 export function refusePlain(socket: Socket): void {
@@ -74,8 +81,8 @@ export function refusePlain(socket: Socket): void {
 }
 
 /**
- * A socket in a directory of this machine, for its owner alone, however long the path is (`dialIn`). What a process that is gone has left there goes. Rejects
- * with Node's own error.
+ * Listens on a Unix socket with mode 0600, even if its path exceeds the socket address limit (see `dialIn`). Removes a
+ * stale socket file first. Rejects with Node's error.
  */
 export async function listenIn(server: Server, directory: string, name: string): Promise<void> {
   const held = openSync(directory, 'r');
@@ -95,8 +102,8 @@ export async function listenIn(server: Server, directory: string, name: string):
 }
 
 /**
- * Binds, and resolves with the address in use; rejects with Node's own error. `onTrouble`: accepting failed later on, for example for want
- * of file descriptors; the server goes on.
+ * Binds the server and resolves to the bound address, or rejects with Node's error. `onTrouble` reports later accept
+ * errors, such as descriptor exhaustion; the server keeps running.
  */
 export function listen(
   server: Server,
@@ -114,7 +121,7 @@ export function listen(
   });
 }
 
-/** The same for UDP. */
+/** Binds a UDP socket, with the same error handling as `listen`. */
 export function listenForDatagrams({ ip, port }: Endpoint, onTrouble: (detail: string) => void): Promise<UdpSocket> {
   const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4');
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Which node of the cluster is at the other end of a connection that a port of ours took. Found by its certificate, which is checked here: what
- * Node says of a client (`authorized`) is true of resumed sessions in which no certificate was ever shown.
+ * Identifies the cluster node behind an accepted connection by verifying its certificate. Node's `authorized` flag is
+ * not used, because it is true for resumed sessions that never presented a certificate.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -11,11 +11,11 @@ import type { NodeIdentity, NodeName } from '../security/identity.js';
 import type { KeyRing } from './key-ring.js';
 import { serverOf } from './trust.js';
 
-/** Whose nodes count at the port that took the connection. */
+/** The key ring of the listener that accepted each socket. */
 const rings = new WeakMap<Socket, KeyRing>();
 const known = new WeakMap<Socket, { readonly identity: NodeIdentity; readonly node: NodeName | undefined }>();
 
-/** Called once for each connection, by the port. */
+/** Records the key ring against which the peer is verified. The listener calls this once per connection. */
 export function notePeer(socket: Socket, keys: KeyRing): void {
   rings.set(socket, keys);
 }
@@ -24,7 +24,7 @@ export function isEncrypted(socket: Socket): boolean {
   return socket instanceof TLSSocket;
 }
 
-/** undefined: no node of this cluster, or no TLS. */
+/** Returns the verified cluster node behind `socket`. Undefined without TLS or a valid node certificate. */
 export function peerOf(socket: Socket): NodeName | undefined {
   const identity = rings.get(socket)?.identity;
   if (identity === undefined) return undefined;
@@ -37,23 +37,29 @@ export function peerOf(socket: Socket): NodeName | undefined {
   return node;
 }
 
-/** Fingerprint of the authority by which `peerOf` knows the node. */
+/** Returns the fingerprint of the CA that signed the verified peer's certificate. */
 export function authorityOfPeer(socket: Socket): string | undefined {
   if (peerOf(socket) === undefined) return undefined;
   const authorities = rings.get(socket)?.identity.authorities ?? [];
-  // Only during a rotation is the signature checked once more.
+  // The signature only needs rechecking during a CA rotation.
   const certificate = authorities.length > 1 ? certificateOf(socket) : undefined;
   const found = authorities.find((one) => certificate === undefined || isOf(certificate, [one]));
   return found && fingerprintOfAuthority(found);
 }
 
-/** What the client has shown, whoever signed it. It has proved that it has the key. */
+/**
+ * Returns the peer's certificate without verifying its issuer. The handshake has proved that the peer holds the private
+ * key.
+ */
 export function certificateOf(socket: Socket): X509Certificate | undefined {
   if (!(socket instanceof TLSSocket) || socket.isSessionReused()) return undefined;
   return socket.getPeerX509Certificate();
 }
 
-/** Whether the node at the other end of an open connection, whoever dialled, was revoked since. Its authority may count no more: that ends no connection. */
+/**
+ * Whether the peer of an open inbound or outbound connection has since been revoked. Retiring the peer's CA does not
+ * close connections.
+ */
 export function isRevoked(socket: Socket, { revoked }: NodeIdentity): boolean {
   if (revoked === undefined) return false;
   const shown = serverOf(socket) === undefined ? certificateOf(socket) : undefined;

@@ -1,4 +1,4 @@
-/** Where servers are that speak over a socket of this machine as well: Docker's engine and its plugins. Written as Docker writes it. Pure. */
+/** A Unix socket or TCP endpoint in Docker's notation, used for the Docker daemon and its plugins. Pure. */
 import { isRejection } from '../base/rejection.js';
 import { type Address, formatAddress, parseAddress } from './address.js';
 
@@ -13,7 +13,7 @@ export function parsePlace(text: string): Place | undefined {
   return address === undefined || isRejection(address) ? undefined : { address };
 }
 
-/** As people write it on a command line: the path of a socket will do. */
+/** Like `parsePlace`, but also accepts a bare socket path, as typed on a command line. */
 export function parseWrittenPlace(text: string): Place | undefined {
   return parsePlace(text.startsWith('/') ? `unix://${text}` : text);
 }

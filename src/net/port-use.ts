@@ -1,10 +1,10 @@
-/** Whether a port of this machine is in use, by trying to take it for a moment. */
+/** Checks whether a local port is in use by binding it briefly. */
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 const ALL_ADDRESSES = '0.0.0.0';
 
-/** On any of its IPv4 addresses. */
+/** Whether the port is in use on any local IPv4 address. */
 export function isPortInUse(protocol: 'tcp' | 'udp', port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const onError = ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE');

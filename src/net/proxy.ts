@@ -1,6 +1,6 @@
 /**
- * By which proxy a server is reached, as the environment says: `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy`, read as libcurl reads
- * them, which Mesos fetches with. Pure.
+ * Selects a proxy from `http_proxy`, `https_proxy`, `all_proxy` and `no_proxy`. Follows the rules of libcurl, which the
+ * Mesos fetcher uses. Pure.
  */
 import { BlockList, isIP } from 'node:net';
 import { MesoError } from '../base/error.js';
@@ -10,10 +10,10 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const DEFAULT_PORTS = { http: 1080, https: 443 } as const;
 
-/** undefined: directly. */
+/** Returns the proxy for a URL, or undefined for a direct connection. */
 export function findProxy({ hostname, protocol }: URL, environment: Environment): HttpProxy | undefined {
   const { ALL_PROXY, all_proxy, HTTPS_PROXY, http_proxy, https_proxy, NO_PROXY, no_proxy } = environment;
-  // Not HTTP_PROXY: to a program behind a web server that is a header of whoever asks.
+  // HTTP_PROXY is ignored because, under CGI, a client can set it with a request header.
   const own = protocol === 'https:' ? (https_proxy ?? HTTPS_PROXY) : http_proxy;
   const text = own ?? all_proxy ?? ALL_PROXY ?? '';
   const host = hostname.replace(/^\[|\]$/g, '');
@@ -21,7 +21,10 @@ export function findProxy({ hostname, protocol }: URL, environment: Environment)
   return text === '' || direct.some((pattern) => covers(pattern, host)) ? undefined : parseProxy(text);
 }
 
-/** `example.org` and `.example.org` stand for all hosts below as well, `10.0.0.0/8` for a network. */
+/**
+ * Whether a `no_proxy` pattern matches `host`. `example.org` and `.example.org` include subdomains, and `10.0.0.0/8`
+ * matches a network.
+ */
 function covers(pattern: string, host: string): boolean {
   if (pattern === '*') return true;
   const [network = '', bits] = pattern.split('/');
@@ -49,7 +52,7 @@ function parseProxy(text: string): HttpProxy {
   const { hostname, password, username } = url;
   return {
     host: hostname.replace(/^\[|\]$/g, ''),
-    // A URL does not keep the usual port of its scheme.
+    // Read the port from the text, because `URL` drops a scheme's default port.
     port: Number(/:(\d+)\/*$/.exec(text)?.[1] ?? DEFAULT_PORTS[scheme]),
     isSecure: scheme === 'https',
     credentials: username === '' ? undefined : `${decodeURIComponent(username)}:${decodeURIComponent(password)}`,

@@ -1,10 +1,13 @@
-/** By which address of this machine a master sees it. */
+/** Finds the local IP address that is used to reach a master. */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { MesoError, messageOf } from '../base/error.js';
 import type { Address } from './address.js';
 
-/** Asks the kernel's routes: nothing is sent, and nobody need be there. Rejects with NO_MASTER when there is no way, or no such host. */
+/**
+ * Returns the source address that the kernel's routing table selects for `master`. Sends no packet, so the master need
+ * not be up. Rejects with NO_MASTER if the host is unknown or unroutable.
+ */
 export function addressTowards(master: Address): Promise<string> {
   return askRoutes(master).catch((error: unknown) => {
     throw new MesoError('NO_MASTER', `there is no way to ${master.host}: ${messageOf(error)}`, { cause: error });
@@ -17,7 +20,7 @@ async function askRoutes({ host, port }: Address): Promise<string> {
   try {
     await new Promise<void>((resolve, reject) => {
       socket.once('error', reject);
-      // With a callback Node gives the error to that, and emits none.
+      // Node passes the error to the callback instead of emitting it.
       socket.connect(port, address, (error?: Error) => (error === undefined ? resolve() : reject(error)));
     });
     return socket.address().address;

@@ -1,9 +1,9 @@
 /**
- * A port that speaks TLS. The first byte of a connection tells whether its client does: 22 begins a handshake, and nothing that a port takes
- * plainly begins with it. What comes out is an ordinary socket, so servers do not know the difference.
+ * TLS termination for a listening port. The first byte identifies a TLS client: 22 starts a handshake, and no supported
+ * plaintext protocol starts with it. Servers receive an ordinary socket in both cases.
  *
- * Invariants: a client is served when its handshake is over, and not before; it has `HANDSHAKE_MS` to end it, and by default as long to begin. Its
- * certificate is asked for and not judged here (peer.ts).
+ * Invariants: a TLS client is served only after its handshake. It has `HANDSHAKE_MS` to complete it, and by default as
+ * long to start it. Client certificates are requested here and verified in peer.ts.
  */
 import type { Socket } from 'node:net';
 import { createSecureContext, createServer, type Server, type TlsOptions } from 'node:tls';
@@ -14,13 +14,16 @@ import { notePeer } from './peer.js';
 import { type Audience, differsByAudience, type OwnCertificate, serverOptions, type TlsRules } from './tls-context.js';
 
 export interface SecurePort {
-  /** Who we are in the cluster, and who belongs to it. undefined: a server with TLS that is in no secured cluster. */
+  /** This node's identity and the cluster's CAs. Undefined for a TLS server outside a secured cluster. */
   readonly keys?: KeyRing | undefined;
-  /** For whoever does not ask for a node of the cluster: browsers and other tools. undefined: that of `keys`. */
+  /**
+   * Certificate for clients that do not request a cluster name through SNI, such as browsers. Defaults to the one in
+   * `keys`.
+   */
   readonly shown?: OwnCertificate | undefined;
-  /** Tells of those that follow `shown`. Returns a function that ends it. */
+  /** Subscribes to replacements of `shown`, and returns an unsubscribe function. */
   readonly onShown?: ((listener: (next: OwnCertificate) => void) => () => void) | undefined;
-  /** What becomes of clients that do not speak TLS. */
+  /** Whether plaintext clients are rejected or accepted. */
   readonly plain: 'refused' | 'taken';
   readonly rules?: TlsRules | undefined;
 }
@@ -33,25 +36,28 @@ export interface SilencePolicy {
 }
 
 export interface DoorOptions {
-  /** undefined: a silent connection is closed after `HANDSHAKE_MS`. */
+  /** If undefined, an idle connection is closed after `HANDSHAKE_MS`. */
   readonly silence?: SilencePolicy | undefined;
   readonly secure: SecurePort;
-  /** Decrypted, or plain where that is taken. */
+  /** Receives each decrypted socket, and plaintext sockets if they are allowed. */
   readonly onSocket: (socket: Socket) => void;
-  /** Tells a client that it has to speak TLS, and ends the connection. */
+  /** Responds that TLS is required and closes the connection. */
   readonly refusePlain: (socket: Socket) => void;
 }
 
 const FIRST_BYTE_OF_TLS = 22;
 const HANDSHAKE_MS = 10_000;
 
-/** Takes the sockets that a port accepts, and hands them on when they are ready. */
+/** Detects TLS on accepted sockets, performs the handshake and passes them on. */
 export class SecureDoor {
   readonly #options: DoorOptions;
-  /** Listens nowhere. Another one takes its place when keys are renewed, and handshakes that have begun end with it. */
+  /**
+   * A TLS server that only performs handshakes and never listens. It is replaced when keys are renewed; handshakes in
+   * progress finish on the old one.
+   */
   #server: Server;
   readonly #handshakes = new Handshakes((socket) => this.#server.emit('connection', socket));
-  /** Listeners for all sockets: closures for each would stay as long as the connection. */
+  /** Event handlers shared by all sockets. Per-socket closures would stay in memory as long as the connection. */
   readonly #forget: (this: Socket) => void;
   readonly #look: (this: Socket) => void;
   readonly #onSilence: (this: Socket) => void;
@@ -90,7 +96,7 @@ export class SecureDoor {
     socket.setTimeout(this.#options.silence?.timeoutMs ?? HANDSHAKE_MS, this.#onSilence);
   }
 
-  /** Of the port: renewed keys do not concern it any more. */
+  /** Unsubscribes from key renewals when the port closes. */
   close(): void {
     for (const stop of this.#stopRenewals) stop?.();
   }
@@ -104,7 +110,7 @@ export class SecureDoor {
     socket.setTimeout(0, this.#onSilence).unshift(bytes);
     const { onSocket, refusePlain, secure } = this.#options;
     if (bytes[0] === FIRST_BYTE_OF_TLS) {
-      // A client that ends while it still shakes hands would be waited for otherwise; HTTPS servers of Node have it so, too.
+      // Do not wait for a client that half-closes during the handshake. Node's HTTPS server does the same.
       socket.allowHalfOpen = false;
       this.#handshakes.add(socket.setTimeout(HANDSHAKE_MS, cut));
       return;
@@ -132,7 +138,10 @@ export class SecureDoor {
     );
   }
 
-  /** Asking for a name costs each connection something, so only where the answer differs. */
+  /**
+   * Returns an SNI callback only if the certificate depends on the requested name, because the callback slows every
+   * connection.
+   */
   #byName(): Pick<TlsOptions, 'SNICallback'> {
     const { keys, rules } = this.#options.secure;
     if (keys === undefined || (this.#shown === undefined && !differsByAudience(keys.identity))) return {};

@@ -1,27 +1,27 @@
-/** What TLS is told of keys, authorities, versions and ciphers, for both ends. Nobody else names any of them. */
+/** Builds TLS options for servers and clients. Keys, CAs, protocol versions and ciphers are configured only here. */
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls';
 import { messageOf } from '../base/error.js';
 import { MOST_VOUCHERS, vouchersFor } from '../security/certificates/vouchers.js';
 import type { NodeIdentity } from '../security/identity.js';
 
-/** Texts are PEM. */
+/** A certificate and its private key, in PEM. */
 export interface OwnCertificate {
-  /** With those between it and its authority. */
+  /** The certificate followed by any intermediates. */
   readonly certificate: string;
   readonly key: string;
 }
 
-/** What an operator may set; the defaults are what current clients speak. */
+/** Operator-configurable TLS settings. The defaults suit current clients. */
 export interface TlsRules {
   readonly minVersion?: SecureVersion | undefined;
   readonly maxVersion?: SecureVersion | undefined;
-  /** As OpenSSL writes them, joined by colons. */
+  /** Colon-separated OpenSSL cipher names. */
   readonly ciphers?: string | undefined;
   readonly curves?: string | undefined;
-  /** Of clients that are no nodes; PEM. */
+  /** PEM CA certificates for verifying clients that are not cluster nodes. */
   readonly clientAuthorities?: readonly string[] | undefined;
-  /** Every client, browsers included. */
+  /** Requires a certificate from every client, including browsers. */
   readonly requiresClientCertificate?: boolean | undefined;
 }
 
@@ -37,21 +37,27 @@ const CIPHERS = [
   'ECDHE-RSA-CHACHA20-POLY1305',
 ].join(':');
 
-/** OpenSSL 3.0 prepares all that it knows for each connection, which takes longer than the rest of a handshake. */
+/**
+ * A short curve list. By default OpenSSL 3.0 prepares every known curve per connection, which takes longer than the
+ * rest of the handshake.
+ */
 const CURVES = 'X25519:P-256:P-384';
 
 const DEFAULTS = { minVersion: 'TLSv1.2', ciphers: CIPHERS, ecdhCurve: CURVES } as const;
 
-/** Who is shown the identity of a server: nodes, clients that know the cluster as we do, or whoever else comes. */
+/**
+ * The kind of peer that a server presents its certificate to: cluster nodes, clients that request a cluster name, or
+ * other clients.
+ */
 export type Audience = 'nodes' | 'clients' | 'others';
 
 /**
- * More than one is too many for GnuTLS (3.7): it looks for an authority that it believes at the end of what is shown only, and would refuse those who know the
- * newest one.
+ * Number of cross-signed CA certificates presented to each kind of peer. Other clients get one, because GnuTLS 3.7
+ * looks for a trusted CA only at the end of the chain, and with two it would fail for clients that trust the newest CA.
  */
 const VOUCHERS: Readonly<Record<Audience, number>> = { nodes: 0, clients: MOST_VOUCHERS, others: 1 };
 
-/** Of a server that shows `own`, or else its identity in the cluster. */
+/** Returns TLS options for a server that presents `own`, or its cluster identity if `own` is undefined. */
 export function serverOptions(
   own: OwnCertificate | undefined,
   identity: NodeIdentity | undefined,
@@ -67,12 +73,12 @@ export function serverOptions(
     ...(rules.maxVersion !== undefined && { maxVersion: rules.maxVersion }),
     ...(rules.ciphers !== undefined && { ciphers: rules.ciphers }),
     ...(rules.curves !== undefined && { ecdhCurve: rules.curves }),
-    // Without tickets no session is resumed: of a resumed one Node says that its client was verified, whether it was or not.
+    // Disable session tickets. Node reports the client of a resumed session as verified even if it never was.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }
 
-/** What is wrong with what an operator has set; undefined: nothing. */
+/** Validates the operator's certificate and TLS settings. Returns an error message, or undefined if they are usable. */
 export function whyUnusable(own: OwnCertificate | undefined, rules: TlsRules): string | undefined {
   try {
     // Without `ca`, Node would parse its bundled root certificates, which costs each daemon 50 ms at its start.
@@ -83,7 +89,10 @@ export function whyUnusable(own: OwnCertificate | undefined, rules: TlsRules): s
   }
 }
 
-/** Of a client that shows its identity, if it has one, and believes `authorities`; undefined: those that Node knows. */
+/**
+ * Returns TLS options for a client that presents `identity`, if any, and trusts `authorities` (by default Node's root
+ * CAs).
+ */
 export function clientOptions(
   identity: NodeIdentity | undefined,
   authorities: readonly string[] | undefined,
@@ -100,7 +109,7 @@ function identityOptions(identity: NodeIdentity, audience: Audience): SecureCont
   const shown = audience === 'nodes' ? certificate : ofNewest;
   const way = vouchersFor(shown, vouchers, VOUCHERS[audience]);
   if (way.length > 0) return { cert: joined([shown, ...way]), key };
-  // With its authority: whoever joins knows that one by its digest only, and has to see it.
+  // Include the CA certificate, because a joining node knows only its digest.
   const own = new X509Certificate(shown);
   const issuer = authorities.find((pem) => own.checkIssued(new X509Certificate(pem)));
   return { cert: joined(issuer === undefined ? [shown] : [shown, issuer]), key };
@@ -110,7 +119,7 @@ function joined(certificates: readonly string[]): string {
   return certificates.map((pem) => `${pem.trimEnd()}\n`).join('');
 }
 
-/** Whether not everybody is shown the same of it. */
+/** Whether the presented certificate chain depends on the kind of peer. */
 export function differsByAudience({ ofNewest, vouchers = [] }: NodeIdentity): boolean {
   return ofNewest !== undefined || vouchers.length > 0;
 }

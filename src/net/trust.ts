@@ -1,4 +1,4 @@
-/** Whom a client believes to be the server it dialled, and what it shows of itself. */
+/** Client-side TLS: how the server is verified and which certificate the client presents. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
@@ -11,38 +11,41 @@ import type { KeyRing } from './key-ring.js';
 import { clientOptions } from './tls-context.js';
 
 export interface Trust {
-  /** Our identity is shown, and its authorities are believed. */
+  /** Supplies the client certificate and the trusted CAs. */
   readonly keys?: KeyRing | undefined;
-  /** PEM; believed instead of those of `keys`. Without either, whom Node knows. */
+  /** Trusted CAs in PEM, overriding those of `keys`. Without either, Node's root CAs are used. */
   readonly authorities?: readonly string[] | undefined;
   /**
-   * The server has to be a node of the cluster with this role. Its names and addresses do not count, so it may move. undefined: a certificate
-   * for the name that was dialled, as browsers want it.
+   * Requires the server to be a cluster node with this role. Its hostname and address are not checked, so they may
+   * change. If undefined, standard hostname verification applies.
    */
   readonly role?: NodeRole | undefined;
-  /** Of an authority that is known by its digest only (`pinOf`); it has to be among what the server shows. With `role`. */
+  /** Digest (`pinOf`) of a trusted CA, which must appear in the server's chain. Requires `role`. */
   readonly pin?: string | undefined;
-  /** The server may not speak TLS yet; then nothing is encrypted, and nobody known. */
+  /** Allows an unencrypted, unauthenticated connection if the server does not speak TLS yet. */
   readonly plainToo?: boolean | undefined;
 }
 
-/** Why the server is not believed. `code` is for programs, as those of Node's own errors are. */
+/** A failure to verify the server's certificate. Programs match on `code`, as with Node's errors. */
 export class UntrustedServer extends Error {
   override readonly name = 'UntrustedServer';
   readonly code = 'ERR_UNTRUSTED_SERVER';
 
   constructor(
     message: string,
-    /** SHA-256 of the authority that the server shows, as OpenSSL writes it. */
+    /** SHA-256 fingerprint of the CA that the server presented, in OpenSSL's format. */
     readonly authority: string | undefined,
-    /** `token`: it named another authority, that of another cluster or one from before a rotation. `clock`: with the right time all is well. */
+    /**
+     * `token`: the join token pins a different CA, from another cluster or from before a rotation. `clock`: only the
+     * validity period check failed.
+     */
     readonly fault?: 'token' | 'clock',
   ) {
     super(message);
   }
 }
 
-/** Options of a connection, and what is to be asked when the handshake is over. */
+/** TLS connection options, and the server check to run after the handshake. */
 export interface Proof {
   readonly options: ConnectionOptions;
   readonly problemWith?: ((socket: TLSSocket) => UntrustedServer | undefined) | undefined;
@@ -54,14 +57,14 @@ export function proofFor(host: string, trust: Trust): Proof {
   if (role === undefined)
     return { options: { secureContext, servername: isIP(host) === 0 ? host : '', rejectUnauthorized: true } };
   return {
-    // Judged below, so that one rule holds for servers and clients, and whoever is refused hears why.
+    // Verification happens below, so that servers and clients follow the same rules and a failure has a clear reason.
     options: {
       secureContext,
       servername: isClient(trust) ? hostOfRole(role) : CLUSTER_NAME,
       rejectUnauthorized: false,
     },
     problemWith: (socket) => {
-      // Once: asked again, Node gives another certificate of a server, or none.
+      // Call this only once. A second call returns a different server certificate, or none.
       const shown = socket.getPeerX509Certificate();
       const id = shown && nameIn(shown)?.id;
       if (id !== undefined) servers.set(socket, id);
@@ -70,21 +73,21 @@ export function proofFor(host: string, trust: Trust): Proof {
   };
 }
 
-/** Nodes, and those who are to be one, go by authorities that count and nothing else. */
+/** Whether this is an ordinary client. Nodes and joining nodes trust only current CAs, never cross-signed ones. */
 function isClient({ keys, pin }: Trust): boolean {
   return keys === undefined && pin === undefined;
 }
 
 const servers = new WeakMap<Socket, string>();
 
-/** The id of the node that was dialled with a role. */
+/** Returns the server's node id, if the socket was dialled with a `role`. */
 export function serverOf(socket: Socket): string | undefined {
   return servers.get(socket);
 }
 
 const outdated = new WeakSet<readonly string[]>();
 
-/** Whether a server was believed only because one of these authorities vouches for a newer one, which is not among them. */
+/** Whether a server was trusted only because one of these CAs cross-signed a newer CA that is missing from the list. */
 export function isOutdated(authorities: readonly string[]): boolean {
   return outdated.has(authorities);
 }
@@ -96,7 +99,7 @@ function problemOf(
   const { authorities, keys, pin, role } = trust;
   const chain = chainOf(shown);
   const last = chain.at(-1);
-  // Of a voucher nobody knows the digest.
+  // Report only a self-signed CA. Users would not recognize the fingerprint of a cross-signed certificate.
   const authority = last?.checkIssued(last) === true ? last.fingerprint256 : undefined;
   const [certificate, ...vouchers] = chain;
   if (certificate === undefined) return new UntrustedServer('it shows no certificate', undefined);
@@ -118,7 +121,7 @@ function problemOf(
     : new UntrustedServer(`it is no ${role}, but ${node.role} ${node.id}`, authority);
 }
 
-/** What the server has sent, its own first. */
+/** Returns the server's certificate chain, leaf first. */
 function chainOf(shown: X509Certificate | undefined): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let next = shown; next !== undefined && chain.length < MAX_CHAIN; next = next.issuerCertificate)
@@ -131,7 +134,7 @@ const MAX_CHAIN = 8;
 const OF_NOBODY = {};
 const contexts = new WeakMap<object, WeakMap<object, SecureContext>>();
 
-/** Reading keys and authorities takes longer than most requests: once for each pair. */
+/** Returns a TLS context, cached per identity and CA list because parsing them takes longer than most requests. */
 function contextOf(identity: NodeIdentity | undefined, authorities: readonly string[] | undefined): SecureContext {
   const ofIdentity = contexts.get(identity ?? OF_NOBODY) ?? new WeakMap<object, SecureContext>();
   contexts.set(identity ?? OF_NOBODY, ofIdentity);
@@ -141,13 +144,16 @@ function contextOf(identity: NodeIdentity | undefined, authorities: readonly str
   return context;
 }
 
-/** What a request in clear is told where TLS is spoken. */
+/** Response body for a plaintext request to a TLS-only port. */
 export const PLAIN_REFUSAL = 'This port speaks HTTPS';
 
-/** What OpenSSL makes of an answer in clear. Where something waits to be written, as a request does, Node has no other code for it than EPROTO. */
+/**
+ * OpenSSL's errors for a plaintext response. The message is matched because Node reports only EPROTO when a write is
+ * pending.
+ */
 const IN_CLEAR = /:(wrong version number|packet length too long):/;
 
-/** Whether a dialled server answered in clear: it speaks no TLS at this port. */
+/** Whether the error means that the server answered a TLS handshake in plaintext. */
 export function speaksNoTls({ code = '', message }: NodeJS.ErrnoException): boolean {
   return (code === 'EPROTO' || code.startsWith('ERR_SSL_')) && IN_CLEAR.test(message);
 }

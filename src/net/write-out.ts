@@ -1,7 +1,7 @@
-/** Writing at the pace of whoever reads. */
+/** Stream writes that respect back-pressure. */
 import type { Writable } from 'node:stream';
 
-/** Settles when more is welcome, or when nobody takes anything any more. */
+/** Writes `data` and resolves when the stream can accept more or has closed. */
 export async function writeOut(stream: Writable, data: Uint8Array | object): Promise<void> {
   if (stream.write(data)) return;
   await new Promise<void>((resolve) => {

@@ -1,10 +1,10 @@
 /**
- * Who runs this process. In containers that is often a number without an entry in /etc/passwd, and Node throws where it asks
- * the system for such a user.
+ * The Unix user that runs this process. In containers this is often a uid without an /etc/passwd entry, which makes
+ * Node's user lookups throw.
  */
 import { homedir, userInfo } from 'node:os';
 
-/** The name of the user, else the number, which agents take as well. */
+/** Returns the current user name, or the uid as a string if the lookup fails. Agents accept both. */
 export function accountName(): string {
   try {
     return userInfo().username;
@@ -14,8 +14,8 @@ export function accountName(): string {
 }
 
 /**
- * Puts into the environment what nobody else can say of such a user: the home that container engines give, and a shell.
- * Libraries ask for them as soon as they are loaded, and would throw.
+ * Sets defaults for HOME (`/`, as container engines do) and SHELL if the user has no /etc/passwd entry. Some libraries
+ * look these up at load time and would otherwise throw.
  */
 export function describeAccount(env: NodeJS.ProcessEnv): void {
   try {

@@ -1,8 +1,8 @@
 /**
- * Drives a decision core (base/core.ts): collects what is reported during one turn of Node's event loop, steps the core with it, and hands
- * on what it asks for. One timer follows its deadline.
+ * Drives a core (base/core.ts): collects the events posted during one event-loop tick, steps the core with them, and
+ * passes on the effects. A single timer tracks the core's next deadline.
  *
- * Invariants: steps never nest; events are stepped in the order of `post`; after `stop` or a failure nothing is stepped or performed.
+ * Invariants: steps never nest; events are processed in `post` order; no step or effect runs after `stop` or a failure.
  */
 import type { Clock } from '../clock.js';
 import type { Core } from '../core.js';
@@ -11,31 +11,40 @@ import { DeadlineTimer } from './deadline-timer.js';
 export interface CoreLoopOptions<Event, Effect> {
   readonly core: Core<Event, Effect>;
   readonly clock: Clock;
-  /** Events of one step at most: a burst takes several turns, so that sockets are served between them. Left out: no bound. */
+  /**
+   * Maximum events per step, unlimited by default. A burst is spread over several ticks so that sockets are served in
+   * between.
+   */
   readonly maxStepEvents?: number;
-  /** For so long a turn goes on with further steps of a burst, unless it is crowded. Left out: one step. Ms. */
+  /**
+   * Time budget in ms for further steps of a burst within one tick. Ignored while `isCrowded`. By default a tick runs
+   * one step.
+   */
   readonly burstMs?: number;
   /**
-   * Whether work waits that gets a fixed amount of each turn, however long the turn is. Asked once in a turn. While it does, each step is followed by
-   * turns without one (`GIVES_WAY`).
+   * Whether other work is waiting that makes a fixed amount of progress per tick, regardless of the tick's length.
+   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`GIVES_WAY`).
    */
   readonly isCrowded?: (() => boolean) | undefined;
-  /** What the core is told when time has passed. */
+  /** Returns the events to post when the core's deadline is reached. */
   ticks(): readonly Event[];
-  /** Everything that a step asks for, synchronously. */
+  /** Performs all effects of one step synchronously. */
   perform(effects: readonly Effect[]): void;
-  /** Called once: a core that throws is a bug of ours. */
+  /** Called once if the core throws, which indicates a bug. */
   onFatal(error: unknown): void;
 }
 
-/** After a step, to a crowd: so many times as long as the step took. */
+/** How long the loop yields after a step while `isCrowded`: `times` the duration of the step, up to `maxMs`. */
 export const GIVES_WAY = { times: 4, maxMs: 20 };
 
 export class CoreLoop<Event, Effect> {
   readonly #options: CoreLoopOptions<Event, Effect>;
   readonly #timer: DeadlineTimer;
   #queue: Event[] = [];
-  /** What was queued when the last lot before it was used up; stepped from `#at` on, before the queue. */
+  /**
+   * Events taken from `#queue` when the previous burst was exhausted. They are processed from index `#at`, before newer
+   * events.
+   */
   #burst: readonly Event[] = [];
   #at = 0;
   #scheduled: NodeJS.Immediate | undefined;
@@ -56,7 +65,7 @@ export class CoreLoop<Event, Effect> {
     return this.#burst.length - this.#at + this.#queue.length;
   }
 
-  /** With the rest of this turn, where there is not too much of it. */
+  /** Queues an event. Events posted in the same tick share a step, up to `maxStepEvents`. */
   post(event: Event): void {
     if (this.#isStopped) return;
     this.#queue.push(event);
@@ -67,7 +76,7 @@ export class CoreLoop<Event, Effect> {
     for (const event of this.#options.ticks()) this.post(event);
   }
 
-  /** Performs one after the other; each may stop the loop, and the rest with it. */
+  /** Performs effects in order, and skips the rest if one of them stops the loop. */
   each<T>(effects: readonly T[], perform: (effect: T) => void): void {
     for (const effect of effects) {
       if (this.#isStopped) return;

@@ -1,6 +1,6 @@
 /**
- * One Node timer that follows the next deadline of a decision core (base/core.ts): armed anew only when the deadline
- * changed, silent after `stop`.
+ * A Node timer that tracks the next deadline of a core (base/core.ts). It is re-armed only when the deadline changes
+ * and does not fire after `stop`.
  */
 import type { Clock } from '../clock.js';
 import { timerDelay } from '../timer-delay.js';
@@ -16,7 +16,7 @@ export class DeadlineTimer {
     this.#onDue = onDue;
   }
 
-  /** Monotonic milliseconds; undefined: there is none. */
+  /** Sets the deadline in monotonic ms. Undefined cancels the timer. */
   follow(deadlineMs: number | undefined): void {
     if (deadlineMs === this.#deadlineMs) return;
     clearTimeout(this.#timer);
@@ -31,7 +31,7 @@ export class DeadlineTimer {
     this.#deadlineMs = undefined;
   }
 
-  // Cleared first, so that the same deadline, seen again after a step that it did not satisfy, is armed again.
+  // Clear the deadline first, so that the timer is re-armed if the core reports the same deadline again.
   #fire(): void {
     this.#deadlineMs = undefined;
     this.#onDue();

@@ -1,11 +1,11 @@
 /**
- * Whether this process can still open files. Node tells of a child that got no descriptors by an event, before anybody can listen: whoever
- * starts one looks first.
+ * Checks for free file descriptors before spawning a child process. Node reports descriptor exhaustion during a spawn
+ * with an event that fires before a listener can be attached.
  */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
-/** Why `count` more cannot be open at a time; undefined: they can. */
+/** Tries to open `count` descriptors at once. Returns the error, or undefined on success. */
 export function findDescriptorLack(count: number): NodeJS.ErrnoException | undefined {
   const opened: number[] = [];
   try {

@@ -1,15 +1,15 @@
-/** Tells a disk that is full, or a quota that is used up, from one that is broken: the first gets over it. */
+/** Distinguishes a full disk or exhausted quota, which is recoverable, from a broken disk. */
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 const PROBE = 'probe';
 const PROBE_BYTES = 64 * 1024;
 
-/** `error`: what a write in `directory` failed with, by SQLite or by Node. */
+/** Whether `error`, thrown by a SQLite or Node write in `directory`, was caused by a full disk or quota. */
 export function isDiskFull(directory: string, error: unknown): boolean {
   const code = codeOf(error);
   if (code === 'SQLITE_FULL' || isNoRoom(code)) return true;
-  // SQLite keeps the number of the error to itself, and tells only ENOSPC of a write from the others.
+  // SQLite hides errno and only distinguishes ENOSPC on writes, so a test write finds the cause.
   return code.startsWith('SQLITE_IOERR') && isNoRoom(probe(directory));
 }
 
@@ -21,7 +21,7 @@ function codeOf(error: unknown): string {
   return String((error as { readonly code?: unknown }).code);
 }
 
-/** What a write fails with now. */
+/** Writes a test file and returns the error code, or '' on success. */
 function probe(directory: string): string {
   const path = join(directory, PROBE);
   try {

@@ -1,8 +1,10 @@
-/** Files that are there whole or not at all, and still there after a power failure. */
+/** Atomic file writes that survive a power failure. */
 import { open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-/** For the owner alone. Resolves when it is on the disk under its name, in place of what had that. One writer at a time. */
+/**
+ * Atomically replaces `path` with a file of mode 0600 and resolves once it is synced. Not safe for concurrent writers.
+ */
 export async function writeDurably(path: string, text: string): Promise<void> {
   const part = `${path}.new`;
   const file = await open(part, 'w', 0o600);
@@ -16,7 +18,7 @@ export async function writeDurably(path: string, text: string): Promise<void> {
   await syncDirectory(dirname(path));
 }
 
-/** Makes the names in it durable. Windows has no call for that, and refuses with EPERM. */
+/** Fsyncs a directory to make its entries durable. Skipped on Windows, where the call fails with EPERM. */
 export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const directory = await open(path, 'r');

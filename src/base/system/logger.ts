@@ -2,7 +2,7 @@ import { destination, pino } from 'pino';
 
 /** Structured log: static lower-case message, data in fields with fixed names. */
 export interface Logger {
-  /** Can be set while the daemon runs. Logs that have none write what they like. */
+  /** Minimum level, which can be changed at runtime. Loggers without it do their own filtering. */
   level?: LogLevel;
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -13,10 +13,13 @@ export interface Logger {
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
-/** Of lines that cannot be written now, because the disk of the log is full; further ones are dropped. */
+/** Maximum output buffered while the log's disk is full. Further lines are dropped. */
 const MAX_WAITING_CHARS = 1024 * 1024;
 
-/** JSON lines on stderr. What cannot be written waits for the next line: a log never ends a daemon. */
+/**
+ * Creates a logger that writes JSON lines to stderr. A failed write is retried with the next line and never crashes the
+ * daemon.
+ */
 export function createLogger(options: {
   readonly name: string;
   readonly level: LogLevel;

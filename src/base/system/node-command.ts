@@ -1,23 +1,28 @@
 /**
- * How `process.execPath` is made to run a file of the program. The one file of a release (src/cli/one-file) is a Node that runs its own script
- * whatever it is given, and takes flags from its environment only.
+ * Builds the command that makes `process.execPath` run one of mesoctl's files. The single executable (src/cli/one-file)
+ * always runs its embedded script, and accepts Node flags only through the environment.
  */
 import { isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
 
-/** Tells the one file that its first argument is a file to run, of the program in this directory. */
+/**
+ * Environment variable that makes the single executable run the file in its first argument. The value is the program's
+ * root directory.
+ */
 export const WORKER_OF = 'MESOCTL_WORKER_OF';
 
 type Environment = Readonly<Record<string, string>>;
 
-/** `flags`: for Node, such as NODE_OPTIONS allows, without blanks. */
+/**
+ * Returns the arguments and environment that run `file`. `flags` must be allowed in NODE_OPTIONS and contain no spaces.
+ */
 export function nodeCommand(
   file: URL,
   flags: readonly string[],
   environment: Environment,
 ): { readonly args: readonly string[]; readonly environment: Environment } {
   const path = fileURLToPath(file);
-  // A copy: Node adds to the environment that it is given.
+  // Copy the environment, because Node mutates the object that it receives.
   if (!isSea()) return { args: [...flags, path], environment: { ...environment } };
   const root = fileURLToPath(new URL('../../..', import.meta.url));
   const NODE_OPTIONS = [environment.NODE_OPTIONS ?? '', ...flags].join(' ').trim();

@@ -1,11 +1,11 @@
 /**
- * How many files and sockets this process may open. Node raises its soft limit to the hard limit when it starts; what is
- * left to do is to say clearly when that is not enough.
+ * The open file limit of this process. Node raises the soft limit to the hard limit at startup, so mesoctl only has to
+ * warn if it is too low.
  */
 import { readFileSync } from 'node:fs';
 import type { Logger } from './logger.js';
 
-/** The soft limit of open files; undefined where /proc does not tell. */
+/** Returns the soft limit on open files, or undefined if /proc does not report it. */
 export function findOpenFileLimit(): number | undefined {
   try {
     const line = /^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
@@ -16,16 +16,21 @@ export function findOpenFileLimit(): number | undefined {
   }
 }
 
-/** Kept for what the daemon opens by itself: its database, launches, logs that are read. Of few files half. */
+/**
+ * Descriptors reserved for the daemon's database, task launches and log reads. At most half of the limit is reserved.
+ */
 const OWN_FILES = 256;
 
-/** How many connections a server may hold at a time, so that whoever only connects does not keep the daemon from its work. */
+/**
+ * Returns how many connections a server may hold without exhausting the descriptors that the daemon needs. Undefined
+ * means no limit.
+ */
 export function maxConnections(limit = findOpenFileLimit()): number | undefined {
   if (limit === undefined || !Number.isFinite(limit)) return undefined;
   return Math.max(1, limit - Math.min(OWN_FILES, Math.ceil(limit / 2)));
 }
 
-/** Warns when fewer than `wanted` can be open; each agent, scheduler and subscriber takes one. */
+/** Warns if the open file limit is below `wanted`. Each agent, scheduler and subscriber uses one descriptor. */
 export function warnAboutOpenFiles(wanted: number, logger: Logger): void {
   const limit = findOpenFileLimit();
   if (limit !== undefined && limit < wanted)

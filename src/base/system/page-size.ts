@@ -1,13 +1,13 @@
 /**
- * The kernel's page size, which /proc counts memory in: 4 KiB on most machines, up to 64 KiB on arm64 and ppc64. It is in the auxiliary
- * vector (getauxval(3), AT_PAGESZ), pairs of machine words.
+ * The kernel's page size, the unit of memory figures in /proc: usually 4 KiB, up to 64 KiB on arm64 and ppc64. It is
+ * read from the auxiliary vector (getauxval(3), AT_PAGESZ), which consists of pairs of machine words.
  */
 import { readFileSync } from 'node:fs';
 import { endianness } from 'node:os';
 
 const AT_PAGESZ = 6n;
 const WORD_BYTES = 8;
-/** Where there is no /proc. */
+/** Page size assumed when /proc is unavailable. */
 const USUAL = 4096;
 
 let known: number | undefined;
@@ -17,7 +17,7 @@ export function pageBytes(): number {
   return known;
 }
 
-/** `vector`: of a process of 64 bits. */
+/** Returns the page size from the auxiliary vector of a 64-bit process. */
 export function findPageSize(vector: Buffer): number | undefined {
   const word = (at: number) => (endianness() === 'LE' ? vector.readBigUInt64LE(at) : vector.readBigUInt64BE(at));
   for (let at = 0; at + 2 * WORD_BYTES <= vector.length; at += 2 * WORD_BYTES)

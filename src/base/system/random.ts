@@ -1,12 +1,12 @@
 import { randomFillSync, randomUUID } from 'node:crypto';
 import type { Random } from '../random.js';
 
-/** Unpredictable randomness of the operating system, for ids and jitter. */
+/** Cryptographically secure random numbers from the operating system, for ids and jitter. */
 export const systemRandom: Random = {
   next: () => (randomFillSync(new Uint32Array(1))[0] as number) / 2 ** 32,
 };
 
-/** As unpredictable, but asks the system for a thousand numbers at a time: for whoever draws many. */
+/** Like `systemRandom`, but fetches 1,024 numbers at a time, for hot paths. */
 export function createBufferedRandom(): Random {
   const buffer = new Uint32Array(1024);
   let used = buffer.length;

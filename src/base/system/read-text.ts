@@ -1,10 +1,12 @@
-/** Files that people write, read in one way (base/text/decode-text.ts). Throws what the file system says, or BAD_INPUT. */
+/**
+ * Reads user-written text files and decodes them with base/text/decode-text.ts. Throws file system errors or BAD_INPUT.
+ */
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
 import { MesoError } from '../error.js';
 import { isRejection } from '../rejection.js';
 import { decodeText } from '../text/decode-text.js';
 
-/** Nobody writes more: what is larger is an image of a disk, or has no end, as /dev/zero. */
+/** Input size limit. Anything larger is probably a disk image or an endless device such as /dev/zero. */
 const MAX_MEBIBYTES = 256;
 const CHUNK_BYTES = 2 ** 20;
 
@@ -12,7 +14,7 @@ export async function readTextFile(path: string): Promise<string> {
   return readText(createReadStream(path, { highWaterMark: CHUNK_BYTES }));
 }
 
-/** Of what comes from elsewhere, such as a pipe. */
+/** Reads and decodes a byte stream, such as a pipe. */
 export async function readText(source: AsyncIterable<Uint8Array>): Promise<string> {
   const parts = new Parts();
   for await (const part of source) parts.add(part);

@@ -1,4 +1,4 @@
-/** So many at a time; who comes later waits its turn, in the order in which it came. */
+/** Counting semaphore with a FIFO wait queue. */
 export class Slots {
   #free: number;
   readonly #waiting = new Set<() => void>();
@@ -7,7 +7,7 @@ export class Slots {
     this.#free = count;
   }
 
-  /** Resolves with what gives the slot back, once however often it is called; rejects as soon as `signal` is aborted. */
+  /** Acquires a permit and resolves to an idempotent release function. Rejects as soon as `signal` is aborted. */
   async take(signal?: AbortSignal): Promise<() => void> {
     signal?.throwIfAborted();
     if (this.#free > 0) this.#free -= 1;
@@ -34,7 +34,7 @@ export class Slots {
     });
   }
 
-  /** To the one that waits longest. */
+  /** Releases a permit, handing it to the oldest waiter if there is one. */
   #giveBack(): void {
     const [next] = this.#waiting;
     if (next === undefined) this.#free += 1;

@@ -1,16 +1,18 @@
 /**
- * Starts worker threads in both worlds: compiled (.js beside .js) and from TypeScript sources under the test runner,
- * where Node itself could not load the worker's file.
+ * Starts worker threads from compiled JavaScript or, under the test runner, from TypeScript sources that Node cannot
+ * load directly.
  */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
-/** `moduleUrl`: `import.meta.url` of the caller; `name`: the worker's file beside it, without extension. */
+/**
+ * Starts the worker file `name` (without extension) in the directory of `moduleUrl`, the caller's `import.meta.url`.
+ */
 export function openWorker(moduleUrl: string, name: string, options: WorkerOptions = {}): Worker {
   if (!moduleUrl.endsWith('.ts')) return new Worker(new URL(`./${name}.js`, moduleUrl), options);
-  // Only ever taken from sources, where the development dependencies are there. A loader given by `--import` does not
-  // reach worker threads in Node 20, so the thread registers it itself before it loads its file.
+  // This path only runs from source, where dev dependencies are installed. In Node 20 a loader passed with `--import`
+  // does not apply to worker threads, so the thread registers it before loading its file.
   const loader = pathToFileURL(
     createRequire(moduleUrl)
       .resolve('tsx/esm/api')

@@ -1,29 +1,31 @@
 /**
- * Tables as text, as people and spreadsheets write them: separated by commas, semicolons or tabs, cells in quotes where they hold one of
- * these. Lines that begin with `#` are comments, but for the errors of a spreadsheet (`#N/A`). Pure.
+ * Parses CSV separated by commas, semicolons or tabs, with optional quoting. Lines starting with `#` are comments,
+ * except for spreadsheet error values such as `#N/A`. Pure.
  */
 
 export interface CsvRow {
-  /** Where it begins in the text, from 1. */
+  /** 1-based line number on which the row starts. */
   readonly line: number;
-  /** Without quotes and the blanks around them. */
+  /** Cell values, unquoted and trimmed. */
   readonly cells: readonly string[];
 }
 
 export interface CsvTable {
-  /** The first one is the head; empty rows are none. */
+  /** The non-empty rows, starting with the header. */
   readonly rows: readonly CsvRow[];
   readonly separator: string;
 }
 
-/** What spreadsheets write into cells that they cannot compute, in their languages: #N/A, #NV, #DIV/0!, #NAME?. */
+/** Matches spreadsheet error values, including localized ones: #N/A, #NV, #DIV/0!, #NAME?. */
 const ERROR_CELL = /^#(?:N\/?\p{Lu}|\p{Lu}[\p{Lu}\d/]*[!?])$/u;
 
 export function isErrorCell(cell: string): boolean {
   return ERROR_CELL.test(cell);
 }
 
-/** Of text whose lines end with "\n". What separates, the head says, or a first line `sep=;`. */
+/**
+ * Parses CSV with "\n" line endings. The separator is detected from the header, or set by a first line such as `sep=;`.
+ */
 export function parseCsv(text: string): CsvTable {
   const [firstLine = '', named] = /^sep=(.)(?:\n|$)/.exec(text) ?? [];
   const rows: CsvRow[] = [];
@@ -58,7 +60,7 @@ function isComment(line: string): boolean {
   return line.startsWith('#') && !isErrorCell(/^[^,;\t]*/.exec(line)?.[0].trim() ?? '');
 }
 
-/** Quoted, which may go on in the next line, or plain; then what ends it. */
+/** Returns a pattern for one cell, either quoted (possibly multi-line) or plain, followed by its terminator. */
 function cellPattern(separator: string): RegExp {
   const ends = separator === '\t' ? '\\t' : `\\u{${separator.codePointAt(0)?.toString(16)}}`;
   return new RegExp(`(?: *"([^"]*(?:""[^"]*)*)" *|([^${ends}\\n]*))(${ends}|\\n|$)`, 'uy');

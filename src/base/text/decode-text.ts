@@ -1,10 +1,10 @@
 /**
- * Bytes of a file that a person wrote as text: UTF-8 with or without a mark, UTF-16 with one; lines end with "\n" whatever wrote them.
- * Any other encoding is refused by name, because guessed letters become names that never fit. Pure.
+ * Decodes user-written text files: UTF-8 with an optional byte-order mark (BOM), or UTF-16 with a BOM. Line endings are
+ * normalized to "\n". Other encodings are rejected, because a wrong guess would produce names that never match. Pure.
  */
 import { type Rejection, reject } from '../rejection.js';
 
-/** The longer marks first: that of UTF-32LE begins with that of UTF-16LE. */
+/** Byte-order marks, longest first, because the UTF-32LE mark starts with the UTF-16LE mark. */
 const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
   ['UTF-32', [0xff, 0xfe, 0, 0]],
   ['UTF-32', [0, 0, 0xfe, 0xff]],
@@ -14,7 +14,7 @@ const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] =
 
 const UNMARKED = 'it is UTF-16 without a byte-order mark';
 
-/** The text, or a Rejection that says "it is ..." of the file. */
+/** Returns the decoded text, or a Rejection that describes what is wrong with the file. */
 export function decodeText(bytes: Uint8Array): string | Rejection {
   const encoding = MARKS.find(([, mark]) => mark.every((byte, i) => bytes[i] === byte))?.[0] ?? 'utf-8';
   if (encoding === 'UTF-32') return refuse('it is UTF-32');
@@ -38,7 +38,9 @@ function refuse(what: string): Rejection {
   return reject('malformed', `${what}: save it as UTF-8`);
 }
 
-/** Which encoding it is, nobody can tell from one byte; the usual ones help to find it. */
+/**
+ * Describes the first invalid UTF-8 byte. One byte cannot identify the encoding, so the message suggests common ones.
+ */
 function foreignByte(bytes: Uint8Array): string {
   const text = new TextDecoder().decode(bytes);
   const at = text.indexOf('\uFFFD');
@@ -48,7 +50,7 @@ function foreignByte(bytes: Uint8Array): string {
   return `it is not UTF-8 (byte 0x${byte} in line ${lineOf(text, at)}) but another encoding such as Windows-1252 or Latin-1`;
 }
 
-/** Latin letters in UTF-16 have a zero as every second byte. */
+/** Detects UTF-16 without a BOM, in which every second byte of Latin text is zero. */
 function isWide(bytes: Uint8Array): boolean {
   return bytes.length % 2 === 0 && (bytes[0] === 0) !== (bytes[1] === 0);
 }

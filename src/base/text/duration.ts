@@ -1,4 +1,4 @@
-/** Durations as people and Mesos write them. Pure. */
+/** Parses and formats durations in common and Mesos notation. Pure. */
 import { type Rejection, reject } from '../rejection.js';
 
 const MS_OF_UNIT: Readonly<Record<string, number>> = unitTable([
@@ -16,14 +16,14 @@ function unitTable(rows: readonly (readonly [ms: number, ...names: string[]])[])
   return Object.fromEntries(rows.flatMap(([ms, ...names]) => names.map((name) => [name, ms])));
 }
 
-/** A duration of Mesos is 64-bit nanoseconds: whole seconds of 292 years, which is for ever. */
+/** The longest Mesos duration (64-bit nanoseconds, about 292 years), in whole seconds expressed as ms. */
 const LONGEST_MS = 9_223_372_035_000;
 
 const PART = /(\d+(?:\.\d+)?|\.\d+)\s*([a-zµ]+)\s*/gi;
 
 /**
- * Milliseconds of "10secs" and "1.5hrs" (the units of Mesos), "10s", "30 min", "1h30m". A number alone is refused, but where `bareMs`
- * says what one of it is.
+ * Parses "10secs" and "1.5hrs" (Mesos units), "10s", "30 min" or "1h30m" into ms. A bare number is rejected unless
+ * `bareMs` gives its unit.
  */
 export function parseDuration(text: string, { bareMs }: { readonly bareMs?: number } = {}): number | Rejection {
   const trimmed = text.trim();
@@ -52,7 +52,7 @@ const MESOS_UNITS: readonly (readonly [string, number])[] = [
   ['ms', 1],
 ];
 
-/** Mesos duration text ("5secs", "1mins", "1.5hrs"): the largest unit that the value reaches. */
+/** Formats a duration as Mesos does ("5secs", "1mins", "1.5hrs"), using the largest unit that fits. */
 export function formatDuration(ms: number): string {
   for (const [unit, perUnit] of MESOS_UNITS) if (ms >= perUnit) return `${Number((ms / perUnit).toFixed(6))}${unit}`;
   return ms === 0 ? '0ns' : `${Math.round(ms * 1e6)}ns`;

@@ -1,6 +1,6 @@
 /**
- * Counts, amounts, shares, durations, times and ids as people read them, on every screen and in every answer. What can be typed again is
- * read by `size.ts` and `duration.ts`. Times are Unix seconds; `-` stands for a missing one. Pure.
+ * Formats counts, amounts, shares, durations, times and ids for all human-readable output. `size.ts` and `duration.ts`
+ * parse the values that users can type back in. Times are Unix seconds, and a missing value is shown as `-`. Pure.
  */
 
 const MEGABYTE = 1024 ** 2;
@@ -9,34 +9,34 @@ const MINUTE = 60;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** `98,311` */
+/** Formats an integer with thousands separators: `98,311`. */
 export function formatCount(value: number): string {
   // Not toLocaleString: the first call of a process loads locale data for many milliseconds.
   return String(Math.round(value)).replaceAll(/\B(?=(\d{3})+$)/g, ',');
 }
 
-/** `1 task`, `98,311 tasks` */
+/** Formats a count with a singular or plural noun: `1 task`, `98,311 tasks`. */
 export function formatCounted(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Cpus, gpus: two decimals at most below 10 (`0.25`), one below 100 (`25.5`), none from there (`4,812`). */
+/** Formats CPUs or GPUs with up to two decimals below 10 (`0.25`), one below 100 (`25.5`), and none above (`4,812`). */
 export function formatScalar(value: number): string {
   return value >= 100 ? formatCount(value) : String(Number(value.toFixed(value < 10 ? 2 : 1)));
 }
 
-/** Cpus in a column, so that the points stand below each other: `12.0`, `0.5`. */
+/** Formats CPUs for a table column, so that decimal points line up: `12.0`, `0.5`. */
 export function formatCpus(value: number): string {
   const text = formatScalar(value);
   return value >= 100 || text.includes('.') ? text : `${text}.0`;
 }
 
-/** Mesos counts in thousandths; sums of them have no other digits. */
+/** Rounds to three decimals, the precision of Mesos scalars. */
 export function thousandths(value: number): number {
   return Number(value.toFixed(3));
 }
 
-/** A part of 1 as `75%`; of nothing, `0%`. Less than all never shows as 100 %, more than nothing never as 0 %. */
+/** Formats `part / whole` as `75%`, or `0%` if `whole` is zero. Never rounds up to 100% or down to 0%. */
 export function formatPercent(part: number, whole = 1): string {
   if (whole <= 0 || part <= 0) return '0%';
   const percent = (100 * part) / whole;
@@ -49,37 +49,40 @@ export function formatShare(share: number): string {
   return `${(100 * share).toFixed(1)}%`;
 }
 
-/** `12.4`, `38`, `0` a second. */
+/** Formats a per-second rate: `12.4`, `38`, `0`. */
 export function formatRate(perSecond: number): string {
   return perSecond >= 20 ? formatCount(perSecond) : String(Number(perSecond.toFixed(1)));
 }
 
-/** `812B`, `1.4K`, `64M` */
+/** Formats a byte count: `812B`, `1.4K`, `64M`. */
 export function formatBytes(bytes: number): string {
   if (bytes < 1024) return `${bytes}B`;
   return bytes < MEGABYTE ? `${digits(bytes / 1024, 0)}K` : formatSize(bytes / MEGABYTE);
 }
 
-/** MB as `512M`, `2.9T`, `128G`: three digits at most, one decimal below 100 where it says something. */
+/** Formats megabytes as `512M`, `2.9T` or `128G`. Values below 100 get one decimal unless it is zero. */
 export function formatSize(mb: number): string {
   const unit = unitOf(mb);
   return `${digits(mb, unit)}${SIZE_UNITS[unit]}`;
 }
 
-/** Both in the unit of the second: `73/128G`; an unknown first is `-`. */
+/** Formats a part and its whole in the unit of the whole: `73/128G`. An unknown part is shown as `-`. */
 export function formatSizeOf(partMb: number | undefined, wholeMb: number): string {
   const unit = unitOf(wholeMb);
   return `${partMb === undefined ? '-' : digits(partMb, unit)}/${digits(wholeMb, unit)}${SIZE_UNITS[unit]}`;
 }
 
-/** Sizes that are compared or typed again, rounded in no digit and all in one unit: `1.5G`, `8G`; `7000M`, `8192M`. */
+/**
+ * Formats sizes in one common unit without rounding, so that they can be compared or typed back in: `1.5G`, `8G`;
+ * `7000M`, `8192M`.
+ */
 export function formatExactSizes(...sizesMb: readonly number[]): readonly string[] {
   let unit = unitOf(Math.max(...sizesMb));
   while (unit > 0 && !sizesMb.every((mb) => Number.isInteger((10 * mb) / 1024 ** unit))) unit--;
   return sizesMb.map((mb) => `${thousandths(mb / 1024 ** unit)}${SIZE_UNITS[unit]}`);
 }
 
-/** The largest that it reaches: an index of `SIZE_UNITS`. */
+/** Returns the index in `SIZE_UNITS` of the largest unit that fits. */
 function unitOf(mb: number): number {
   let unit = 0;
   while (unit < SIZE_UNITS.length - 1 && mb >= 1024 ** (unit + 1)) unit++;
@@ -91,7 +94,7 @@ function digits(mb: number, unit: number): string {
   return value >= 100 ? formatCount(value) : String(Number(value.toFixed(1)));
 }
 
-/** Whole seconds, for what grows on a screen: `4s`, `12m`, `1h20m`, `14h`, `6d`: two units where the first is below 10, but not for minutes. */
+/** Formats an age: `4s`, `12m`, `1h20m`, `14h`, `6d`. Hours and days below 10 get a second unit. */
 export function formatAge(seconds: number | undefined): string {
   if (seconds === undefined || !Number.isFinite(seconds)) return '-';
   const age = Math.max(0, Math.floor(seconds));
@@ -100,7 +103,7 @@ export function formatAge(seconds: number | undefined): string {
   return age < DAY ? twoUnits(age, [HOUR, 'h'], [MINUTE, 'm']) : twoUnits(age, [DAY, 'd'], [HOUR, 'h']);
 }
 
-/** How long something took or takes, as ages from 10 s on: `2ms`, `0.4s`, `9.5s`, `12s`, `1h20m`. */
+/** Formats an elapsed time: `2ms`, `0.4s`, `9.5s`. From 10 s it uses `formatAge`: `12s`, `1h20m`. */
 export function formatSpan(ms: number): string {
   if (ms >= 10_000) return formatAge(ms / 1000);
   return ms > 0 && ms < 100 ? `${Math.max(1, Math.round(ms))}ms` : `${Number((Math.max(0, ms) / 1000).toFixed(1))}s`;
@@ -145,17 +148,20 @@ function two(value: number): string {
 }
 
 /**
- * Those that one master gave out share a prefix of 36 characters; what tells them apart is the end: `9d4b…f0ca-S9` is printed as `S9`, as
- * `f0ca-S9` where two masters' ids stand together.
+ * Matches ids generated by a master. They share a 36-character prefix, so `9d4b…f0ca-S9` is printed as `S9`, or as
+ * `f0ca-S9` when ids from several masters are listed together.
  */
 const GENERATED = /^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{8}([0-9a-f]{4}))-([SO]?\d+)$/;
 
-/** The last part of an id that a master gave out; any other id whole. */
+/** Returns the suffix of a master-generated id. Other ids are returned unchanged. */
 export function shortId(id: string): string {
   return GENERATED.exec(id)?.[3] ?? id;
 }
 
-/** Writes ids short, and longer where `ids` come from more than one master. O(ids), once. */
+/**
+ * Returns a function that abbreviates ids. It keeps part of the prefix if `ids` come from several masters. Setup is
+ * O(ids).
+ */
 export function shortIdWriter(ids: Iterable<string>): (id: string) => string {
   const prefixes = new Set<string>();
   for (const id of ids) {

@@ -1,16 +1,16 @@
-/** Whether somebody may have meant another word than the one that was typed. Pure. */
+/** Finds "did you mean" suggestions by edit distance. Pure. */
 import { distance } from 'fastest-levenshtein';
 
-/** Of what was typed, one letter in three may be wrong. */
+/** At most one in three typed letters may be wrong. */
 const LETTERS_PER_MISTAKE = 3;
 
-/** Letters that would have to change; Infinity: too many to be meant. */
+/** Returns the edit distance, or Infinity if it is too large for a typo. */
 export function mistakesIn(typed: string, meant: string): number {
   const mistakes = distance(typed, meant);
   return mistakes > Math.ceil(typed.length / LETTERS_PER_MISTAKE) ? Number.POSITIVE_INFINITY : mistakes;
 }
 
-/** The one of `known` with the fewest mistakes; the first of several. */
+/** Returns the word in `known` that is closest to `typed`, if any is close enough. The first wins a tie. */
 export function findNearest(typed: string, known: readonly string[]): string | undefined {
   let nearest: string | undefined;
   let fewest = Number.POSITIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** Foreign text for terminals: control and bidirectional characters could repaint or reorder the screen. Pure. */
+/**
+ * Sanitizes untrusted text for terminals, where control and bidirectional characters could repaint or reorder the
+ * screen. Pure.
+ */
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what must not reach a terminal
 const HARMFUL = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;

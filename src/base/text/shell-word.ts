@@ -1,14 +1,14 @@
-/** Words as a POSIX shell takes them: for commands that people copy. Pure. */
+/** POSIX shell quoting for commands that users copy and paste. Pure. */
 import { TURNING } from './turning.js';
 
 const SAFE_WORD = /^[\w@%+=:,./-]+$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these need another way of quoting
 const CONTROL = /[\u0000-\u001f\u007f-\u009f]/;
 
-/** One word of a POSIX shell; control characters by `$'..'`, which bash, zsh and ksh read. */
+/** Quotes `text` as one shell word. Control characters use `$'..'`, which bash, zsh and ksh support. */
 export function shellWord(text: string): string {
   if (SAFE_WORD.test(text) && !text.startsWith('-')) return text;
-  // What turns around shows a text in another order than a shell reads it.
+  // Bidirectional controls would display the text in a different order than the shell reads it.
   if (!CONTROL.test(text) && !TURNING.test(text)) return `'${text.replaceAll("'", `'\\''`)}'`;
   const escaped = Array.from(text, (char) => {
     if (char === '\\' || char === "'") return `\\${char}`;
@@ -19,7 +19,7 @@ export function shellWord(text: string): string {
   return `$'${escaped.join('')}'`;
 }
 
-/** A program and its arguments, where nothing takes those for flags of its own. */
+/** Quotes and joins a program and its arguments. Unlike `shellWord`, it leaves flags unquoted. */
 export function shellCommand(words: readonly string[]): string {
   return words.map((word) => (SAFE_WORD.test(word) ? word : shellWord(word))).join(' ');
 }

@@ -1,12 +1,12 @@
-/** Sizes as people write them: `64MB`, `8GiB`, `8Gi`, `2G`; all are powers of 1024, as in Mesos. Pure. */
+/** Parses sizes such as `64MB`, `8GiB`, `8Gi` and `2G`. All units are powers of 1024, as in Mesos. Pure. */
 import { type Rejection, reject } from '../rejection.js';
 
 const MEGABYTE = 1024 ** 2;
-/** No machine has more. */
+/** Sanity limit, far above any real machine. */
 const MAX_MEGABYTES = 1e12;
 const UNITS = 'kmgtp';
 
-/** Bytes, a part of one included. A number alone is refused, but where `bareBytes` says what one of it is. */
+/** Parses a size into bytes, possibly fractional. A bare number is rejected unless `bareBytes` gives its unit. */
 export function parseSize(text: string, { bareBytes }: { readonly bareBytes?: number } = {}): number | Rejection {
   const [, count, unit] = /^(\d+(?:\.\d+)?|\.\d+)\s*(b|[kmgtp](?:i?b|i)?)?$/i.exec(text.trim()) ?? [];
   const perUnit = unit === undefined ? bareBytes : 1024 ** (UNITS.indexOf(unit.charAt(0).toLowerCase()) + 1);
@@ -15,7 +15,10 @@ export function parseSize(text: string, { bareBytes }: { readonly bareBytes?: nu
   return Number(count) * perUnit;
 }
 
-/** Megabytes, the unit of `mem` and `disk`; a number alone is one of them. Less than Mesos counts (a thousandth) is refused. */
+/**
+ * Parses a size into megabytes, the unit of `mem`, `disk` and bare numbers. Rejects non-zero values below the Mesos
+ * precision of 0.001.
+ */
 export function parseMegabytes(text: string): number | Rejection {
   const bytes = parseSize(text, { bareBytes: MEGABYTE });
   const megabytes = typeof bytes === 'number' ? bytes / MEGABYTE : Number.NaN;

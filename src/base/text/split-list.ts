@@ -1,4 +1,4 @@
-/** The items of `a, b`, or of one a line; blanks around them and empty ones mean nothing. */
+/** Splits a comma- or newline-separated list, trims the items and drops empty ones. */
 export function splitList(text: string, separator: RegExp = /[,\n]/): string[] {
   return text
     .split(separator)
@@ -6,7 +6,7 @@ export function splitList(text: string, separator: RegExp = /[,\n]/): string[] {
     .filter((item) => item !== '');
 }
 
-/** Without lines that begin with `#`, and without what follows a `#` that stands alone: `rack:#3` is a value. */
+/** Removes comments: lines starting with `#`, and text after a free-standing `#`. `rack:#3` is kept as a value. */
 export function withoutComments(text: string): string {
   return text.replaceAll(/^[^\S\n]*#.*|[^\S\n]#(?:[^\S\n].*)?$/gm, '');
 }

@@ -1,4 +1,4 @@
-/** Characters that turn around what is written beside them: texts of others may hold them, and must not do that to ours. Pure. */
+/** Unicode bidirectional control characters. Untrusted text must not be able to reorder the text around it. Pure. */
 export const TURNING = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/;
 const ALL = new RegExp(TURNING, 'g');
 

@@ -1,6 +1,6 @@
 /**
- * The emulated agents in a thread of their own (agents-worker.ts). In that of the frameworks they would hold those up for seconds whenever they all dial
- * or register, as no real agent does, and the times of launches and fail-overs would be the emulator's.
+ * Runs the emulated agents in a worker thread (agents-worker.ts). On the frameworks' thread, mass connects and
+ * registrations would block the frameworks for seconds and distort the measured launch and failover times.
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,16 +17,16 @@ export interface AgentsThreadOptions
   extends Pick<EmulatedAgentsOptions, 'count' | 'masters' | 'perConnection' | 'reportsStarting' | 'resources'> {
   readonly logLevel: LogLevel;
   readonly random: Random;
-  /** A master does not want them, or their thread has ended. */
+  /** Called when a master rejects an agent or the worker thread fails. */
   onFailed(error: MesoError): void;
 }
 
 export interface AgentsWorkerData extends Omit<AgentsThreadOptions, 'onFailed' | 'random'> {
   readonly seed: number;
   readonly answers: MessagePort;
-  /** Shared; 1 when an answer is in `answers`. */
+  /** Shared flag, set to 1 when a response is ready in `answers`. */
   readonly isAnswered: Int32Array;
-  /** Shared; the kernel's id of the thread, 0 before that runs. */
+  /** Shared cell with the worker's kernel thread id, or 0 until it has started. */
   readonly threadId: Int32Array;
 }
 
@@ -37,11 +37,11 @@ export type AgentsNews =
   | { readonly kind: 'failed'; readonly error: PlainError };
 
 const PATIENCE_MS = 120_000;
-/** How often who waits for an answer looks whether the thread is still there. */
+/** Interval at which a blocked query checks that the worker is still alive. */
 const LOOK_MS = 100;
 
 export class AgentsThread {
-  /** As of the last turn of their thread. */
+  /** Registration counts as last reported by the worker. */
   registered: Registered = new Map();
   readonly #worker: Worker;
   readonly #ended: Promise<unknown>;
@@ -76,14 +76,15 @@ export class AgentsThread {
   }
 
   /**
-   * Holds this thread up: an answer can be compared with what frameworks know only if they have learnt nothing meanwhile. Throws TIMEOUT, and INTERNAL
-   * if the other has ended; why, Node tells only later: `close` does.
+   * Queries the worker and blocks this thread, so that the frameworks' state cannot change before it is compared with
+   * the result. Throws TIMEOUT, or INTERNAL if the worker has exited. Node reports the cause only later, so `close`
+   * throws it.
    */
   ask<Question extends AgentsQuestion>(question: Question): ReturnType<EmulatedAgents[Question]> {
     Atomics.store(this.#isAnswered, 0, 0);
     this.#worker.postMessage(question);
     this.#owesAnswer = true;
-    // Being woken proves nothing: the last answer may have been taken before its own call to wake up was made.
+    // A wake-up can be spurious: the previous response may have been consumed before its `Atomics.notify` call.
     for (let waitedMs = 0; Atomics.wait(this.#isAnswered, 0, 0, LOOK_MS) !== 'not-equal'; waitedMs += LOOK_MS) {
       if (this.#hasEnded) throw new MesoError('INTERNAL', 'the thread of the emulated agents has ended');
       if (waitedMs >= PATIENCE_MS)
@@ -93,7 +94,10 @@ export class AgentsThread {
     return present(receiveMessageOnPort(this.#answers.port1), 'an answer is sent before it is announced').message;
   }
 
-  /** `leaves`: the agents tell their master that they are gone for good. Rejects with what has kept them from answering. */
+  /**
+   * Stops the worker. With `leaves`, the agents unregister first. Rejects with the worker's error if a query went
+   * unanswered.
+   */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
     if (leaves) this.#worker.postMessage('leave');
     if (leaves || this.#hasEnded) await Promise.race([this.#ended, sleep(PATIENCE_MS, undefined, { ref: false })]);
@@ -101,7 +105,10 @@ export class AgentsThread {
     if (this.#owesAnswer && this.#failure !== undefined) throw this.#failure;
   }
 
-  /** By the kernel: a thread that is out of memory runs no code of ours any more, and one that waits gets no events. */
+  /**
+   * Whether the worker has exited, according to /proc. A thread that is out of memory cannot report it, and a blocked
+   * thread receives no events.
+   */
   get #hasEnded(): boolean {
     const id = Atomics.load(this.#threadId, 0);
     return id !== 0 && !existsSync(`/proc/self/task/${id}`);

@@ -34,7 +34,7 @@ const agents: EmulatedAgents = new EmulatedAgents({
 
 port.on('message', (question: AgentsQuestion | 'leave') => {
   if (question === 'leave') {
-    // Of a worker this ends the thread alone.
+    // In a worker, `process.exit` terminates only the thread.
     void agents.close({ leaves: true }).then(() => process.exit());
     return;
   }

@@ -1,11 +1,11 @@
-/** Many durations in little memory, for their quantiles: each is known to within 2 %, the longest exactly. */
+/** A compact histogram of durations. Quantiles are accurate to 2%, and the maximum is exact. */
 const GROWTH = 1.02;
 const SHORTEST_MS = 0.01;
 
-/** undefined: there are none. */
+/** Median, 99th percentile and maximum. Each is undefined if there are no samples. */
 export type Quantiles = Readonly<Record<'p50Ms' | 'p99Ms' | 'longestMs', number | undefined>>;
 
-/** Of what had not come to its end when the run did, and is in no quantile. */
+/** Operations that were unfinished at the end of the run and are therefore missing from the quantiles. */
 export interface Outstanding {
   readonly count: number;
   readonly longestMs: number | undefined;
@@ -35,7 +35,7 @@ export class Durations {
     return { p50Ms: this.quantile(0.5), p99Ms: this.quantile(0.99), longestMs: this.quantile(1) };
   }
 
-  /** What at least `part` of them do not exceed, ms; undefined: there are none. */
+  /** Returns the quantile `part` (0 to 1) in ms, or undefined if there are no samples. */
   quantile(part: number): number | undefined {
     let missing = Math.max(1, Math.ceil(part * this.#count));
     for (const [place, count = 0] of this.#counts.entries()) {

@@ -1,8 +1,9 @@
 /**
- * An agent as its master hears it, without a machine behind it. A task whose command is `sleep SECONDS` ends after them; any other runs until it is killed.
+ * Emulates an agent's side of the master protocol without running anything. A task with the command `sleep SECONDS`
+ * finishes after that time; other tasks run until killed.
  *
- * Invariants, as of a real one: the updates of a task leave one by one, each again and again until it is acknowledged; a task is forgotten when its last
- * one is; a new leader is told all that is not forgotten.
+ * Invariants, as in a real agent: a task's status updates are sent one at a time and retried until acknowledged; a task
+ * is removed when its terminal update is acknowledged; all remaining tasks are reported to a new leader.
  */
 
 import { type Random, randomUuidBytes } from '../../base/random.js';
@@ -14,24 +15,27 @@ import { isTerminal } from '../../wire/task-state.js';
 import { readProductVersion } from '../http/version.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 
-/** What all emulated agents have in common. */
+/** State and settings shared by all emulated agents. */
 export interface AgentWorld {
   readonly resources: mesos.Resource[];
-  /** TASK_STARTING comes before TASK_RUNNING, as of command tasks. */
+  /** Whether to send TASK_STARTING before TASK_RUNNING, as command tasks do. */
   readonly reportsStarting: boolean;
-  /** Of all, for whoever dials their tasks; undefined: each has a name of its own, which leads nowhere. */
+  /**
+   * Hostname of all agents, for clients that connect to their tasks. If undefined, each agent gets a unique,
+   * unresolvable name.
+   */
   readonly hostname?: string | undefined;
   readonly random: Random;
-  /** By FrameworkID: one copy for all. */
+  /** Framework infos by FrameworkID, shared by all agents. */
   readonly frameworks: Map<string, mesos.FrameworkInfo>;
-  /** Tasks whose update is not acknowledged, with the time at which it left, oldest first. */
+  /** Tasks with an unacknowledged update and the time it was sent, oldest first. */
   readonly unacknowledged: Map<EmulatedTask, number>;
-  /** When tasks end. */
+  /** Timers that finish `sleep` tasks. */
   readonly ends: Timers<EmulatedTask>;
-  /** Monotonic. */
+  /** Returns the monotonic time in ms. */
   nowMs(): number;
   unixSeconds(): number;
-  /** That of an equal task which others hold already, or a new one. */
+  /** Returns the task's name, labels and resources, reusing the object of an identical task if possible. */
   shapeOf(task: mesos.TaskInfo): TaskShape;
 }
 
@@ -42,10 +46,10 @@ export interface EmulatedTask {
   readonly framework: mesos.FrameworkInfo;
   readonly id: string;
   readonly shape: TaskShape;
-  /** Stands for its container and its process. */
+  /** Per-agent sequence number, used for the fake container id and pid. */
   readonly serial: number;
   state: mesos.TaskState;
-  /** Not acknowledged, in their order; the first is on its way. */
+  /** Unacknowledged updates in order. The first is in flight. */
   updates: mesos.TaskStatus[] | undefined;
   end: TimerHandle | undefined;
 }
@@ -58,16 +62,16 @@ const PRODUCT_VERSION = readProductVersion();
 const SLEEP = /^sleep (\d+(?:\.\d+)?)$/;
 
 export class EmulatedAgent {
-  /** MasterInfo.id of the master of this link, when that has it. */
+  /** MasterInfo.id of the master that this agent is registered with, if any. */
   masterId: string | undefined;
   readonly #world: AgentWorld;
   readonly #number: number;
   readonly #send: (frame: AgentFrameBody) => void;
-  /** By `keyOf`. */
+  /** Tasks keyed by `keyOf`. */
   readonly #tasks = new Map<string, EmulatedTask>();
   #launched = 0;
   #id: mesos.AgentID | undefined;
-  /** Until it is registered anew: a master that still wants the drain says so then. */
+  /** The active drain. Cleared on re-registration, after which the master resends it if it still applies. */
   #drain: mesos.DrainConfig | undefined;
 
   constructor(world: AgentWorld, number: number, send: (frame: AgentFrameBody) => void) {
@@ -108,7 +112,7 @@ export class EmulatedAgent {
     this.#send({ reregister: { frameworks, tasks: described, drain_config: this.#drain, ...register } });
   }
 
-  /** Those that it has not forgotten. */
+  /** Returns the tasks that are active or have unacknowledged updates. */
   tasks(): Iterable<EmulatedTask> {
     return this.#tasks.values();
   }
@@ -130,7 +134,7 @@ export class EmulatedAgent {
     else if (frame.apply_operation !== undefined) this.#refuse(frame.apply_operation);
   }
 
-  /** A new state of a task that has not ended. */
+  /** Sets a task's state and queues a status update. Does nothing if the task is already terminal. */
   report(task: EmulatedTask, state: mesos.TaskState): void {
     if (isTerminal(task.state)) return;
     if (isTerminal(state)) this.#world.ends.cancel(task.end);
@@ -224,7 +228,7 @@ export class EmulatedAgent {
         this.#deny(framework_id, task_id, partition_aware === true ? 'TASK_DROPPED' : 'TASK_LOST');
   }
 
-  /** Of a task that it does not have. */
+  /** Sends a terminal status update for a task that this agent does not have. */
   #deny(framework_id: mesos.FrameworkID, task_id: mesos.TaskID, state: mesos.TaskState): void {
     const status = {
       task_id,
@@ -238,7 +242,7 @@ export class EmulatedAgent {
     this.#send({ status_update: { framework_id, status, latest_state: state } });
   }
 
-  /** Of a framework; undefined: of all. */
+  /** Resends the pending updates of one framework, or of all frameworks if `frameworkId` is undefined. */
   #repeatAll(frameworkId: string | undefined): void {
     for (const task of this.#tasks.values())
       if (frameworkId === undefined || frameworkId === task.framework.id?.value) this.repeat(task);
@@ -266,7 +270,10 @@ export class EmulatedAgent {
     this.#send({ operation_update: { framework_id, uuid, status, total_resources: this.#world.resources } });
   }
 
-  /** With all that a real agent says of a command: executor and container are a quarter of an update's frame. */
+  /**
+   * Builds a status with all the fields that a real agent sends for a command task. Executor and container fields are a
+   * quarter of the frame.
+   */
   #statusOf({ id, serial }: EmulatedTask, state: mesos.TaskState, uuid?: Uint8Array): mesos.TaskStatus {
     return {
       task_id: { value: id },
@@ -302,7 +309,7 @@ export class EmulatedAgent {
   }
 }
 
-/** Of a range that no network has (RFC 1112). */
+/** Returns a fake IP address for an agent, from a reserved range (RFC 1112). */
 function ipOf(number: number): string {
   return `240.${(number >> 16) & 255}.${(number >> 8) & 255}.${number & 255}`;
 }
@@ -315,7 +322,7 @@ function idOf({ id = { value: '' } }: mesos.FrameworkInfo): mesos.FrameworkID {
   return id;
 }
 
-/** No id has a slash. */
+/** Returns a task's map key. It is unambiguous because ids contain no slash. */
 function keyOf(frameworkId: string, taskId: string): string {
   return `${frameworkId}/${taskId}`;
 }

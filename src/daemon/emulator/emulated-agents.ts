@@ -28,30 +28,30 @@ export interface EmulatedAgentsOptions extends Pick<AgentWorld, 'hostname' | 're
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Sees each frame before it leaves. */
+  /** Called with each frame before it is sent. */
   readonly onSend?: ((frame: AgentFrameBody) => void) | undefined;
-  /** `registered` has changed. */
+  /** Called when `registered` changes. */
   readonly onCounted?: (() => void) | undefined;
-  /** A master does not want them. */
+  /** Called when a master rejects an agent. */
   onFailed(error: unknown): void;
 }
 
-/** How many each master has, by its MasterInfo.id, which is another in each term; 0 of those that had some. */
+/** Number of registered agents by MasterInfo.id, which changes every term. Former leaders remain with a count of 0. */
 export type Registered = ReadonlyMap<string, number>;
 
-/** With another master than this one. */
+/** Counts the agents registered with any master other than `formerId`. */
 export function countRegistered(registered: Registered, formerId?: string): number {
   let count = 0;
   for (const [masterId, own] of registered) if (masterId !== formerId) count += own;
   return count;
 }
 
-/** Those of which an agent has heard. */
+/** Counts the leader changes that at least one agent has observed. */
 export function countChangesOfLeader(registered: Registered): number {
   return Math.max(0, registered.size - 1);
 }
 
-/** false: the run is over. */
+/** Waits until `count` agents have registered. Resolves to false if the run finishes first. */
 export function untilJoined(vigil: Vigil, count: number, countJoined: () => number): Promise<boolean> {
   return vigil.until(
     () => countJoined() === count,
@@ -59,12 +59,12 @@ export function untilJoined(vigil: Vigil, count: number, countJoined: () => numb
   );
 }
 
-/** As of real agents at first. */
+/** Retry interval for status updates, equal to a real agent's initial interval. */
 const REPEAT_MS = 10_000;
 const SWEEP_MS = 1_000;
-/** A server takes only so many at a time. */
+/** Maximum concurrent connection attempts, since a server accepts only a limited number at once. */
 const DIALS_AT_ONCE = 500;
-/** Each takes two handshakes and a signature. */
+/** Maximum concurrent joins to a secured cluster. Each costs two TLS handshakes and a signature. */
 const JOINS_AT_ONCE = 50;
 
 export class EmulatedAgents {
@@ -72,7 +72,7 @@ export class EmulatedAgents {
   readonly #world: AgentWorld;
   readonly #clients: LinkClient[] = [];
   readonly #agents: EmulatedAgent[] = [];
-  /** When agents register, each as late as the leader has asked for. */
+  /** Pending registrations, delayed by the jitter that the leader requested. */
   readonly #registrations = new Timers<EmulatedAgent>();
   readonly #timer: DeadlineTimer;
   readonly #sweep: NodeJS.Timeout;
@@ -105,17 +105,17 @@ export class EmulatedAgents {
     return this.#registered;
   }
 
-  /** Of those that have joined. */
+  /** Returns the ids of the agents that have registered. */
   ids(): mesos.AgentID[] {
     return this.#agents.flatMap(({ id }) => id ?? []);
   }
 
-  /** All that they have not forgotten. */
+  /** Iterates over the tasks of all agents. */
   *tasks(): Iterable<EmulatedTask> {
     for (const agent of this.#agents) yield* agent.tasks();
   }
 
-  /** The same by the name of their framework. */
+  /** Returns the task states of all agents, grouped by framework name. */
   heldTasks(): ReadonlyMap<string, HeldTasks> {
     const held = new Map<string, Map<string, mesos.TaskState>>();
     for (const { framework, id, state } of this.tasks())
@@ -123,12 +123,12 @@ export class EmulatedAgents {
     return held;
   }
 
-  /** Updates that are on their way. */
+  /** Number of status updates in flight. */
   get unacknowledged(): number {
     return this.#world.unacknowledged.size;
   }
 
-  /** `leaves`: the agents tell their master that they are gone for good. */
+  /** Closes all connections. With `leaves`, the agents unregister first. */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
     this.#closing.abort();
     clearInterval(this.#sweep);
@@ -162,7 +162,7 @@ export class EmulatedAgents {
     else this.#join(masters.credentials.joinToken).then(connect, (error: unknown) => this.#isClosed || onFailed(error));
   }
 
-  /** A certificate for one connection: as a new machine gets it, but that its keys go to no disk. */
+  /** Obtains a certificate for one connection, like a new agent, but keeps the keys in memory. */
   async #join(token: HeldToken): Promise<Trust> {
     const { logger, masters } = this.#options;
     const { signal } = this.#closing;

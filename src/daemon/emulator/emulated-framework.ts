@@ -1,6 +1,6 @@
 /**
- * A framework on the v1 API that fills its offers with tasks of the workload, as far as that lets it, and holds the others. It acknowledges every update,
- * and after a change of leader asks about the launches that it has not heard of.
+ * A v1 API framework that fills offers with tasks as fast as the workload allows, and holds the remaining offers. It
+ * acknowledges every update and reconciles unconfirmed launches after a leader change.
  */
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
@@ -19,21 +19,21 @@ export interface EmulatedFrameworkOptions {
   readonly format: 'json' | 'protobuf';
   readonly workload: Workload;
   readonly clock: Clock;
-  /** It has new offers, or the workload has room again. */
+  /** Called when a launch may be possible: new offers arrived or the workload has capacity again. */
   onChance(): void;
   onOffers(leaderId: string | undefined): void;
 }
 
-/** What is left of an offer is wanted again as soon as there is more. */
+/** Disables the refuse filter, so that unused resources can be offered again immediately. */
 const NO_FILTER = { refuse_seconds: 0 };
 const FRAMEWORK = {
   user: 'nobody',
   checkpoint: true,
-  // Tasks of a run that was killed go after this.
+  // If the emulator is killed, the master removes its tasks after this timeout.
   failover_timeout: 600,
   capabilities: [{ type: 'MULTI_ROLE' as const }],
 };
-/** Of one RECONCILE. */
+/** Maximum number of tasks in one RECONCILE call. */
 const MAX_ASKED = 10_000;
 
 export class EmulatedFramework {
@@ -41,13 +41,13 @@ export class EmulatedFramework {
   readonly ended: Promise<void>;
   readonly #options: EmulatedFrameworkOptions;
   readonly #client: SchedulerClient;
-  /** By id, oldest first. */
+  /** Outstanding offers by id, oldest first. */
   readonly #offers = new Map<string, mesos.Offer>();
   readonly #book: TaskBook;
   #leaderId: string | undefined;
   #subscribedMs = 0;
   #count = 0;
-  /** Of its part of the tasks. */
+  /** Number of tasks that this framework may still launch. */
   #unlaunched: number;
 
   constructor(options: EmulatedFrameworkOptions) {
@@ -66,12 +66,12 @@ export class EmulatedFramework {
     this.ended = this.#follow();
   }
 
-  /** MasterInfo.id of the master that it is subscribed at. */
+  /** MasterInfo.id of the master that the framework is subscribed to, if any. */
   get leaderId(): string | undefined {
     return this.#client.isSubscribed ? this.#leaderId : undefined;
   }
 
-  /** Answers its oldest offer. false: it has none. */
+  /** Accepts or declines the oldest offer. Returns false if there is none. */
   answerOffer(nowMs: number): boolean {
     const [offer] = this.#offers.values();
     if (offer === undefined) return false;
@@ -100,19 +100,25 @@ export class EmulatedFramework {
     return true;
   }
 
-  /** Now and then: a leader says nothing of tasks whose agent has not returned. */
+  /**
+   * Reconciles unconfirmed launches from before the current subscription. Called periodically, because the leader does
+   * not answer for tasks whose agent has not re-registered.
+   */
   askAboutLaunches(): void {
     const tasks = this.#book.launchedBefore(this.#subscribedMs, MAX_ASKED);
     if (tasks.length > 0 && this.#client.isSubscribed) this.#client.reconcile(tasks).catch(ignore);
   }
 
-  /** `held`: by the name of their framework. */
+  /**
+   * Compares the framework's tasks with the agents' to find lost and duplicated ones. `held` is keyed by framework
+   * name.
+   */
   audit(held: ReadonlyMap<string, HeldTasks>): void {
     const { clock, name } = this.#options;
     this.#book.audit(held.get(name) ?? new Map(), clock.now().monotonicMs);
   }
 
-  /** `leaves`: the master removes it with its tasks. */
+  /** Disconnects. With `leaves`, tears down the framework and its tasks first. */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
     if (leaves) await this.#client.teardown().catch(ignore);
     this.#client.close();
@@ -139,7 +145,7 @@ export class EmulatedFramework {
 
   #onUpdate(status: mesos.TaskStatus): void {
     const { clock, onChance } = this.#options;
-    // The next would fare no better.
+    // All further tasks would be rejected too.
     if (status.state === 'TASK_ERROR')
       throw new MesoError('REFUSED', `a master refuses an emulated task: ${status.message ?? status.reason}`);
     this.#client.acknowledge(status).catch(ignore);
@@ -160,5 +166,8 @@ export class EmulatedFramework {
   }
 }
 
-/** A call fails with its subscription; agents repeat their updates, and the next subscription asks about launches. */
+/**
+ * Ignores a call that failed with its subscription. Agents resend their updates, and the next subscription reconciles
+ * launches.
+ */
 function ignore(): void {}

@@ -1,20 +1,20 @@
-/** The frameworks of an emulation. They take turns with their offers whenever the workload has room. */
+/** The frameworks of an emulation. They answer offers round-robin whenever the workload allows more launches. */
 import { EmulatedFramework, type EmulatedFrameworkOptions } from './emulated-framework.js';
 import type { HeldTasks } from './task-book.js';
 
 export interface EmulatedFrameworksOptions
   extends Omit<EmulatedFrameworkOptions, 'name' | 'onChance' | 'onOffers' | 'roles'> {
   readonly count: number;
-  /** Of each; default: `nameOf`. */
+  /** Returns the name of the framework at an index. Defaults to `nameOf`. */
   readonly name?: ((at: number) => string) | undefined;
-  /** Of each; default: its name. */
+  /** Roles of every framework. By default each uses its own name as its role. */
   readonly roles?: readonly string[] | undefined;
   readonly onOffers?: EmulatedFrameworkOptions['onOffers'] | undefined;
-  /** A master has ended a subscription for good, or finds a task invalid. */
+  /** Called when a master terminates a subscription permanently or rejects a task as invalid. */
   onFailed(error: unknown): void;
 }
 
-/** How often a rate is looked at. */
+/** Interval between launch attempts when the launch rate is limited. */
 const PACE_MS = 5;
 const ASK_EVERY_MS = 1_000;
 
@@ -25,7 +25,7 @@ export function nameOf(at: number): string {
 export class EmulatedFrameworks {
   readonly #options: EmulatedFrameworksOptions;
   readonly #frameworks: readonly EmulatedFramework[];
-  /** Those that may have offers, in the order of their turns. */
+  /** Frameworks that may hold offers, in round-robin order. */
   readonly #hopeful = new Set<EmulatedFramework>();
   readonly #timers: readonly (NodeJS.Timeout | undefined)[];
   #turn: NodeJS.Immediate | undefined;
@@ -55,12 +55,12 @@ export class EmulatedFrameworks {
     this.#timers = [setInterval(ask, ASK_EVERY_MS), isPaced ? setInterval(() => this.#launch(), PACE_MS) : undefined];
   }
 
-  /** With another leader than this one. */
+  /** Counts the frameworks subscribed to any leader other than `formerId`. */
   countSubscribed(formerId?: string): number {
     return this.#frameworks.filter(({ leaderId }) => leaderId !== undefined && leaderId !== formerId).length;
   }
 
-  /** `held`: by the name of their framework. */
+  /** Checks every framework for lost and duplicated tasks. `held` is keyed by framework name. */
   audit(held: ReadonlyMap<string, HeldTasks>): void {
     for (const framework of this.#frameworks) framework.audit(held);
   }
@@ -82,7 +82,7 @@ export class EmulatedFrameworks {
     const { clock, workload } = this.#options;
     if (this.#isClosed) return;
     const nowMs = clock.now().monotonicMs;
-    // Who is added again comes again, after all others.
+    // A framework that is re-added to the set is visited again after all others.
     for (const framework of this.#hopeful) {
       if (!workload.hasRoom(nowMs)) return;
       this.#hopeful.delete(framework);

@@ -1,6 +1,7 @@
 /**
- * An operator who never rests. In each round one agent is drained and the one that has been out longest is reactivated; one role gets another weight,
- * and gets or loses a quota. Rounds do not overlap, and what a lost leader leaves in doubt is done again.
+ * Generates continuous operator activity. Each round drains one agent, reactivates the longest-drained agent, changes
+ * one role's weight, and sets or clears that role's quota. Rounds do not overlap. Calls with an unknown outcome after a
+ * leader failure are retried.
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import type { Random } from '../../base/random.js';
@@ -20,10 +21,10 @@ export interface EmulatedOperatorOptions {
   readonly random: Random;
 }
 
-/** What masters have confirmed. */
+/** Number of operator calls of each kind that the masters confirmed. */
 export type Changes = Record<'drains' | 'reactivations' | 'quotas' | 'weights', number>;
 
-/** Of agents that are out of service. */
+/** Maximum number of agents drained at the same time. */
 const MOST_OUT = 10;
 const PASSING: ReadonlySet<MesoErrorCode> = new Set([
   'CONNECTION_LOST',
@@ -35,14 +36,14 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set([
 
 export class EmulatedOperator {
   readonly changes: Changes = { drains: 0, reactivations: 0, quotas: 0, weights: 0 };
-  /** Rejects when a master refuses what it should not. */
+  /** Rejects if a call fails with a non-transient error. */
   readonly ended: Promise<void>;
   readonly #options: EmulatedOperatorOptions;
   readonly #client: OperatorClient;
   readonly #closing = new AbortController();
-  /** Known to be draining or drained, oldest first. */
+  /** Agents known to be draining or drained, oldest first. */
   readonly #out = new Set<mesos.AgentID>();
-  /** To be drained next: nobody knows whether it is. */
+  /** An agent whose drain state is unknown after a failed call. It is drained next. */
   #inDoubt: mesos.AgentID | undefined;
 
   constructor(options: EmulatedOperatorOptions) {
@@ -89,7 +90,7 @@ export class EmulatedOperator {
     try {
       await this.#change('reactivations', { type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id } });
     } catch (error) {
-      // It is still draining.
+      // The agent is still draining.
       if (error instanceof MesoError && error.code === 'BAD_INPUT') return;
       this.#inDoubt = agent_id;
       this.#out.delete(agent_id);
@@ -105,7 +106,7 @@ export class EmulatedOperator {
     const weight = this.#anyOf([0.5, 1, 2]) ?? 1;
     await this.#change('weights', { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role, weight }] } });
     const quota = random.next() < 0.5 ? {} : { guarantees: this.#evenShare(0.5), limits: this.#evenShare(2) };
-    // By force: the role may have more than its new limit.
+    // Force the update, because the role may already exceed its new limit.
     await this.#change('quotas', {
       type: 'UPDATE_QUOTA',
       update_quota: { force: true, quota_configs: [{ role, ...quota }] },

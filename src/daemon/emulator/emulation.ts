@@ -1,6 +1,6 @@
 /**
- * One run: the agents join, then the frameworks work until the time is over or all that was counted out has happened. Meanwhile, as far as that is asked
- * for, leaders are killed, an operator changes things and probes are launched.
+ * One emulation run. The agents register, then the frameworks launch tasks until the duration has passed or the target
+ * counts are reached. Optionally, leader kills, operator activity and probe jobs run at the same time.
  */
 import type { Clock } from '../../base/clock.js';
 import { AgentsThread, type AgentsThreadOptions } from './agents-thread.js';
@@ -19,27 +19,33 @@ export interface EmulationOptions {
   readonly agents: Omit<AgentsThreadOptions, 'masters' | 'onFailed'>;
   readonly frameworks: { readonly count: number; readonly format: 'json' | 'protobuf' };
   readonly workload: WorkloadOptions;
-  /** Of the work, after the agents have joined; undefined: until the tasks, kills and probes that are counted out are there. */
+  /**
+   * Duration of the workload, after the agents have registered. If undefined, the run lasts until the target numbers of
+   * tasks, kills and probes are reached.
+   */
   readonly durationMs: number | undefined;
   readonly kills: Kills | undefined;
   readonly probes: { readonly count: number; readonly lengthMs: number } | undefined;
-  /** Between two rounds of the operator; undefined: there is none. */
+  /** Interval between rounds of the emulated operator. Undefined disables the operator. */
   readonly churnMs: number | undefined;
   readonly clock: Clock;
-  /** Aborted with a MesoError, the run fails; otherwise it ends with what there is. */
+  /** Aborting with a MesoError fails the run. Any other reason stops it with partial results. */
   readonly signal: AbortSignal;
   onMoment(moment: Moment): void;
 }
 
 export interface Kills {
   readonly how: LeaderEnd;
-  /** From the start of the work to the first, and from each recovery to the next. */
+  /** Delay from the start of the workload to the first kill, and from each recovery to the next kill. */
   readonly afterMs: number;
-  /** undefined: ever more. If tasks are counted out, too, the time to the first begins when they have started. */
+  /**
+   * Number of kills, unlimited if undefined. If a task count is also set, the first delay begins once all tasks have
+   * started.
+   */
   readonly count: number | undefined;
 }
 
-/** The cluster as it is, once a second. */
+/** A sample of the cluster's state, taken once a second. */
 export interface Moment {
   readonly atMs: number;
   readonly agents: number;
@@ -51,28 +57,28 @@ export interface Moment {
   readonly ownCpuSeconds: number;
 }
 
-/** Times since the kill; undefined: the run was over before. */
+/** Recovery times measured from a leader kill. A time is undefined if the run finished first. */
 export interface Failover {
   readonly running: number;
   firstOfferMs?: number | undefined;
   frameworksBackMs?: number | undefined;
   agentsBackMs?: number | undefined;
-  /** When the run ended, if not all were back. */
+  /** Time from the kill to the end of the run, if recovery was incomplete. */
   cutShortMs?: number | undefined;
-  /** Of the new leader, until then. */
+  /** The new leader's longest pauses during recovery. */
   pauses?: Pauses | undefined;
 }
 
 export interface EmulationResult {
-  /** At the start, when the agents had joined, and at the end. */
+  /** Samples taken at the start, after all agents registered, and at the end. */
   readonly moments: readonly [Moment, Moment, Moment];
   readonly tasks: Tally;
-  /** From the second moment until the last of the tasks that were counted out had started, or to the end. */
+  /** Time from the second sample until the target number of tasks had started, or until the end of the run. */
   readonly startingMs: number;
   readonly failovers: readonly Failover[];
-  /** Changes of leader for which nobody was killed. */
+  /** Number of leader changes that no kill caused. */
   readonly elections: number;
-  /** Of whoever led: while the agents joined, and during the work but for fail-overs. */
+  /** The leader's longest pauses while agents registered, and during the workload excluding failovers. */
   readonly pauses: { readonly joining: Pauses; readonly work: Pauses };
   readonly probes:
     | {
@@ -151,7 +157,7 @@ export class Emulation {
       },
       changes: this.#operator && { ...this.#operator.changes },
     };
-    // Last: the work goes on while the masters are asked.
+    // Do this last, because the workload continues while the masters are scraped.
     await this.#notePauses();
     return { ...result, pauses: { joining, work: this.#pauses } };
   }
@@ -177,7 +183,7 @@ export class Emulation {
     this.#operator.ended.catch(vigil.fail);
   }
 
-  /** Of the tasks and probes that the run waits for; undefined: it waits for none. */
+  /** Returns progress towards the target number of tasks or probes, or undefined if the run is not waiting for any. */
   readonly #headway = (): Headway | undefined => {
     const { durationMs, probes, workload } = this.#options;
     if (durationMs !== undefined) return undefined;
@@ -213,7 +219,7 @@ export class Emulation {
     const note = (what: 'agentsBackMs' | 'firstOfferMs' | 'frameworksBackMs', isThere: boolean) => {
       if (isThere) failover[what] ??= vigil.nowMs - killedMs;
     };
-    // What the dead one has written is still being read.
+    // Buffered offers from the killed leader may still arrive.
     this.#onOffers = (leaderId) => note('firstOfferMs', leaderId !== leader.id);
     const agentsBack = () => countRegistered(this.#agents.registered, leader.id);
     const frameworksBack = () => this.#frameworks?.countSubscribed(leader.id) ?? 0;
@@ -227,7 +233,8 @@ export class Emulation {
       what: 'agents and frameworks have come back',
     }));
     if (!isBack) failover.cutShortMs = vigil.nowMs - killedMs;
-    // One that was stopped would not answer. One that has no others leads again, and measures only from now on.
+    // Skip the old leader, which cannot respond if it was stopped. A single master leads again, and this scrape only
+    // starts its measurement.
     const others = masters.addresses.filter((one) => one !== leader.address);
     if (others.length === 0) await readPauses(masters);
     else failover.pauses = await readPauses({ ...masters, addresses: others });

@@ -1,20 +1,20 @@
 /**
- * The command line, for a master whose heap is to be weighed (`node --expose-gc`). To each message of its parent it says what is left after a whole
- * collection: resident memory tells more of when the collector ran last than of what is kept.
+ * Runs the CLI for a master whose heap is measured (`node --expose-gc`). It answers each message from the parent with
+ * the heap size after a full GC. Resident memory would reflect GC timing more than live data.
  */
 import { setFlagsFromString } from 'node:v8';
 
-// Code that is dropped because it has not run for a while would count against what is being weighed.
+// Flushing unused bytecode would shrink the heap and distort the measurement.
 setFlagsFromString('--no-flush-bytecode');
 
 process.on('message', () => {
-  // Twice: the first only lets go of what is outside the heap.
+  // Collect twice, because the first GC only drops the references to off-heap memory.
   globalThis.gc?.();
   globalThis.gc?.();
   const { external, heapUsed } = process.memoryUsage();
   process.send?.(heapUsed + external);
 });
-// A master that fails to start is to end.
+// The IPC channel must not keep a master alive that failed to start.
 process.channel?.unref();
 
 await import(new URL('../../../bin/run.js', import.meta.url).href);

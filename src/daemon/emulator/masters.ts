@@ -1,49 +1,52 @@
-/** The masters that an emulation runs against, as it sees them. */
+/** The emulator's interface to the masters under test. */
 import type { Access } from '../../client/access.js';
 import type { HeldToken } from '../security/join-token.js';
 
 export interface Masters {
-  /** HOST:PORT of each. */
+  /** HOST:PORT of each master. */
   readonly addresses: readonly string[];
-  /** undefined: their cluster is open. */
+  /** Undefined if the cluster is not secured. */
   readonly credentials?: Credentials | undefined;
-  /** undefined: they are somebody else's, and are left as they were found. */
+  /**
+   * The master processes, if the emulator started them. Undefined for an existing cluster, which is left as it was
+   * found.
+   */
   readonly own?: MasterProcesses | undefined;
 }
 
-/** Of a secured cluster. */
+/** Credentials that emulated agents, frameworks and operators use in a secured cluster. */
 export interface Credentials {
   readonly joinToken: HeldToken;
   readonly operator: Access;
   readonly frameworks: { readonly principal: string; readonly access: Access };
 }
 
-/** `kill`: its connections close. `stop`: it falls silent, as a machine does that has lost its power. */
+/** How the leader is made to fail. `kill` closes its connections; `stop` makes it unresponsive, like a power loss. */
 export type LeaderEnd = 'kill' | 'stop';
 
 export interface MasterProcesses {
   usage(): Usage;
-  /** Of the largest, after a whole collection; bytes. Only of masters that were started for it. */
+  /** Returns the largest master heap in bytes after a full GC. Requires masters started with `areWeighed`. */
   weighHeap(signal: AbortSignal): Promise<number>;
-  /** Waits until all are up, so that its loss leaves a majority. */
+  /** Returns the leader once all masters are up, so that killing it leaves a majority. */
   findLeader(signal: AbortSignal): Promise<Leader>;
 }
 
 export interface Leader {
-  /** MasterInfo.id */
+  /** The leader's MasterInfo.id. */
   readonly id: string;
   readonly address: string;
-  /** One that is killed starts again at once if the others are no majority. */
+  /** Kills or stops the process. A killed master restarts immediately if the others do not form a majority. */
   end(how: LeaderEnd): void;
-  /** It goes on, or starts again. */
+  /** Continues the stopped process or restarts the killed one. */
   resume(): void;
 }
 
 export interface Usage {
-  /** Of all processes so far. */
+  /** Total CPU time of all master processes so far. */
   readonly cpuSeconds: number;
-  /** Resident, of each. */
+  /** Resident memory of each master. */
   readonly memoryBytes: readonly number[];
-  /** The most that any has had so far. */
+  /** Highest resident memory of any master so far. */
   readonly peakBytes: number;
 }

@@ -1,4 +1,7 @@
-/** Masters for one emulation: processes of `mesoctl master start` on loopback, in a directory that goes with them. None outlives this process. */
+/**
+ * Runs `mesoctl master start` processes for one emulation, on loopback and in a temporary directory. None outlives this
+ * process.
+ */
 import { once } from 'node:events';
 import { closeSync, existsSync, fstatSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,16 +20,16 @@ import { type ProcessUsage, usageOf } from './process-usage.js';
 
 export interface OwnMastersOptions {
   readonly count: number;
-  /** Their directory is made in this one. */
+  /** Directory in which the temporary directory is created. */
   readonly parentDir: string;
   /** More flags of `master start`. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Makes accounts and tokens, by the admin socket of a master. undefined: the cluster is open. */
+  /** Creates accounts and tokens through a master's admin socket. Undefined for an unsecured cluster. */
   readonly enrol?: ((masters: string, adminSocket: string, signal: AbortSignal) => Promise<Credentials>) | undefined;
-  /** For `weighHeap`. */
+  /** Whether to start the masters with support for `weighHeap`. */
   readonly areWeighed: boolean;
-  /** One has ended that was not killed. */
+  /** Called when a master exits unexpectedly. */
   onEnded(error: MesoError): void;
 }
 
@@ -35,13 +38,13 @@ interface Member {
   readonly port: number;
   readonly raftPort: number;
   child?: ChildProcess | undefined;
-  /** Of the process that was killed, until another is to take its place. */
+  /** Resolves when the killed process exits. Cleared once a restart is scheduled. */
   exit?: Promise<unknown> | undefined;
-  /** Of its process; it may have ended since that was read. */
+  /** Last CPU time read for the process, which may have exited since. */
   cpuSeconds: number;
 }
 
-/** Below those that the kernel gives to connections: a master that starts again finds its ports free. */
+/** Ports below the kernel's ephemeral range, so that a restarted master finds its ports free. */
 const PORTS = { first: 20_000, count: 10_000 };
 const START_MS = 120_000;
 const WEIGH_MS = 120_000;
@@ -52,13 +55,13 @@ export class OwnMasters implements Masters {
   readonly #options: OwnMastersOptions;
   readonly #members: readonly Member[];
   readonly #directory: string;
-  /** Of processes that were killed. */
+  /** CPU time used by processes that were killed. */
   #pastCpuSeconds = 0;
   #peakBytes = 0;
   #failure: MesoError | undefined;
   #isStopped = false;
 
-  /** Resolves when one of them leads. */
+  /** Starts the masters and resolves once a leader is elected. */
   static async start(options: OwnMastersOptions, signal: AbortSignal): Promise<OwnMasters> {
     const ports = await findPorts(2 * options.count);
     const masters = new OwnMasters(options, ports);
@@ -109,7 +112,7 @@ export class OwnMasters implements Masters {
   async weighHeap(signal: AbortSignal): Promise<number> {
     const weigh = async ({ child, name }: Member): Promise<number> => {
       signal.throwIfAborted();
-      // A master that has ended has aborted the signal, or is about to.
+      // Ignore send errors: if the master has exited, the signal is aborted or soon will be.
       child?.send('weigh', () => undefined);
       const late = sleep(WEIGH_MS, undefined, { ref: false });
       const answer = child && (await Promise.race([once(child, 'message', { signal }), late]).catch(() => undefined));
@@ -151,7 +154,10 @@ export class OwnMasters implements Masters {
     this.#sweep();
   }
 
-  /** Also where this process ends without `stop`: at a second signal, or when nobody reads its output. */
+  /**
+   * Kills the masters and deletes their directory. Also runs on exit without `stop`, as after a second signal or a
+   * closed output pipe.
+   */
   readonly #sweep = (): void => {
     for (const { child } of this.#members) child?.kill('SIGKILL');
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
@@ -182,7 +188,7 @@ export class OwnMasters implements Masters {
     rmSync(this.#readyFile(member), { force: true });
     member.exit = child && once(child, 'exit');
     child?.kill('SIGKILL');
-    // Without it no other could be elected.
+    // With fewer than three masters, an election needs this one.
     if (this.#members.length < 3) this.#resume(member);
   }
 
@@ -223,7 +229,7 @@ export class OwnMasters implements Masters {
     child.once('exit', (status, signal) => onGone(signal ?? `status ${status}`));
   }
 
-  /** Asks from then on, until there is an answer. */
+  /** Waits until all masters are ready, then polls the callback until it returns a value. */
   async #whenAllAreUp<T>(ask: () => Promise<T | undefined>, signal: AbortSignal): Promise<T> {
     for (const endMs = performance.now() + START_MS; performance.now() < endMs; await sleep(50)) {
       if (this.#failure !== undefined) throw this.#failure;
@@ -257,7 +263,7 @@ async function findPorts(count: number): Promise<number[]> {
   return [...ports];
 }
 
-/** undefined: it has ended. */
+/** Returns the usage of a process, or undefined if it has exited. */
 function findUsage(pid: number | undefined): ProcessUsage | undefined {
   try {
     return pid === undefined ? undefined : usageOf(pid);

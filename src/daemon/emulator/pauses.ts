@@ -1,22 +1,28 @@
-/** How long the leader has stood still, as its `/metrics` tell. A master measures from the first time on that it is asked, and anew after each. */
+/**
+ * Reads the leader's GC and event-loop pauses from `/metrics`. A master starts measuring at the first scrape and resets
+ * at each one.
+ */
 import { isRejection } from '../../base/rejection.js';
 import { accessTo } from '../../client/access.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import { parseAddress } from '../../net/address.js';
 import type { Masters } from './masters.js';
 
-/** The longest of each kind; undefined: no leader has told. */
+/** The longest GC pause and event-loop lag. Each is undefined if no leader reported it. */
 export interface Pauses {
   readonly collectorMs?: number | undefined;
   readonly eventLoopMs?: number | undefined;
-  /** For a part of the time none has told, perhaps because of a longer one. */
+  /** True if a scrape failed, possibly because of an even longer pause. */
   readonly hasGap?: boolean | undefined;
 }
 
 const PATIENCE_MS = 10_000;
 const MAX_BYTES = 256 * 1024 ** 2;
 
-/** Since the last time. All are asked, so that the next leader is measuring; only the one that leads is waited for. */
+/**
+ * Returns the leader's pauses since the last scrape. Scrapes all masters so that the next leader is already measuring,
+ * but waits only for the leader.
+ */
 export function readPauses({ addresses, credentials }: Masters): Promise<Pauses> {
   const ofLeader = async (address: string): Promise<Pauses> => {
     const text = await scrape(address, credentials);
@@ -50,7 +56,7 @@ async function scrape(master: string, credentials: Masters['credentials']): Prom
   return (await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: PATIENCE_MS })).toString('utf8');
 }
 
-/** Of a metric without labels. */
+/** Returns the value of an unlabelled metric in Prometheus text. */
 function valueIn(text: string, name: string): number | undefined {
   const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1];
   return value === undefined ? undefined : Number(value);

@@ -1,6 +1,7 @@
 /**
- * What a busy cluster adds to a short job, as the Mesos paper measures it (NSDI 2011, figure 11): a new framework subscribes, launches one task on its
- * first offer, and sees it finish. The time of all that, less the length of the task, is the delay.
+ * Measures the overhead that a busy cluster adds to a short job, as in the Mesos paper (NSDI 2011, figure 11). A new
+ * framework subscribes, launches one task on its first offer and waits for it to finish. The delay is the total time
+ * minus the task's duration.
  */
 import { Durations, type Outstanding } from './durations.js';
 import { EmulatedFrameworks, type EmulatedFrameworksOptions } from './emulated-frameworks.js';
@@ -8,7 +9,7 @@ import { Workload } from './workload.js';
 
 export interface ProbesOptions extends Omit<EmulatedFrameworksOptions, 'count' | 'name' | 'onOffers'> {
   readonly count: number;
-  /** Of the task of each. */
+  /** Duration of each probe's task. */
   readonly lengthMs: number;
 }
 
@@ -17,30 +18,33 @@ const EVERY_MS = 500;
 export class Probes {
   readonly delays = new Durations();
   readonly #options: ProbesOptions;
-  /** With the time at which each would end without a delay. */
+  /** Running probes, with the time at which each would finish without any delay. */
   readonly #underWay = new Map<EmulatedFrameworks, number>();
   readonly #timer: NodeJS.Timeout;
   #begun = 0;
-  /** Over the beginnings of all. */
+  /** Sum of the cluster's running task counts at the start of each probe. */
   #runningSum = 0;
 
-  /** `options.workload`: that of the others. */
+  /** `options.workload` is the background workload of the other frameworks. */
   constructor(options: ProbesOptions) {
     this.#options = options;
     this.#timer = setInterval(() => this.#begin(), EVERY_MS);
   }
 
-  /** The first begins when the cluster has been filled twice: the first tasks went to whoever came first, the next by shares. */
+  /**
+   * Whether a probe has started. Probes wait until the cluster has been filled twice, because the first fill is first
+   * come, first served rather than by fair share.
+   */
   get haveBegun(): boolean {
     return this.#begun > 0;
   }
 
-  /** Of the cluster, in the mean, when they began; from 0 to 1. */
+  /** Mean cluster utilization (0 to 1) at the times the probes started. */
   get fullness(): number | undefined {
     return this.haveBegun ? this.#runningSum / this.#begun / this.#options.workload.options.slots : undefined;
   }
 
-  /** Those that should have ended by now, with their delays so far. */
+  /** Returns the number of probes that should have finished by now, and their longest delay. */
   overdue(): Outstanding {
     const nowMs = this.#options.clock.now().monotonicMs;
     const delays = new Durations();
@@ -59,10 +63,10 @@ export class Probes {
     this.#runningSum += others.running;
     const dueMs = clock.now().monotonicMs + lengthMs;
     const one = { tasks: 1, tasksPerFramework: 1, rate: undefined, lengthMs: () => lengthMs };
-    // One whose task is ended otherwise counts for nothing, and another takes its place.
+    // A probe whose task does not finish normally is discarded and replaced.
     const workload = new Workload({ ...others.options, ...one }, (hasFinished) => {
       if (hasFinished) this.delays.add(Math.max(0, clock.now().monotonicMs - dueMs));
-      // A task that was lost counts, whoever's it is.
+      // Add lost and duplicated probe tasks to the totals of the run.
       others.started += workload.lost;
       others.lost += workload.lost;
       others.twice += workload.twice;

@@ -1,16 +1,16 @@
-/** What a process has used (proc(5): stat, status, io). */
+/** Reads the CPU, memory and I/O usage of a process (proc(5): stat, status, io). */
 import { readFileSync } from 'node:fs';
 
 export interface ProcessUsage {
   readonly cpuSeconds: number;
-  /** Resident: now, and the most so far. */
+  /** Current resident memory. `peakBytes` is its high-water mark. */
   readonly memoryBytes: number;
   readonly peakBytes: number;
 }
 
 const TICKS_PER_SECOND = 100;
 
-/** Throws when it has ended. */
+/** Returns the usage of a process. Throws if it has exited. */
 export function usageOf(pid: number): ProcessUsage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -22,7 +22,7 @@ export function usageOf(pid: number): ProcessUsage {
   };
 }
 
-/** What this process has read and written: of an emulator, that is its traffic with the masters. */
+/** Returns the bytes that this process has read and written. For the emulator, this is its traffic with the masters. */
 export function ownTrafficBytes(): number {
   const io = readFileSync('/proc/self/io', 'utf8');
   return numberIn(io, 'rchar') + numberIn(io, 'wchar');

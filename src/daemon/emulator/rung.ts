@@ -1,6 +1,6 @@
 /**
- * One size of a ladder. Agents, tasks, updates, frameworks and roles are added one kind after the other, and each time the masters are measured before and
- * after: the difference is what that kind costs at this size.
+ * One cluster size of a scale sweep (`--ladder`). Agents, tasks, updates, frameworks and roles are added in separate
+ * phases. Measuring the masters before and after each phase gives the cost of that kind of object at this size.
  */
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
@@ -22,7 +22,7 @@ import { Workload } from './workload.js';
 export interface RungOptions extends Pick<EmulationOptions, 'clock' | 'frameworks' | 'signal' | 'workload'> {
   readonly agents: Omit<EmulatedAgentsOptions, 'clock' | 'masters' | 'onFailed'>;
   readonly masters: Masters & { readonly own: MasterProcesses };
-  /** For so long the full cluster is watched while nothing happens. */
+  /** How long to measure the full cluster while it is idle. */
   readonly restMs: number;
   onStep(step: Step): void;
 }
@@ -30,44 +30,44 @@ export interface RungOptions extends Pick<EmulationOptions, 'clock' | 'framework
 export type Kind = 'agent' | 'task' | 'update' | 'framework' | 'role';
 export type Step = Kind | 'rest';
 
-/** Of all that one step has added. */
+/** Total cost of the objects added in one phase. */
 export interface Cost {
   readonly count: number;
   readonly ms: number;
-  /** Of all masters. */
+  /** CPU time of all masters. */
   readonly cpuSeconds: number;
-  /** Of the largest, after a collection. */
+  /** Growth of the largest master heap, measured after a GC. */
   readonly heapBytes: number;
-  /** Between the masters and the others, both ways. */
+  /** Traffic between the masters and the emulator, in both directions. */
   readonly trafficBytes: number;
 }
 
 export interface RungResult {
   readonly costs: Readonly<Record<Step, Cost>>;
-  /** Of the largest master: the most that was ever resident, and what is kept at the end. */
+  /** Peak resident memory of the largest master. `heapBytes` is its final live heap. */
   readonly memoryBytes: number;
   readonly heapBytes: number;
   readonly pauses: Pauses;
 }
 
-/** Enough for processor time that is counted in hundredths of a second. */
+/** These counts are large enough to measure with a CPU time resolution of 10 ms. */
 const UPDATES = 50_000;
 const FRAMEWORKS = 200;
 const ROLES = 1_000;
-/** For the allocations that a new framework sets off. */
+/** Time allowed for the allocation runs that new frameworks trigger. */
 const AFTERMATH_MS = 2_000;
 
 export class Rung {
   readonly #options: RungOptions;
   readonly #vigil: Vigil;
-  /** Of the first group, which fills the cluster. */
+  /** Workload of the first group of frameworks, which fills the cluster. */
   readonly #workload: Workload;
   readonly #groups: EmulatedFrameworks[] = [];
   #agents: EmulatedAgents | undefined;
   #heapBytes = 0;
   #pauses: Pauses = {};
 
-  /** Rejects with the reason of the signal, too. */
+  /** Runs all phases. Rejects on failure, or with the abort reason of the signal. */
   static async run(options: RungOptions): Promise<RungResult> {
     const rung = new Rung(options);
     try {
@@ -101,7 +101,9 @@ export class Rung {
     return { costs, memoryBytes: masters.own.usage().peakBytes, heapBytes: this.#heapBytes, pauses: this.#pauses };
   }
 
-  /** Figures of masters that have lost tasks or their leader are not those of this size. */
+  /**
+   * Throws OVERLOADED if tasks were lost or duplicated or the leader changed, since that invalidates the measurements.
+   */
   #audit(): void {
     const held = this.#agents?.heldTasks() ?? new Map();
     this.#groups[0]?.audit(held);
@@ -113,7 +115,7 @@ export class Rung {
       throw new MesoError('OVERLOADED', 'the masters have changed their leader');
   }
 
-  /** What it takes to ask the masters, and the pause of weighing them, count for no step. */
+  /** Runs one phase and returns its cost, excluding metric scrapes and heap measurement. */
   async #measure(step: Step, count: number, add: () => Promise<unknown>): Promise<Cost> {
     const { masters, onStep, signal } = this.#options;
     const read = () => ({ ...masters.own.usage(), ms: this.#vigil.nowMs, trafficBytes: ownTrafficBytes() });
@@ -135,8 +137,9 @@ export class Rung {
   }
 
   /**
-   * Afterwards other threads of a master still sweep its heap, and it catches up with its pings. That costs more than 200 frameworks do, and grows with the
-   * size as the weighing does: so they get as long again.
+   * Measures the heap, then waits for as long as that took. After a GC, a master's background threads are still
+   * sweeping and it catches up on pings. That costs more than 200 frameworks, and grows with the cluster like the
+   * measurement itself.
    */
   async #weigh(): Promise<void> {
     const { masters, signal } = this.#options;
@@ -160,7 +163,7 @@ export class Rung {
     await this.#vigil.until(isFull, () => ({ count: workload.started, what: 'tasks have started' }));
   }
 
-  /** Tasks say again that they run, as those do whose health changes. */
+  /** Sends another TASK_RUNNING update for `count` tasks, as a health change would. */
   async #update(count: number): Promise<void> {
     const { inFlight } = this.#options.workload;
     const onTheirWay = () => this.#agents?.unacknowledged ?? 0;
@@ -174,7 +177,7 @@ export class Rung {
     await this.#vigil.until(() => onTheirWay() === 0, headway);
   }
 
-  /** They want offers, but the cluster is full. */
+  /** Subscribes frameworks that want offers but get none, because the cluster is full. */
   async #subscribe(count: number, roles: readonly string[]): Promise<void> {
     const workload = new Workload({ ...this.#options.workload, tasks: 0 });
     const group = this.#addFrameworks({ count, roles, workload, name: (at) => `more-${at + 1}` });

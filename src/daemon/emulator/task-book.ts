@@ -1,4 +1,4 @@
-/** What one framework knows of its tasks. It tells the workload what becomes of each, once. Pure. */
+/** Tracks the tasks of one emulated framework and reports each outcome to the workload exactly once. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { Workload } from './workload.js';
@@ -6,16 +6,16 @@ import type { Workload } from './workload.js';
 interface Launch {
   readonly agent_id: mesos.AgentID;
   readonly atMs: number;
-  /** Its agent has said TASK_STARTING. */
+  /** Whether the agent has reported TASK_STARTING. */
   hasBegun: boolean;
 }
 
-/** The tasks that agents have of a framework: their states by their ids. */
+/** States of one framework's tasks according to the agents, by task id. */
 export type HeldTasks = ReadonlyMap<string, mesos.TaskState>;
 
 export class TaskBook {
   readonly #workload: Workload;
-  /** By task id, as the others; oldest first. */
+  /** Unconfirmed launches by task id, oldest first. */
   readonly #launches = new Map<string, Launch>();
   readonly #running = new Map<string, mesos.AgentID>();
   readonly #twice = new Set<string>();
@@ -29,20 +29,20 @@ export class TaskBook {
     this.#workload.onLaunch(nowMs);
   }
 
-  /** Returns what has become of a launch by it. */
+  /** Applies a status update. Returns the outcome if the update resolves a pending launch. */
   onUpdate(status: mesos.TaskStatus, nowMs: number): 'started' | 'dropped' | undefined {
     const { agent_id, state, task_id, uuid } = status;
     const id = task_id.value;
     const launch = this.#launches.get(id);
     const outcome = launch && this.#answer(id, launch, state, nowMs);
-    // Without a uuid it is the master's word, not that of an agent.
+    // An update without a UUID comes from the master, not from an agent.
     if (state === 'TASK_RUNNING' && uuid !== undefined && this.#running.get(id)?.value !== agent_id?.value)
       this.#ranTwice(id);
     if (isTerminal(state) && this.#running.delete(id)) this.#workload.onEnd(status);
     return outcome;
   }
 
-  /** Those that it has not heard of, oldest first. */
+  /** Returns unconfirmed launches from before `ms`, oldest first. */
   launchedBefore(ms: number, most: number): { task_id: mesos.TaskID; agent_id: mesos.AgentID }[] {
     const tasks = [];
     for (const [value, { agent_id, atMs }] of this.#launches) {
@@ -52,7 +52,10 @@ export class TaskBook {
     return tasks;
   }
 
-  /** At the end. A task that it believes to run is lost if no agent has it: agents forget a task only when its end is acknowledged. */
+  /**
+   * Compares with the agents' tasks at the end of the run. A running task that no agent has is lost, because agents
+   * keep a task until its terminal update is acknowledged.
+   */
   audit(held: HeldTasks, nowMs: number): void {
     for (const id of this.#running.keys())
       if (!held.has(id) && this.#running.delete(id)) this.#workload.onEnd({ state: 'TASK_LOST' });

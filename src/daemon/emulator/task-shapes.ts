@@ -1,10 +1,13 @@
-/** Tasks of a role are most often alike, and their resources and labels would be most of the emulator's memory: those that are equal share them. */
+/**
+ * Shares the resources and labels of identical tasks. Tasks of one role are usually alike, and copies would dominate
+ * the emulator's memory.
+ */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { sameMessage } from '../master/core/model/equality.js';
 import type { TaskShape } from './emulated-agent.js';
 
 export class TaskShapes {
-  /** By role: that of the last task. */
+  /** The shared fields of the most recent task, by role. */
   readonly #last = new Map<string | undefined, TaskShape>();
 
   of({ labels, name, resources }: mesos.TaskInfo): TaskShape {

@@ -1,29 +1,29 @@
-/** The waits of one run. Each ends when the run does, and fails when what it waits for stands still. */
+/** Waits for conditions during a run. A wait returns when the run finishes, and throws if progress stalls. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import { formatAge, formatCount } from '../../base/text/format.js';
 
-/** `12 agents have joined` */
+/** A progress counter and its label, as in `12 agents have joined`. */
 export interface Headway {
   readonly count: number;
   readonly what: string;
-  /** For so long it may rightly stand still. */
+  /** Additional time for which the count may legitimately stay unchanged. */
   readonly restMs?: number | undefined;
 }
 
 const POLL_MS = 10;
-/** In which not one more agent comes, or task starts. */
+/** A wait fails after this long without progress. */
 const STALL_MS = 120_000;
 
 export class Vigil {
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   readonly #failed = new AbortController();
-  /** Besides the signal. */
+  /** A condition that finishes the run, in addition to the abort signal. */
   isDone: () => boolean = () => false;
 
-  /** `signal`: aborted with a MesoError, the run fails; otherwise it ends with what there is. */
+  /** Aborting `signal` with a MesoError fails the run. Any other reason stops it with partial results. */
   constructor(clock: Clock, signal: AbortSignal) {
     this.#clock = clock;
     this.#signal = signal;
@@ -33,7 +33,7 @@ export class Vigil {
     return this.#clock.now().monotonicMs;
   }
 
-  /** Throws what has made the run fail. */
+  /** Whether the run has finished. Throws the error if it has failed. */
   get isOver(): boolean {
     this.#failed.signal.throwIfAborted();
     if (this.#signal.reason instanceof MesoError) throw this.#signal.reason;
@@ -42,7 +42,10 @@ export class Vigil {
 
   readonly fail = (error: unknown): void => this.#failed.abort(error);
 
-  /** false: the run is over. Throws TIMEOUT. */
+  /**
+   * Polls until the condition holds. Resolves to false if the run finishes first, and throws TIMEOUT if progress
+   * stalls.
+   */
   async until(holds: () => boolean, headway?: () => Headway | undefined): Promise<boolean> {
     let last = { count: headway?.()?.count, sinceMs: this.nowMs };
     while (!this.isOver) {
@@ -60,7 +63,7 @@ export class Vigil {
     return false;
   }
 
-  /** false: the run is over. */
+  /** Sleeps for `ms`. Resolves to false if the run finishes first. */
   pause(ms: number, headway?: () => Headway | undefined): Promise<boolean> {
     const endMs = this.nowMs + ms;
     return this.until(() => this.nowMs >= endMs, headway);

@@ -1,59 +1,59 @@
-/** What the emulated frameworks launch, how fast they may together, and what has become of it. */
+/** The workload shared by the emulated frameworks: task definition, launch rate limits and outcome counters. */
 import type { ScalarName } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Durations, type Outstanding, type Quantiles } from './durations.js';
 
 export interface WorkloadOptions {
-  /** Of each task, in thousandths. */
+  /** Resources per task, in thousandths. */
   readonly needs: Partial<Readonly<Record<ScalarName, number>>>;
   readonly labels: mesos.Labels | undefined;
-  /** Of the next task; undefined: it runs until the end. */
+  /** Returns the duration of the next task, or undefined if it runs indefinitely. */
   lengthMs(): number | undefined;
   readonly meanLengthMs: number | undefined;
-  /** How many the agents have room for. */
+  /** Number of tasks that fit in the cluster. */
   readonly slots: number;
-  /** At most; undefined: as many as fit. */
+  /** Maximum tasks per offer. Undefined means as many as fit. */
   readonly tasksPerOffer: number | undefined;
-  /** A framework that has launched so many wants no more offers. */
+  /** Number of launches after which a framework suppresses offers. */
   readonly tasksPerFramework: number | undefined;
-  /** How many are to start in all; undefined: ever more. */
+  /** Total number of tasks to start, unlimited if undefined. */
   readonly tasks: number | undefined;
-  /** At most so many launches a second; undefined: as many as the master takes. */
+  /** Maximum launches per second. Undefined means as fast as the master accepts them. */
   readonly rate: number | undefined;
   /**
-   * Launches that may be on their way. Without a bound all offers would be used at once, and the time of a launch would be that of the queue in front
-   * of it.
+   * Maximum launches in flight. Without a limit all offers would be used at once, and launch latency would only measure
+   * queueing.
    */
   readonly inFlight: number;
 }
 
-/** What has become of the tasks until some moment. */
+/** A snapshot of the task outcome counters and launch latencies. */
 export interface Tally
   extends Readonly<Pick<Workload, 'drained' | 'dropped' | 'finished' | 'lost' | 'running' | 'started' | 'twice'>> {
   readonly launchTimes: Quantiles;
   readonly unanswered: Outstanding;
 }
 
-/** After a pause, the rate is made up for as far as this; to fill an offer, launches are ahead of it by as much. */
+/** Burst allowance of the rate limit: how far launches may catch up after a pause, or run ahead to fill an offer. */
 const SLACK_MS = 1_000;
 
 export class Workload {
-  /** From ACCEPT to TASK_RUNNING. */
+  /** Latencies from ACCEPT to TASK_RUNNING. */
   readonly launchTimes = new Durations();
-  /** From ACCEPT to the audit, of those that were still on their way. */
+  /** Ages of the launches that were still unconfirmed at the final audit. */
   readonly unansweredTimes = new Durations();
-  /** Launched, and not seen running yet. */
+  /** Tasks launched but not yet seen running. */
   underWay = 0;
-  /** Seen running, in all. */
+  /** Total number of tasks seen running. */
   started = 0;
   finished = 0;
-  /** Ran, and were ended by the drain of their agent. */
+  /** Running tasks that were killed by an agent drain. */
   drained = 0;
-  /** Ended before they ran: a leader that dies takes launches with it. Others are launched in their place. */
+  /** Tasks that terminated before running, such as launches lost with a leader. They are replaced. */
   dropped = 0;
-  /** Ran, and were said to have ended otherwise, or are gone without a word. */
+  /** Running tasks that terminated for any other reason or disappeared without an update. */
   lost = 0;
-  /** Ran although their framework had been told of their end, or on a second agent. */
+  /** Tasks that ran after being reported terminal, or ran on a second agent. */
   twice = 0;
   /** When the last of `options.tasks` started. */
   doneMs: number | undefined;
@@ -62,7 +62,7 @@ export class Workload {
 
   constructor(
     readonly options: WorkloadOptions,
-    /** Of each task that ran. */
+    /** Called when a task that had started terminates. */
     private readonly onEnded?: (hasFinished: boolean) => void,
   ) {}
 
@@ -80,7 +80,10 @@ export class Workload {
     return { started, running, finished, drained, dropped, lost, twice, ...times };
   }
 
-  /** For one more launch. `isFilling`: on an offer that is being used anyway, whose rest would come back only at the next allocation. */
+  /**
+   * Whether another task may be launched. `isFilling` relaxes the limits for an offer that is already being used,
+   * because its remainder would only return at the next allocation.
+   */
   hasRoom(nowMs: number, { isFilling = false } = {}): boolean {
     const { inFlight, tasks = Number.POSITIVE_INFINITY } = this.options;
     if (this.started + this.underWay >= tasks) return false;
@@ -98,7 +101,7 @@ export class Workload {
     this.dropped += 1;
   }
 
-  /** Of a task that ran. */
+  /** Records the termination of a task that had started. */
   onEnd({ reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): void {
     if (state === 'TASK_FINISHED') this.finished += 1;
     else if (state === 'TASK_KILLED' && reason === 'REASON_AGENT_DRAINING') this.drained += 1;

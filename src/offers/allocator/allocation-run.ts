@@ -1,10 +1,10 @@
 /**
- * One allocation run (docs/protocol.md#allocation-runs): stage 1 satisfies quota guarantees, stage 2 hands out
- * everything else by fair share; the books are charged with each decision at once, so the next one sees the new shares.
+ * One allocation run (docs/protocol.md#allocation-runs). Stage 1 satisfies quota guarantees, and stage 2 distributes
+ * the rest by fair share. Each decision is charged to the ledger immediately, so the next one sees the new shares.
  *
- * A run may be cut into slices between two agents. Everything it depends on besides the books (the order of agents, the
- * time, headroom) is fixed or kept here, so the offers of all slices together do not depend on where it was cut. What stage 1
- * decided for an agent is held until stage 2 has visited the agent: one offer per agent, framework and role.
+ * A run can be split into time slices between agents. All its inputs other than the ledger (agent order, time,
+ * headroom) are fixed or stored here, so the offers do not depend on where it is split. Stage 1 decisions are held
+ * until stage 2 has visited the agent, which gives one offer per agent, framework and role.
  */
 import type { Random } from '../../base/random.js';
 import { Resources } from '../resources/resources.js';
@@ -28,16 +28,16 @@ export interface RunContext {
   readonly maxOfferFraction: number | undefined;
 }
 
-/** Skipped slots of an order cost about this many times less than a pair that is looked at. */
+/** Number of skipped sorter slots that cost as much as one budget unit, the check of one agent-client pair. */
 const SKIPS_PER_LOOK = 32;
 
-/** The same of roles that stage 1 asks for their guarantees. */
+/** Number of stage 1 guarantee checks that cost as much as one agent-client pair. */
 const ROLES_PER_LOOK = 8;
 
-/** What an agent has free is described once, at the first look: about the cost of so many pairs. */
+/** Approximate cost of first computing an agent's `traits`, in agent-client pairs. */
 const LOOKS_PER_DESCRIPTION = 30;
 
-/** An offer costs about as much as so many pairs, most of it with the caller, who makes a message of it. */
+/** Approximate cost of an offer, in agent-client pairs. Most of it is the caller building the message. */
 const LOOKS_PER_OFFER = 200;
 
 export class AllocationRun {
@@ -54,7 +54,7 @@ export class AllocationRun {
   readonly #obstacleContext: OfferContext;
   readonly #fractionContext: FractionContext;
 
-  /** @param quota undefined: no role has any. */
+  /** @param quota Undefined if no role has quota. */
   constructor(
     private readonly context: RunContext,
     agentSlots: Int32Array,
@@ -71,7 +71,10 @@ export class AllocationRun {
     shuffleSlots(agentSlots, context.random);
   }
 
-  /** Looks at about `budget` pairs of agent and client, an offer counted as LOOKS_PER_OFFER. Returns whether the run is over. */
+  /**
+   * Runs one slice of about `budget` agent-client pairs, where an offer costs `LOOKS_PER_OFFER`. Returns the offers and
+   * whether the run is complete.
+   */
   step(budget: number): { readonly offers: readonly OfferDecision[]; readonly done: boolean } {
     this.#looked = 0;
     this.#offers = [];
@@ -79,14 +82,14 @@ export class AllocationRun {
     return { offers: this.#offers, done: this.#isDone };
   }
 
-  /** Goes on with quota as it is now. */
+  /** Replaces the quota state for the remaining slices. */
   takeQuota(quota: QuotaRun | undefined): void {
     this.quota = quota;
   }
 
   /**
-   * Gives back what is decided but not yet returned and concerns the agent or framework: it is going away, or not what it was
-   * when that was decided. Returns whether there was anything.
+   * Releases the held stage 1 decisions for an agent or framework that was removed or changed. Returns whether there
+   * were any.
    */
   dropHeld(which: { readonly agentSlot?: number; readonly frameworkId?: string }): boolean {
     const { ledger } = this.context;
@@ -248,18 +251,21 @@ export class AllocationRun {
 
   // Both stages.
 
-  /** Not to who has as many offers as it may have; what stage 1 decided is an offer already and may grow. */
+  /** Whether the client is below its offer limit, or has a stage 1 offer on this agent that may still grow. */
   #mayOffer(agent: AgentState, clientSlot: number): boolean {
     return this.context.ledger.isOpen(clientSlot) || this.#held.get(agent.slot)?.has(clientSlot) === true;
   }
 
-  /** With what stage 1 gave already. */
+  /** Applies `maxOfferFraction`, including what stage 1 already assigned. */
   #withinFraction(agent: AgentState, client: Client, visible: Resources): Resources {
     const held = this.#held.get(agent.slot)?.get(client.slot) ?? Resources.empty;
     return withinFraction(this.#fractionContext, { agent, client }, visible, held);
   }
 
-  /** What the client may see of the agent; undefined when nothing of it can be offered, which is then remembered. */
+  /**
+   * Returns the agent's free resources that are visible to the client. If none can be offered, sets the client's skip
+   * bit and returns undefined.
+   */
   #visibleOrSettled(agent: AgentState, client: Client): Resources | undefined {
     this.#looked++;
     const traits = agent.traits(this.context.minimum);
@@ -269,7 +275,7 @@ export class AllocationRun {
       visible = visibleTo(agent, client, traits, offeredShared);
       if (offerObstacle(agent, client, visible, this.#obstacleContext) === undefined) return visible;
     }
-    // With shared volumes the answer may be another in the next run, when they can be offered again.
+    // Shared volumes can be offered again in the next run, so this result cannot be cached.
     if (!traits.hasShared) agent.settle(client);
     return undefined;
   }

@@ -1,15 +1,15 @@
 /**
- * When the allocator runs (docs/architecture.md#when-resources-are-offered). Urgent: at once, but not within
- * OFFER_COALESCING_MS of the previous urgent run, so an idle cluster answers immediately and a busy one coalesces.
- * Ordinary: at the next multiple of the allocation interval, all agents, one run however many asked. With nothing asked
- * there is no run. It decides times only; its owner (the master core, the simulator) calls the allocator.
+ * Decides when the allocator runs (docs/architecture.md#when-resources-are-offered). An urgent run starts immediately,
+ * but at least `OFFER_COALESCING_MS` after the previous one, so an idle cluster responds at once and a busy one
+ * batches. Ordinary requests share one run over all agents at the next multiple of the allocation interval. Without
+ * requests there is no run. The owner (the master core or the simulator) calls the allocator.
  */
 import type { Timers } from '../../base/timers.js';
 
-/** Resources that became free are offered after this at the latest; what comes in between joins. */
+/** Minimum interval between urgent runs. Resources freed within it are offered in one run. */
 export const OFFER_COALESCING_MS = 2;
 
-/** `agentIds` undefined: all agents. */
+/** The agents that a scheduled run covers. Undefined `agentIds` means all. */
 export interface AllocationRun {
   readonly agentIds: ReadonlySet<string> | undefined;
 }
@@ -19,11 +19,11 @@ type Wanted = Set<string> | 'all' | undefined;
 export class AllocationSchedule {
   readonly #timers: Timers<() => void>;
   readonly #intervalMs: number;
-  /** Wanted urgently, before its time. */
+  /** Agents with an urgent request that is waiting for the coalescing interval. */
   #urgent: Wanted;
   #urgentTimerArmed = false;
   #lastUrgentMs = Number.NEGATIVE_INFINITY;
-  /** Due, waits for the current run. */
+  /** Agents whose run is due once the current run finishes. */
   #due: Wanted;
   #dueMs: number | undefined;
   #current: AllocationRun | undefined;
@@ -39,12 +39,12 @@ export class AllocationSchedule {
     return this.#current === undefined && this.#due === undefined;
   }
 
-  /** Since when the run that began last was due. */
+  /** Time at which the most recently started run became due. */
   get currentDueMs(): number | undefined {
     return this.#currentDueMs;
   }
 
-  /** Resources of `agentId` became free for somebody; 'all': anything may have. */
+  /** Requests an urgent run for one agent, or for all agents. */
   requestNow(nowMs: number, agentId: string | 'all'): void {
     this.#urgent = merged(this.#urgent, agentId);
     if (this.#urgentTimerArmed) return;
@@ -60,7 +60,10 @@ export class AllocationSchedule {
     });
   }
 
-  /** At the first interval boundary after `nowMs`, or, with `notBeforeMs` (a filter's end), at the first from there. */
+  /**
+   * Requests a run over all agents at the first interval boundary after `nowMs` and not before `notBeforeMs`, such as a
+   * filter's expiry.
+   */
   requestAtInterval(nowMs: number, notBeforeMs = nowMs): void {
     const boundary = Math.ceil(notBeforeMs / this.#intervalMs);
     const tick = boundary * this.#intervalMs > nowMs ? boundary : boundary + 1;
@@ -73,7 +76,7 @@ export class AllocationSchedule {
     });
   }
 
-  /** The run to go on with or to begin; undefined: none is due. */
+  /** Returns the run in progress, or starts one that is due. Undefined if there is neither. */
   currentRun(): AllocationRun | undefined {
     if (this.#current === undefined && this.#due !== undefined) {
       this.#current = { agentIds: this.#due === 'all' ? undefined : this.#due };

@@ -1,7 +1,7 @@
 /**
- * What the allocator keeps of agents, frameworks and clients. A client is a framework under one role: the unit of fair
- * sharing, filters and suppression. Agents and clients are numbered by slots, so that per-pair facts are bits, not objects.
- * Data only; the ledger keeps it consistent.
+ * The allocator's records of agents, frameworks and clients. A client is a framework under one role: the unit of fair
+ * sharing, filters and suppression. Agents and clients have integer slots, so per-pair state is stored as bits. The
+ * ledger keeps these records consistent.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
@@ -12,10 +12,10 @@ import { frameworkMinAllocatable, isAllocatable, type MinAllocatable } from './m
 import { type AgentPredicate, compileConstraints } from './offer-constraints.js';
 import type { RoleNode } from './role-tree.js';
 
-/** What an agent must be able to do for a client. */
+/** Bits for the agent capabilities that a client requires. */
 export const NEEDS_MULTI_ROLE = 1;
 export const NEEDS_HIERARCHICAL_ROLE = 2;
-/** What a client must be able to do for an agent. */
+/** Bits for the framework capabilities that an agent requires. */
 export const DEMANDS_GPU = 1;
 export const DEMANDS_REGION = 2;
 
@@ -28,7 +28,7 @@ export interface FrameworkState {
   offerConstraints: scheduler.OfferConstraints | undefined;
   active: boolean;
   backPressure: boolean;
-  /** Outstanding, one for each agent and role. */
+  /** Number of outstanding offers. Each covers one agent and one role. */
   offers: number;
 }
 
@@ -36,7 +36,7 @@ export function capabilitiesOf(info: mesos.FrameworkInfo): ReadonlySet<mesos.Fra
   return new Set((info.capabilities ?? []).map(({ type }) => type ?? 'UNKNOWN'));
 }
 
-/** `roles` of a MULTI_ROLE framework, else its one `role`. */
+/** Returns `roles` for a MULTI_ROLE framework, and otherwise its single `role`. */
 export function subscribedRoles(info: mesos.FrameworkInfo): ReadonlySet<string> {
   return capabilitiesOf(info).has('MULTI_ROLE') ? new Set(info.roles ?? []) : new Set([info.role ?? DEFAULT_ROLE]);
 }
@@ -44,21 +44,21 @@ export function subscribedRoles(info: mesos.FrameworkInfo): ReadonlySet<string> 
 const NO_OUTCOMES = new Uint8Array(0);
 
 export class Client {
-  /** Takes part in allocation. */
+  /** Whether the client is eligible for offers. */
   active = false;
-  /** Agents on which it has something offered or allocated. */
+  /** Number of agents on which the client has offered or allocated resources. */
   heldAgents = 0;
-  /** A settled bit of it may be set on some agent. */
+  /** Whether any agent may have its skip bit set for this client. */
   maybeSettled = false;
   needs = 0;
   can = 0;
   takesShared = false;
   takesRevocable = false;
   takesRefined = false;
-  /** undefined: the default of the cluster. */
+  /** The framework's minimum offer size for this role. Undefined selects the cluster default. */
   minAllocatable: MinAllocatable | undefined;
   #constraints: AgentPredicate | undefined;
-  /** By agent slot: 0 not known, 1 agent fits, 2 it does not. */
+  /** Cached constraint results by agent slot: 0 unknown, 1 match, 2 no match. */
   #constraintOutcome = NO_OUTCOMES;
 
   constructor(
@@ -71,7 +71,7 @@ export class Client {
     return this.#constraints !== undefined;
   }
 
-  /** Takes over what the framework can do and wants. */
+  /** Copies the framework's capabilities, minimum offer size and offer constraints. */
   describe(framework: FrameworkState): void {
     const { info } = framework;
     const capabilities = capabilitiesOf(info);
@@ -88,7 +88,7 @@ export class Client {
     this.#constraintOutcome = NO_OUTCOMES;
   }
 
-  /** Whether the offer constraints of the role accept `agent`; remembered until either changes. */
+  /** Whether `agent` matches the role's offer constraints. Cached until either changes. */
   accepts(agent: AgentState): boolean {
     if (this.#constraints === undefined) return true;
     if (agent.slot >= this.#constraintOutcome.length) {
@@ -114,39 +114,44 @@ function traitsOf(available: Resources, defaultMinimum: MinAllocatable): OfferTr
   return { hasShared, isPlain, meetsDefault };
 }
 
-/** What kinds of resources an `available` holds; decides whether a client sees all of it. */
+/** Properties of an agent's free resources that determine whether they must be filtered per client. */
 export interface OfferTraits {
   readonly hasShared: boolean;
-  /** Every client sees the same: nothing reserved, revocable or shared. */
+  /** True if nothing is reserved, revocable or shared, so all clients see the same resources. */
   readonly isPlain: boolean;
   readonly meetsDefault: boolean;
 }
 
-// Shared by nearly all agents: a run takes them in random order, so each object of their own is a miss in the processor's cache.
+// Nearly all agents share these objects. A run visits agents in random order, so per-agent objects would cause CPU
+// cache misses.
 const USUAL_TRAITS: OfferTraits = { hasShared: false, isPlain: true, meetsDefault: true };
 const NOBODY_SETTLED = new Uint32Array(0);
 
 export class AgentState {
   total: Resources = Resources.empty;
-  /** total minus what is offered or allocated; shared volumes stay in it. Changed through the ledger only. */
+  /**
+   * `total` minus offered and allocated resources. Shared volumes always remain available. Only the ledger changes
+   * this.
+   */
   available: Resources = Resources.empty;
-  /** Offered or allocated, tagged, by client slot. */
+  /** Offered or allocated resources by client slot, tagged with their allocation role. */
   readonly allocations = new Holdings();
-  /** The part of `allocations` that tasks and executors use, tagged. */
+  /** The part of `allocations` that tasks and executors use, tagged with allocation roles. */
   allocated: Resources = Resources.empty;
-  /** Of all of `allocated`; undefined: of several roles, or there is nothing. */
+  /** The role that all of `allocated` belongs to. Undefined if there are several roles or none. */
   allocatedRole: string | undefined;
-  /** This and `whitelisted` are changed through the ledger only. */
+  /** Only the ledger changes `active` and `whitelisted`. */
   active = true;
   whitelisted = true;
-  /** Bits of NEEDS_*. */
+  /** The agent's capabilities, as NEEDS_* bits. */
   can = 0;
-  /** Bits of DEMANDS_*. */
+  /** The framework capabilities that this agent requires, as DEMANDS_* bits. */
   demands = 0;
-  /** More is allocated than `total` holds: `available` must be worked out anew when something is given back. */
+  /** True if allocations exceed `total`. `available` must then be recomputed on every release. */
   overcommitted = false;
 
-  // A settled client is one that has nothing to gain from `#settledFor`, nor from any part of it, until it or the agent changes.
+  // Skip bits by client slot. A set bit means that no part of `#settledFor` can be offered to the client until the
+  // client or the agent changes.
   #settled = NOBODY_SETTLED;
   #settledFor: Resources | undefined;
   #traitsFor: Resources | undefined;
@@ -158,12 +163,15 @@ export class AgentState {
     public info: mesos.AgentInfo,
   ) {}
 
-  /** Whether `traits` need not look at the resources. */
+  /** Whether `traits` is cached for the current free resources. */
   get isDescribed(): boolean {
     return this.#traits !== undefined && this.#traitsFor === this.available;
   }
 
-  /** Remembered while `available` is the same object, also if it was given away and came back in between. */
+  /**
+   * Returns the traits of `available`. The cache is keyed by object identity, so it survives an offer that is declined
+   * whole.
+   */
   traits(defaultMinimum: MinAllocatable): OfferTraits {
     if (this.#traits !== undefined && this.#traitsFor === this.available) return this.#traits;
     this.#traitsFor = this.available;
@@ -171,13 +179,13 @@ export class AgentState {
     return this.#traits;
   }
 
-  /** Resources came back: what was settled for less may be open again. */
+  /** Sets `available` after resources were released, and clears skip bits that may now be stale. */
   grow(available: Resources): void {
     this.available = available;
     if (this.#settledFor !== available) this.unsettleAll();
   }
 
-  /** Resources went: whoever gained nothing before gains nothing now. */
+  /** Sets `available` after resources were taken. Skip bits stay valid. */
   shrink(available: Resources): void {
     this.available = available;
   }
@@ -212,7 +220,7 @@ export class AgentState {
     this.#settled.fill(0);
   }
 
-  /** Whether every client of `active`, a bit set by slot, is settled. */
+  /** Whether every client in the bit set `active` has its skip bit set. */
   isSettledForAll(active: Uint32Array): boolean {
     if (this.#settledFor === undefined) return false;
     for (let word = 0; word < active.length; word++)

@@ -1,9 +1,9 @@
 /**
- * What the allocator decides: which free resources go to which framework under which role, now. Pure and synchronous;
- * owned by the master core and called inside its `step`, so nothing comes between them. It never talks to anybody:
- * `allocate` returns what to offer. See docs/protocol.md#allocation-runs.
+ * The allocator interface. The allocator decides which free resources are offered to which framework under which role.
+ * It is pure and synchronous, and the master core calls it inside `step`, so the two are always consistent. It sends
+ * nothing: `allocate` returns the offers to make. See docs/protocol.md#allocation-runs.
  *
- * Units: resource quantities as in `Resources`; times are monotonic milliseconds.
+ * Quantities have the units of `Resources`. Times are monotonic milliseconds.
  */
 import type { Instant } from '../../base/clock.js';
 import type { Rejection } from '../../base/rejection.js';
@@ -23,9 +23,9 @@ export interface AllocatorOptions {
   readonly frameworkSorter: 'drf' | 'random';
   readonly excludedResourceNames: ReadonlySet<string>;
   readonly filterGpuResources: boolean;
-  /** Largest part of an agent's total that one offer holds of each unreserved scalar; undefined: all of it. */
+  /** Maximum fraction of each of an agent's unreserved scalars in one offer. Unlimited if undefined. */
   readonly maxOfferFraction?: number | undefined;
-  /** A framework with so many offers outstanding, in whatever roles, gets no other; undefined: no bound. */
+  /** Maximum outstanding offers per framework, across all its roles. Unlimited if undefined. */
   readonly maxOffersPerFramework?: number | undefined;
   /** Fault domain of the master; agents of another region go to REGION_AWARE frameworks only. */
   readonly domain?: mesos.DomainInfo | undefined;
@@ -46,11 +46,11 @@ export interface AllocatorAgent {
   readonly info: mesos.AgentInfo;
   readonly capabilities: ReadonlySet<mesos.AgentInfo_Capability_Type>;
   readonly total: Resources;
-  /** What is in use already, per framework id, with allocation_info (re-registration). */
+  /** Resources already in use on a re-registering agent, by framework id, with `allocation_info`. */
   readonly used: ReadonlyMap<string, Resources>;
 }
 
-/** One offer to make: everything of one agent for one framework under one role. */
+/** An offer to make: resources of one agent for one framework under one role. */
 export interface OfferDecision {
   readonly frameworkId: string;
   readonly agentId: string;
@@ -59,29 +59,29 @@ export interface OfferDecision {
   readonly resources: Resources;
 }
 
-/** One framework to ask to leave one agent before its maintenance. */
+/** An inverse offer to make, asking a framework to vacate an agent before maintenance. */
 export interface InverseOfferDecision {
   readonly frameworkId: string;
   readonly agentId: string;
   readonly unavailability: mesos.Unavailability;
 }
 
-/** What frameworks answered, by agent; every agent under maintenance is there. */
+/** Framework responses to inverse offers, by agent id. Includes every agent with scheduled maintenance. */
 export type InverseOfferStatuses = ReadonlyMap<string, readonly wire.InverseOfferStatus[]>;
 
 export interface AllocationResult {
   readonly offers: readonly OfferDecision[];
-  /** With the last slice of a run. */
+  /** Inverse offers to make. Only the last slice of a run returns any. */
   readonly inverseOffers: readonly InverseOfferDecision[];
-  /** True: the time slice ended first; call `allocate` again with the same arguments. */
+  /** True if the budget ran out before the run finished. Call `allocate` again with the same arguments. */
   readonly more: boolean;
 }
 
 export interface Allocator {
   addFramework(framework: AllocatorFramework, used: ReadonlyMap<string, Resources>): void;
-  /** Its offers and allocations must have been recovered before. */
+  /** Removes a framework. Its offers and allocations must be recovered first. */
   removeFramework(frameworkId: string): void;
-  /** Disconnected: inactive in all sorters, all its filters cleared, allocations kept. */
+  /** Deactivates a disconnected framework in all sorters and clears its filters. Its allocations remain. */
   deactivateFramework(frameworkId: string): void;
   activateFramework(frameworkId: string): void;
   updateFramework(framework: AllocatorFramework): void;
@@ -99,34 +99,35 @@ export interface Allocator {
   activateAgent(agentId: string): void;
   deactivateAgent(agentId: string): void;
   /**
-   * When the machine of the agent is under maintenance; undefined: nothing is scheduled. A change drops what is outstanding,
-   * every answer and every filter of inverse offers.
+   * Sets the agent's maintenance window, or clears it with undefined. Discards the agent's outstanding inverse offers,
+   * responses and inverse offer filters.
    */
   updateUnavailability(agentId: string, unavailability: mesos.Unavailability | undefined): void;
-  /** The inverse offer is not outstanding any more: the framework answered, or (no `answer`) it was taken back. */
+  /** Records the framework's response to an inverse offer. Without `answer`, the inverse offer was rescinded. */
   updateInverseOffer(
     frameworkId: string,
     agentId: string,
     answer?: { readonly status: wire.InverseOfferStatus; readonly untilMs: number | undefined },
   ): void;
   inverseOfferStatuses(): InverseOfferStatuses;
-  /** In lower case, as host names have none; null: no whitelist, every agent. */
+  /** Restricts offers to agents with these lower-case hostnames. Null allows all agents. */
   updateWhitelist(hostnames: ReadonlySet<string> | null): void;
 
   /** Offered resources became allocated (a launch was accepted). */
   transitionOfferedToAllocated(agentId: string, resources: Resources): void;
-  /** Resources known to run on the agent that no offer paid for (re-registration of tasks). */
+  /** Records resources that are in use without a preceding offer, such as those of re-registered tasks. */
   addAllocated(frameworkId: string, agentId: string, resources: Resources): void;
   /** Speculative operations of an ACCEPT: `from` becomes `to` in the framework's allocation and the agent's total. */
   updateAllocation(frameworkId: string, agentId: string, from: Resources, to: Resources): void;
   /**
-   * Operations of the operator API: `from` (plain, not offered, not allocated) becomes `to` in the agent's total. Returns a
-   * `conflict` when `from` is not all free now; then nothing changed and offers must be rescinded first.
+   * Applies an operator API operation: replaces the free, untagged resources `from` with `to` in the agent's total. If
+   * `from` is not entirely free, returns `conflict` and changes nothing; the caller must rescind offers first.
    */
   updateAvailable(agentId: string, from: Resources, to: Resources): Rejection | undefined;
   /**
-   * Gives resources back. With `refuse`, a filter keeps offers of nothing more than `resources` from this framework
-   * and role on this agent until `refuse.untilMs`; `refuse.decline` is kept for `explain` alone. `allocated` says whether they were allocated (true) or only offered.
+   * Releases resources. `allocated` is true if they were in use, and false if only offered. `refuse` installs a filter
+   * that blocks offers of any subset of `resources` to this framework and role on this agent until `refuse.untilMs`.
+   * `refuse.decline` is stored only for `explain`.
    */
   recoverResources(recovered: {
     readonly frameworkId: string;
@@ -137,22 +138,22 @@ export interface Allocator {
   }): void;
 
   /**
-   * An offer of the framework is not outstanding any more, whatever became of it: once for each `OfferDecision`. Returns whether
-   * that frees a framework from its bound: it may be offered something by the next run.
+   * Must be called once per `OfferDecision` when the offer is no longer outstanding, for any reason. Returns true if
+   * the framework dropped below its offer limit, so the next run may offer to it.
    */
   offerEnded(frameworkId: string): boolean;
   /**
-   * Whether a framework that has no offer at all would be offered something of `resources`, which lie in an offer to
-   * `frameworkId`, were they free. What guarantees need of them is not considered.
+   * Whether another framework that has no offers would receive some of this offer's resources if they were free.
+   * Ignores quota headroom.
    */
   isAwaited(
     offer: { readonly frameworkId: string; readonly agentId: string; readonly resources: Resources },
     nowMs: number,
   ): boolean;
 
-  /** Empty: all roles of the framework. */
+  /** Stops offers for `roles`. An empty list means all of the framework's roles. */
   suppressRoles(frameworkId: string, roles: readonly string[]): void;
-  /** Also removes the offer filters of those roles. Empty: all roles. */
+  /** Resumes offers for `roles` and clears their filters. An empty list means all of the framework's roles. */
   reviveRoles(frameworkId: string, roles: readonly string[]): void;
   /** Frameworks under back-pressure get no new offers (docs/architecture.md#back-pressure). */
   setBackPressure(frameworkId: string, on: boolean): void;
@@ -166,48 +167,55 @@ export interface Allocator {
   resume(): void;
 
   /**
-   * One run over `agentIds` (undefined: all). Updates its own books with what it returns. Filters that ended by
-   * `nowMs` no longer count. `budget` bounds the (agent, framework) pairs looked at in this call, each offer counted as
-   * a few hundred of them, give or take the frameworks of one agent. While a run is unfinished (`more`), every call goes on with it, whatever its arguments.
+   * Runs an allocation over `agentIds`, or all agents if undefined, and charges the returned offers. Filters that
+   * expired by `nowMs` are dropped. `budget` limits the agent-framework pairs examined in this call; an offer costs a
+   * few hundred, and the current agent is always finished. While `more` is true, each call continues the same run
+   * regardless of its arguments.
    */
   allocate(agentIds: ReadonlySet<string> | undefined, nowMs: number, budget?: number): AllocationResult;
 
-  /** Why something is not offered now; `facts` are what only the caller knows. Changes nothing. */
+  /** Explains why resources are not being offered. `facts` supplies state that only the caller has. Read-only. */
   explain(question: Question, now: Instant, facts?: ClusterFacts): Answer;
-  /** The same in small pieces; everything else may be called between two of them. `facts` are those of the time they are asked. */
+  /**
+   * Incremental form of `explain`. Any other method may be called between slices. `facts` is queried live in each
+   * slice.
+   */
   explainInSlices(question: Question, now: Instant, facts?: ClusterFacts): Explanation;
 
-  /** For views, metrics and tests. */
+  /** Returns a copy of the allocator's state for views, metrics and tests. */
   snapshot(): AllocatorSnapshot;
-  /** Every role that says something, and its ancestors; parents before children. O(roles). */
+  /** Returns every role that is in use or configured, and its ancestors, parents first. O(roles). */
   roles(): readonly RoleUse[];
-  /** Scalars of all agents together, by name, in natural units. */
+  /** Returns the cluster's total scalar resources by name, in natural units (cores, MB). */
   totals(): ReadonlyMap<string, number>;
-  /** Of `totals` what quota counts and no task uses, offered or not: neither reserved nor revocable. */
+  /** Returns the unreserved, non-revocable part of `totals` that no task uses, including offered resources. */
   unused(): ReadonlyMap<string, number>;
   /** Runs begun so far. */
   readonly allocationRuns: number;
 }
 
-/** What a role and everything below it has; amounts are scalars by name, in natural units. */
+/** Resource usage of a role and its descendants. Amounts are scalars by name, in natural units (cores, MB). */
 export interface RoleUse {
   readonly name: string;
   readonly weight: number;
-  /** Subscribed to exactly this role, or holding something under it. */
+  /** Number of frameworks that are subscribed to exactly this role or hold resources under it. */
   readonly frameworks: number;
   readonly allocated: ReadonlyMap<string, number>;
   readonly offered: ReadonlyMap<string, number>;
-  /** Of the agents' totals. */
+  /** Resources reserved for the role and its descendants on all agents. */
   readonly reserved: ReadonlyMap<string, number>;
-  /** Largest part of any scalar of the cluster that is allocated; 0 to 1, the weight left aside. */
+  /** The largest allocated fraction of any cluster scalar, from 0 to 1, unweighted. */
   readonly dominantShare: number;
-  /** Its part of the cluster, 0 to 1, by weight among the siblings that take part in allocation; undefined: it does not. */
+  /**
+   * The fraction of the cluster that the role's weight entitles it to among active siblings. Undefined if the role is
+   * inactive.
+   */
   readonly fairShare: number | undefined;
-  /** What quota counts of it: unreserved resources in use and all reservations. */
+  /** Quota consumption: unreserved resources in use, plus all reservations. */
   readonly consumed: ReadonlyMap<string, number>;
-  /** What of `offered` quota counts: neither reserved nor revocable. */
+  /** The unreserved, non-revocable part of `offered`, which counts against quota. */
   readonly offeredFirm: ReadonlyMap<string, number>;
-  /** undefined: none is set. */
+  /** The quota guarantee, if one is set. */
   readonly guarantee: ReadonlyMap<string, number> | undefined;
   readonly limit: ReadonlyMap<string, number> | undefined;
 }
@@ -233,6 +241,6 @@ export interface AllocatorSnapshot {
   >;
   readonly allocationRuns: number;
   readonly activeFilters: number;
-  /** Frameworks that want offers for some role, have none at all, and would take anything: they refused nothing. */
+  /** Frameworks that have no offers at all, and want offers for a role in which they have no refuse filters. */
   readonly waitingFrameworks: ReadonlySet<string>;
 }

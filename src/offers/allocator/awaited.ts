@@ -1,7 +1,7 @@
 /**
- * Whether somebody who has nothing waits for what lies in an offer to another: asked before an offer is taken from a framework that
- * sits on it (--rescind-held-offers-after). It asks the functions of the allocation run, of the agent as it would be with the
- * offer given back. What is kept for guarantees is left out: whoever they are for is one of those that wait. Pure.
+ * Checks whether a framework without offers is waiting for the resources in another framework's offer, before that
+ * offer is rescinded (--rescind-held-offers-after). Applies the allocation run's eligibility rules as if the offer had
+ * been returned. Quota headroom is ignored, because the role it is kept for is also waiting. Pure.
  */
 import { Resources } from '../resources/resources.js';
 import type { AgentState, Client } from './allocator-state.js';
@@ -14,7 +14,7 @@ import { ANY_ORDER, shrinkFirm } from './shrink.js';
 
 export interface AwaitedContext {
   readonly ledger: Ledger;
-  /** Default of the cluster. */
+  /** The cluster's default minimum offer size. */
   readonly minimum: MinAllocatable;
   readonly maxOfferFraction: number | undefined;
   readonly nowMs: number;
@@ -23,11 +23,11 @@ export interface AwaitedContext {
 interface HeldOffer {
   readonly frameworkId: string;
   readonly agent: AgentState;
-  /** Tagged. */
+  /** The offered resources, tagged with their allocation role. */
   readonly resources: Resources;
 }
 
-/** O(frameworks without offers that take part). */
+/** Whether another framework without offers could receive part of `offer`. O(active frameworks without offers). */
 export function isAwaited(context: AwaitedContext, offer: HeldOffer): boolean {
   const { agent } = offer;
   if (!agent.active || !agent.whitelisted) return false;
@@ -47,11 +47,12 @@ function wouldTake(context: AwaitedContext, client: Client, { agent, resources }
   const part = withinFraction(split, { agent, client }, visible, Resources.empty);
   const offer = withinLimits(context, client, part, resources);
   if (!isAllocatable(offer, client.minAllocatable ?? minimum)) return false;
-  // The run asks for all that is visible, and for what it offers of it: more is refused only with less.
+  // A run checks filters against both the visible and the offered resources. Checking the smaller set suffices, because
+  // a filter also blocks subsets.
   return filters.findBlocking(client.slot, agent.slot, offer, nowMs) === undefined;
 }
 
-/** Limits of the role and all its ancestors, where `given` no longer counts. */
+/** Shrinks `visible` to the quota limits of the role and its ancestors, as if `given` had been released. */
 function withinLimits({ ledger }: AwaitedContext, client: Client, visible: Resources, given: Resources): Resources {
   const { names, tree } = ledger;
   const role = given.allocationRole;

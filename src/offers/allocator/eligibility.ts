@@ -1,6 +1,6 @@
 /**
- * Whether a client may be offered something of an agent, and what it would see of it, before quota
- * (docs/protocol.md#allocation-runs). One place for the allocation run and for `explain`, so that the two cannot disagree.
+ * Decides whether a client is eligible for an agent and which resources it can see, before quota
+ * (docs/protocol.md#allocation-runs). The allocation run and `explain` share this code so that they cannot disagree.
  */
 
 import type { ResourceKind } from '../resources/resource-kind.js';
@@ -10,10 +10,10 @@ import { type AgentState, type Client, DEMANDS_GPU, DEMANDS_REGION, type OfferTr
 import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import type { RefuseFilters } from './refuse-filters.js';
 
-/** Why a client gets nothing of an agent. */
+/** Why an agent's resources cannot be offered to a client. */
 export type Obstacle = 'capability' | 'region' | 'constraints' | 'too-small' | 'filtered';
 
-/** The first thing about the pair itself, whatever is free on the agent, that is in the way. */
+/** Returns the first incompatibility between the agent and the client that does not depend on free resources. */
 export function pairObstacle(agent: AgentState, client: Client): 'capability' | 'region' | 'constraints' | undefined {
   const missing = agent.demands & ~client.can;
   if ((client.needs & ~agent.can) !== 0 || (missing & DEMANDS_GPU) !== 0) return 'capability';
@@ -37,7 +37,7 @@ export function maySee(client: Client, { kind }: ResourceEntry): boolean {
   return isAllocatableToRole(kind.reservationRole, client.role.path) && withheldFor(client, kind) === undefined;
 }
 
-/** The capability without which the client is not offered resources of that kind. */
+/** Returns the capability that the client is missing to be offered this kind of resource, if any. */
 export function withheldFor(
   client: Client,
   kind: ResourceKind,
@@ -51,18 +51,18 @@ function holdsVolume(resources: Resources | undefined, volume: ResourceEntry): b
   return volume.kind.shared && resources?.entries.some(({ kind }) => kind.key === volume.kind.key) === true;
 }
 
-/** Unreserved, not revocable, scalar: what quota is about. */
+/** Whether the entry is subject to quota: an unreserved, non-revocable scalar. */
 export function isFirmScalar({ kind }: ResourceEntry): boolean {
   return kind.type === 'SCALAR' && kind.reservations.length === 0 && !kind.revocable;
 }
 
 export interface OfferContext {
-  /** Default of the cluster. */
+  /** The cluster's default minimum offer size. */
   readonly minimum: MinAllocatable;
   readonly filters: RefuseFilters;
 }
 
-/** What is in the way of offering `offer` (plain) as it is. */
+/** Returns why the untagged resources `offer` cannot be offered, or undefined if they can. */
 export function offerObstacle(
   agent: AgentState,
   client: Client,

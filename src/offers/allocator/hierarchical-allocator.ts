@@ -1,9 +1,9 @@
 /**
- * The allocator that the master core owns: takes every change of agents, frameworks and roles into its books and answers
- * `allocate` by a run over them (docs/protocol.md#allocation-runs). The decisions are in allocation-run.ts, the arithmetic
- * in ledger.ts; here is what each change means for activity, filters and what was settled before.
+ * The master core's allocator. It records every change to agents, frameworks and roles, and implements `allocate`
+ * (docs/protocol.md#allocation-runs). Decisions are in allocation-run.ts and accounting is in ledger.ts. This file
+ * handles the effect of each change on client activity, filters and skip bits.
  *
- * Never draws randomness but from its seed, never reads a clock: the same calls give the same answers.
+ * It is deterministic: all randomness comes from the seed, and it never reads a clock.
  */
 import { assert, present } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
@@ -51,12 +51,12 @@ export function createAllocator(options: AllocatorOptions): Allocator {
   return new HierarchicalAllocator(options);
 }
 
-/** To drop a filter that ended costs about as much as so many pairs of a run: it is taken out of heap, list and bucket. */
+/** Approximate cost of removing an expired filter from its heap, list and bucket, in agent-client pairs. */
 const LOOKS_PER_EXPIRY = 8;
 
 const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false };
 
-/** Open to subclasses that look on. */
+/** The `Allocator` implementation, exported so that subclasses can observe its calls. */
 export class HierarchicalAllocator implements Allocator {
   readonly #random: Random;
   readonly #ledger: Ledger;
@@ -66,9 +66,9 @@ export class HierarchicalAllocator implements Allocator {
   #whitelist: ReadonlySet<string> | null = null;
   #paused = false;
   #run: AllocationRun | undefined;
-  /** Of the run; undefined: all. */
+  /** Agents covered by the current run. Undefined means all. */
   #runAgentIds: ReadonlySet<string> | undefined;
-  /** What the run knows of quota is not what holds now. */
+  /** Whether the run's quota state must be recomputed before the next slice. */
   #isQuotaOfRunStale = false;
   #runs = 0;
 
@@ -149,7 +149,7 @@ export class HierarchicalAllocator implements Allocator {
       const isRevived = formerlySuppressed.has(role) && !state.suppressedRoles.has(role);
       if (isRevived) this.#ledger.filters.removeClient(client.slot);
     }
-    // After the new ones: a parent that they share is not forgotten in between, and its allocations stay counted.
+    // Remove old roles after adding new ones, so that a shared parent is not pruned and keeps its allocation count.
     for (const client of former) {
       if (state.roles.has(client.role.path)) continue;
       this.#ledger.settleActivity(client);
@@ -289,7 +289,7 @@ export class HierarchicalAllocator implements Allocator {
       const client = present(this.#ledger.findClient(frameworkId, role), `${frameworkId} is tracked under ${role}`);
       this.#ledger.convert(agent, client, part, present(toOfRole.get(role), 'an operation keeps the allocation role'));
     }
-    // What came back with it, if more was out than the agent has, may be GPUs.
+    // On an overcommitted agent the conversion can add resources to the total, possibly GPUs.
     this.#describeDemands(agent);
   }
 
@@ -313,16 +313,16 @@ export class HierarchicalAllocator implements Allocator {
   }): void {
     const { frameworkId, resources } = recovered;
     const agent = this.#ledger.agentOfId.get(recovered.agentId);
-    // An agent that is gone took everything with it.
+    // Removing an agent has already released all its resources.
     if (agent === undefined || resources.isEmpty) return;
     if (recovered.refuse !== undefined) this.#dropHeld({ agentSlot: agent.slot, frameworkId });
-    // It may be what has met a guarantee.
+    // These resources may have been satisfying a guarantee.
     this.#isQuotaOfRunStale = true;
     const onlyRole = resources.allocationRole;
     const parts = onlyRole === undefined ? resources.byAllocationRole() : ([[onlyRole, resources]] as const);
     for (const [role, part] of parts) {
       const client = present(this.#ledger.findClient(frameworkId, role), 'a holder is tracked under its role');
-      // Before the release: it may forget a client whose framework is gone, and then no filter is wanted.
+      // Add the filter first, because the release may delete the client of a removed framework, which needs no filter.
       const refuse = recovered.refuse;
       if (refuse !== undefined && this.#ledger.frameworks.get(frameworkId)?.roles.has(role) === true)
         this.#ledger.filters.add(client.slot, agent.slot, part.unallocated(), refuse.untilMs, refuse.decline);
@@ -366,7 +366,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#paused = false;
   }
 
-  // Answers.
+  // Allocation and queries.
 
   allocate(
     agentIds: ReadonlySet<string> | undefined,
@@ -446,14 +446,14 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   /**
-   * What a run decided and did not return yet goes back where it concerns what changes now: all of it where a role comes to
-   * consume more by other ways than offers, which may be what a limit had left.
+   * Releases the current run's held decisions that a change affects. Pass `{}` to release all of them when a role's
+   * consumption grows other than by offers, since that may use up a quota limit.
    */
   #dropHeld(which: { readonly agentSlot?: number; readonly frameworkId?: string }): void {
     if (this.#run?.dropHeld(which) === true) this.#isQuotaOfRunStale = true;
   }
 
-  /** Slots of the agents that have something to give, in the order of their slots: the ids' order must not matter. */
+  /** Returns the slots of agents with free resources, sorted so that the order of `agentIds` has no effect. */
   #candidates(agentIds: ReadonlySet<string> | undefined): Int32Array {
     const { agentOfId, freeAgents } = this.#ledger;
     const slots = new Int32Array(agentIds?.size ?? freeAgents.size);
@@ -490,7 +490,7 @@ export class HierarchicalAllocator implements Allocator {
     return client;
   }
 
-  /** `used` of addFramework repeats what addAgent may have told already. */
+  /** Charges the `used` resources of `addFramework`, unless `addAgent` has already reported them. */
   #bookUnlessKnown(frameworkId: string, agentId: string, resources: Resources): void {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return;

@@ -1,19 +1,22 @@
 /**
- * Who holds what on one agent: a few clients, looked up on every offer. One short array of a few places a holder beats a Map
- * here: no hashing, and one object to fetch instead of a table; the usual agent has one or two holders. The amounts of standard
- * resources lie beside them, so that an agent leaves the sums without anybody reading its resources.
+ * The resources that each client holds on one agent, looked up on every offer. Most agents have one or two clients, so
+ * a flat array beats a Map: no hashing, and only one object to fetch. Standard scalar amounts are stored inline, so
+ * removing an agent need not read its `Resources` objects.
  */
 import type { Resources } from '../resources/resources.js';
 import type { Measure } from './quantities.js';
 
-/** Client slot, resources, then the standard scalars; `NOT_STANDARD` in place of the first when there is something else. */
+/**
+ * Array elements per client: slot, resources and four standard scalars. The first scalar is `NOT_STANDARD` if other
+ * kinds of resources are present.
+ */
 const WIDTH = 6;
 const NOT_STANDARD = -1;
 
 export class Holdings {
   readonly #places: (number | Resources)[] = [];
 
-  /** What the client with that slot holds, tagged; undefined: nothing. */
+  /** Returns the client's role-tagged resources, or undefined if it holds none. */
   get(clientSlot: number): Resources | undefined {
     const place = this.#find(clientSlot);
     return place < 0 ? undefined : this.#resourcesAt(place);
@@ -27,7 +30,7 @@ export class Holdings {
     const found = this.#find(clientSlot);
     const place = found < 0 ? this.#places.length : found;
     const standard = resources.standardMilli;
-    // In order, so that the array grows by pushing.
+    // Assign in index order, so that the array grows without holes.
     this.#places[place] = clientSlot;
     this.#places[place + 1] = resources;
     this.#places[place + 2] = standard === undefined ? NOT_STANDARD : (standard[0] ?? 0);
@@ -42,13 +45,15 @@ export class Holdings {
     this.#dropLast();
   }
 
-  /** Slot of the client that `pop` takes out; -1: there is none. */
+  /** Slot of the client that `pop` would remove, or -1 if there is none. */
   get lastClient(): number {
     const last = this.#places.length - WIDTH;
     return last < 0 ? -1 : (this.#places[last] as number);
   }
 
-  /** Takes the last one out: into `measure`, or, where the amounts are not known, what it holds is answered. */
+  /**
+   * Removes the last client's entry. Standard amounts are written to `measure`; otherwise the resources are returned.
+   */
   pop(measure: Measure): Resources | undefined {
     const last = this.#places.length - WIDTH;
     const resources = this.#resourcesAt(last);
@@ -64,7 +69,7 @@ export class Holdings {
     return isStandard ? undefined : resources;
   }
 
-  /** A copy: holders may be removed while it is read. */
+  /** Returns a copy of the entries, so that clients can be removed during iteration. */
   entries(): (readonly [clientSlot: number, resources: Resources])[] {
     const out: (readonly [number, Resources])[] = [];
     for (let place = 0; place < this.#places.length; place += WIDTH)
@@ -80,7 +85,7 @@ export class Holdings {
     return this.#places[place + 1] as Resources;
   }
 
-  /** Place by place: to set the length costs several times as much. */
+  /** Removes the last entry with `pop`, which is several times faster than setting `length`. */
   #dropLast(): void {
     for (let i = 0; i < WIDTH; i++) this.#places.pop();
   }

@@ -1,9 +1,9 @@
 /**
- * Inverse offers (docs/protocol.md#inverse-offers): agents whose machine is scheduled for maintenance, which frameworks were
- * asked to leave them, and what they answered. Beside the books of resources: an inverse offer moves nothing. Cost follows
- * the agents under maintenance, not the cluster.
+ * Tracks inverse offers (docs/protocol.md#inverse-offers): the agents scheduled for maintenance, the frameworks asked
+ * to vacate them, and their responses. This is separate from the ledger because inverse offers move no resources. Cost
+ * scales with the agents under maintenance, not with the cluster.
  *
- * Invariant: a framework has at most one inverse offer outstanding for an agent, and none while its filter lasts.
+ * Invariant: a framework has at most one outstanding inverse offer per agent, and none while its filter is active.
  */
 import type * as allocator from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -15,16 +15,16 @@ interface Maintenance {
   readonly unavailability: mesos.Unavailability;
   /** Frameworks that were asked and have not answered. */
   readonly outstanding: Set<string>;
-  /** By framework. */
+  /** Responses by framework id. */
   readonly statuses: Map<string, allocator.InverseOfferStatus>;
-  /** Until when a framework is not asked again, monotonic ms. */
+  /** Expiry of each framework's inverse offer filter, in monotonic ms. */
   readonly filters: Map<string, number>;
 }
 
 export class InverseOffers {
   readonly #ofAgent = new Map<string, Maintenance>();
 
-  /** undefined: nothing is scheduled for the agent any more. What frameworks said of another time counts no more. */
+  /** Sets or clears the agent's maintenance window, and discards responses to the previous one. */
   update(agentId: string, unavailability: mesos.Unavailability | undefined): void {
     if (unavailability === undefined) this.#ofAgent.delete(agentId);
     else
@@ -36,7 +36,7 @@ export class InverseOffers {
       });
   }
 
-  /** Answered, or taken back without an answer. */
+  /** Resolves an outstanding inverse offer. An undefined `answer` means that it was rescinded. */
   settle(
     frameworkId: string,
     agentId: string,
@@ -64,7 +64,7 @@ export class InverseOffers {
     return new Map(Array.from(this.#ofAgent, ([agentId, { statuses }]) => [agentId, [...statuses.values()]]));
   }
 
-  /** Whom to ask now, of the agents of a run (undefined: all). They count as asked from here on. */
+  /** Returns the inverse offers to send for `agentIds` (all agents if undefined), and marks them outstanding. */
   decide(ledger: Ledger, agentIds: ReadonlySet<string> | undefined, nowMs: number): InverseOfferDecision[] {
     const decisions: InverseOfferDecision[] = [];
     for (const [agentId, maintenance] of this.#ofAgent) {

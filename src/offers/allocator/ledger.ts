@@ -1,8 +1,10 @@
 /**
- * The books of the allocator: who holds what on which agent, and every sum that follows from it. It decides nothing.
- * Invariants, for every agent that is not overcommitted: available + charged (without shared volumes) = total; every
- * charge is in the sums of its client, its role and all ancestors of the role exactly once. "Charged" is offered or
- * allocated; "allocated" is the part that tasks use.
+ * The allocator's accounting: which client holds which resources on which agent, and all derived sums. It makes no
+ * decisions. "Charged" resources are offered or allocated, "allocated" ones are used by tasks, and "tagged" ones carry
+ * an allocation role.
+ *
+ * Invariants for every agent that is not overcommitted: available + charged (excluding shared volumes) = total, and
+ * each charge appears exactly once in the sums of its client, its role and the role's ancestors.
  */
 import { AssertionError, assert, present } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
@@ -22,7 +24,7 @@ export interface LedgerOptions {
   readonly excludedResourceNames: ReadonlySet<string>;
   readonly frameworkSorter: 'drf' | 'random';
   readonly random: Random;
-  /** Default of the cluster. */
+  /** The cluster's default minimum offer size. */
   readonly minimum: MinAllocatable;
   readonly maxOffersPerFramework?: number | undefined;
 }
@@ -33,16 +35,16 @@ export class Ledger {
   readonly tree: RoleTree;
   readonly filters = new RefuseFilters();
   readonly frameworks = new Map<string, FrameworkState>();
-  /** By slot. */
+  /** Agents indexed by slot. */
   readonly agents: (AgentState | undefined)[] = [];
   readonly agentOfId = new Map<string, AgentState>();
-  /** By slot. */
+  /** Clients indexed by slot. */
   readonly clients: (Client | undefined)[] = [];
-  /** Slots of the agents that take part and have something free. */
+  /** Slots of the active, whitelisted agents that have free resources. */
   readonly freeAgents = new SlotSet();
-  /** Bit set of the client slots that take part in allocation and may have another offer. */
+  /** Bit set of the active clients whose framework is below its offer limit. */
   openClients = new Uint32Array(2);
-  /** Those that take part and whose framework has no offer under any role. */
+  /** Active clients whose framework has no outstanding offer under any role. */
   readonly waitingClients = new Set<Client>();
   /** How many offers a framework may have outstanding. */
   readonly maxOffers: number;
@@ -50,7 +52,7 @@ export class Ledger {
   readonly #shares: ShareTable;
   readonly #measure: Measure;
   readonly #change: Measure;
-  /** By agent slot, of the total and of what tasks use under one role: an agent leaves the sums by these. */
+  /** Each agent's total and single-role usage by slot, for subtracting quickly when the agent is removed. */
   readonly #totalRows = new StandardRows();
   readonly #usedRows = new StandardRows();
   readonly #freeAgentSlots: number[] = [];
@@ -86,7 +88,7 @@ export class Ledger {
     return client;
   }
 
-  /** By what the frameworks of one role are put in order. */
+  /** Returns the keys that sort the client among the frameworks of its role. */
   orderKeysOf(client: Client): OrderKeys {
     return orderKeys(this.#shares, client.slot);
   }
@@ -99,7 +101,7 @@ export class Ledger {
     }
   }
 
-  /** Takes over what the framework of the client can do and wants now. */
+  /** Refreshes the client from its framework's capabilities, minimum offer size and constraints. */
   describeClient(client: Client, framework: FrameworkState): void {
     const hadOwnMinimum = client.minAllocatable !== undefined;
     client.describe(framework);
@@ -109,7 +111,10 @@ export class Ledger {
     this.unsettleClient(client);
   }
 
-  /** Lets the client take part exactly when its framework is known, ready and wants offers for the role. */
+  /**
+   * Activates the client if its framework is active, not under back-pressure and wants offers for the role. Otherwise
+   * deactivates it.
+   */
   settleActivity(client: Client): void {
     const framework = this.frameworks.get(client.frameworkId);
     const role = client.role.path;
@@ -127,8 +132,8 @@ export class Ledger {
   }
 
   /**
-   * The framework has one offer more, or one less. At its bound it keeps its place in all orders and is passed over, so that
-   * nobody else's turn changes. Returns whether it came to its bound, or left it.
+   * Adjusts the framework's count of outstanding offers, and returns whether it crossed the limit in either direction.
+   * At the limit it is skipped but stays in all sorters, so the order of other frameworks is unaffected.
    */
   countOffer(frameworkId: string, step: 1 | -1): boolean {
     const framework = this.frameworks.get(frameworkId);
@@ -142,12 +147,12 @@ export class Ledger {
     return isCrossed;
   }
 
-  /** Whether the client takes part and its framework may have another offer. */
+  /** Whether the client is active and its framework is below the offer limit. */
   isOpen(clientSlot: number): boolean {
     return ((this.openClients[clientSlot >>> 5] ?? 0) & (1 << (clientSlot & 31))) !== 0;
   }
 
-  /** Forgets a client that holds nothing under a role its framework does not have. */
+  /** Deletes the client if it holds no resources and its framework is not subscribed to the role. */
   maybeForgetClient(client: Client): void {
     if (client.heldAgents > 0) return;
     if (this.frameworks.get(client.frameworkId)?.roles.has(client.role.path) === true) return;
@@ -165,7 +170,7 @@ export class Ledger {
     if (before !== now) this.tree.quota.onOwnMinimum(role, now ? 1 : -1);
   }
 
-  /** The client may gain from agents again that it gained nothing from. */
+  /** Clears the client's skip bit on all agents. */
   unsettleClient(client: Client): void {
     if (!client.maybeSettled) return;
     client.maybeSettled = false;
@@ -184,7 +189,7 @@ export class Ledger {
     return agent;
   }
 
-  /** All charges of the agent leave the sums with it. */
+  /** Removes the agent and subtracts its total and all its charges from the sums. */
   removeAgent(agent: AgentState): void {
     const { allocations } = agent;
     this.#forgetAllocated(agent);
@@ -192,7 +197,7 @@ export class Ledger {
       const client = this.#clientAt(slot);
       client.heldAgents--;
       const held = allocations.pop(this.#measure);
-      // Tags do not count in the sums, and taking them off costs more than all the rest.
+      // Keep the role tags: they do not affect the sums, and stripping them would dominate the cost.
       if (held === undefined) this.#bookPlain(client, this.#measure, -1, false);
       else this.#book(agent, client, held, -1, false);
       this.maybeForgetClient(client);
@@ -207,12 +212,12 @@ export class Ledger {
     this.#freeAgentSlots.push(agent.slot);
   }
 
-  /** The agent is new, or its attributes changed: offer constraints must look again. */
+  /** Invalidates the cached offer constraint results for an agent that was replaced or changed. */
   forgetConstraintOutcomes(agent: AgentState): void {
     for (const client of this.#constrained) client.forgetAgent(agent.slot);
   }
 
-  /** Whether the agent takes part in allocation: it does when both hold. */
+  /** Sets the agent's flags. Its resources are offered only while it is both active and whitelisted. */
   setUse(agent: AgentState, use: { readonly active?: boolean; readonly whitelisted?: boolean }): void {
     agent.active = use.active ?? agent.active;
     agent.whitelisted = use.whitelisted ?? agent.whitelisted;
@@ -228,7 +233,7 @@ export class Ledger {
 
   // Charges.
 
-  /** Available resources (plain) of the agent become the client's. */
+  /** Charges free, untagged resources of the agent to the client. */
   charge(agent: AgentState, client: Client, resources: Resources): void {
     if (resources.isEmpty) return;
     const held = agent.allocations.get(client.slot);
@@ -240,15 +245,16 @@ export class Ledger {
     this.#noteFree(agent);
   }
 
-  /** As `charge`, for resources that are in use already, whether or not the agent's total covers them. */
+  /** Like `charge`, but for resources that are already in use, even if they exceed the agent's total. */
   chargeKnown(agent: AgentState, client: Client, resources: Resources): void {
     const isFree = agent.available.contains(resources);
     this.charge(agent, client, resources);
-    // Not for each framework of an agent that comes back: it goes through what all of them hold.
+    // Recompute only when needed. It scans all clients, which is too slow to repeat for each framework of a
+    // re-registering agent.
     if (!isFree) this.#rework(agent);
   }
 
-  /** `tagged` of the client's resources on the agent are free again; `allocated`: tasks used them. */
+  /** Releases the client's role-tagged resources on the agent. `allocated` is true if tasks were using them. */
   release(agent: AgentState, client: Client, tagged: Resources, allocated: boolean): void {
     const held = agent.allocations.get(client.slot) ?? Resources.empty;
     if (!held.contains(tagged)) failHolding(agent, client, held, tagged);
@@ -265,21 +271,24 @@ export class Ledger {
     if (agent.overcommitted) {
       this.#rework(agent);
     } else {
-      // Not as the task had it: the next one must find a volume where it was created, and writable.
+      // Drop the task's mount settings, so that the next task sees a volume with its original path and mode.
       agent.grow(agent.available.add(plain.nonShared().describedAs(agent.total)));
       this.#noteFree(agent);
     }
     this.maybeForgetClient(client);
   }
 
-  /** Charged resources (tagged) are used by tasks from now on. */
+  /** Marks charged, role-tagged resources as used by tasks. */
   markAllocated(agent: AgentState, tagged: Resources): void {
     const before = agent.allocated;
     this.#setAllocated(agent, before.add(tagged));
     this.#countAllocated(before, tagged, 1);
   }
 
-  /** `from` becomes `to` (both tagged) in what the client holds and in the agent's total: no allocation, no free resources. */
+  /**
+   * Replaces `from` with `to` (both role-tagged) in the client's resources and the agent's total. This neither counts
+   * as an allocation nor frees resources.
+   */
   convert(agent: AgentState, client: Client, from: Resources, to: Resources): void {
     const held = agent.allocations.get(client.slot) ?? Resources.empty;
     if (!held.contains(from)) failHolding(agent, client, held, from);
@@ -298,11 +307,11 @@ export class Ledger {
     }
     this.#setTotal(agent, total);
     this.#countConversion(plainFrom, plainTo);
-    // What is free stays so, unless a shared volume appeared or vanished: it is free although it is held.
+    // Free resources change only if a shared volume was created or destroyed, since it stays available while held.
     if (plainFrom.hasShared || plainTo.hasShared) this.#rework(agent);
   }
 
-  /** All that is charged on the agent, tagged. */
+  /** Returns all offered and allocated resources on the agent, tagged with their roles. */
   chargedOn(agent: AgentState): Resources {
     return Resources.sum(agent.allocations.values());
   }
@@ -312,7 +321,7 @@ export class Ledger {
   }
 
   #noLongerUsed(agent: AgentState, tagged: Resources): void {
-    // Of a part that was merely offered nothing was marked.
+    // Resources that were only offered were never marked as allocated.
     const rest = agent.allocated.subtract(tagged);
     const used = agent.allocated.subtract(rest);
     if (used.isEmpty) return;
@@ -331,7 +340,7 @@ export class Ledger {
     this.#usedRows.set(agent.slot, agent.allocatedRole === undefined ? undefined : allocated);
   }
 
-  /** With the agent; what it has stays as it is. */
+  /** Subtracts a removed agent's allocated resources from the role sums, without changing its record. */
   #forgetAllocated(agent: AgentState): void {
     const { allocatedRole } = agent;
     if (allocatedRole !== undefined && this.#usedRows.take(agent.slot, this.#measure))
@@ -339,7 +348,10 @@ export class Ledger {
     else this.#countAllocated(Resources.empty, agent.allocated, -1);
   }
 
-  /** `rest` is what tasks use on the same agent besides: a shared volume counts once for a role with all below it. */
+  /**
+   * Updates the roles' allocated sums. `rest` is the other usage on the agent, needed to count each shared volume once
+   * per role subtree.
+   */
   #countAllocated(rest: Resources, tagged: Resources, sign: 1 | -1): void {
     for (const [role, part] of tagged.byAllocationRole())
       this.tree.changeAllocated(this.tree.getOrCreate(role), this.#measure.take(part.nonShared()), sign);
@@ -353,7 +365,7 @@ export class Ledger {
     }
   }
 
-  /** `volumes` without those that `others` hold for the role or one below it. */
+  /** Returns the `volumes` that are not allocated to `top` or its descendants in `others`. */
   #unusedWithin(top: RoleNode, volumes: Resources, others: Resources): Resources {
     const keys = new Set<string>();
     for (const [role, part] of others.byAllocationRole())
@@ -362,7 +374,10 @@ export class Ledger {
     return volumes.filter(({ kind }) => !keys.has(kind.key));
   }
 
-  /** A shared volume counts once on an agent: for a client, for the clients of a role, and for a role with all below it. */
+  /**
+   * Applies a charge or release to all sums. A shared volume counts once per client, once per role and once per role
+   * subtree.
+   */
   #book(agent: AgentState, client: Client, resources: Resources, sign: 1 | -1, counts: boolean): void {
     const { hasShared } = resources;
     const ofClient = hasShared ? this.#uncounted(agent, resources, (sharer) => sharer === client) : resources;
@@ -382,7 +397,7 @@ export class Ledger {
     );
   }
 
-  /** Of what holds no shared volume. */
+  /** Applies a charge or release that contains no shared volumes. */
   #bookPlain(client: Client, amounts: Amounts, sign: 1 | -1, counts: boolean): void {
     this.#bookClient(client, amounts, sign, counts);
     this.tree.charge(client.role, amounts, sign, counts);
@@ -393,7 +408,7 @@ export class Ledger {
     if (client.active) client.role.clientOrder.touch(client.slot);
   }
 
-  /** `resources` without the shared volumes that one of those clients holds on the agent (besides this change). */
+  /** Returns `resources` without the shared volumes that a client matching `isSharer` already holds on the agent. */
   #uncounted(agent: AgentState, resources: Resources, isSharer: (client: Client) => boolean): Resources {
     const keys = new Set<string>();
     for (const [slot, held] of agent.allocations.entries())
@@ -409,7 +424,10 @@ export class Ledger {
     for (const [role, quantities] of this.#reservationsOf(total)) this.tree.changeReservations(role, quantities, sign);
   }
 
-  /** As `#countTotal` for both, but equal amounts leave the version of the totals, and with it every order, alone. */
+  /**
+   * Applies a conversion to the cluster totals and reservations. If the amounts are equal, the totals keep their
+   * version, so no sorter is invalidated.
+   */
   #countConversion(from: Resources, to: Resources): void {
     const change = this.#change.take(to).subtract(this.#measure.take(from));
     if (!change.all.isZero || !change.revocable.isZero) this.totals.change(change, 1);
@@ -428,7 +446,7 @@ export class Ledger {
     return out;
   }
 
-  /** Works `available` out of the total and all charges. */
+  /** Recomputes `available` from the total and all charges. */
   #rework(agent: AgentState): void {
     const charged = this.chargedOn(agent).unallocated().nonShared();
     agent.overcommitted = !agent.total.contains(charged);
@@ -440,7 +458,7 @@ export class Ledger {
     this.freeAgents.set(agent.slot, agent.active && agent.whitelisted && !agent.available.isEmpty);
   }
 
-  /** `offers`: of its framework, outstanding. */
+  /** Updates `openClients` and `waitingClients`, given the framework's number of outstanding `offers`. */
   #settleOpenness(client: Client, offers: number): void {
     this.#setOpenBit(client.slot, client.active && offers < this.maxOffers);
     if (client.active && offers === 0) this.waitingClients.add(client);
@@ -459,7 +477,10 @@ export class Ledger {
   }
 }
 
-/** Apart, because building the message costs more than the check. */
+/**
+ * Throws for resources that the client does not hold. Separate from the check, because building the message is more
+ * expensive.
+ */
 function failHolding(agent: AgentState, client: Client, held: Resources, gone: Resources): never {
   throw new AssertionError(`${client.frameworkId} holds ${held} on ${agent.id}, which does not contain ${gone}`);
 }

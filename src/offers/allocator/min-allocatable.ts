@@ -1,12 +1,15 @@
 /**
- * The least an offer must hold (docs/protocol.md#smallest-offers): one of several sets of quantities. A framework may
- * set its own per role; present but empty means that anything goes.
+ * The minimum offer size (docs/protocol.md#smallest-offers): an offer must contain one of several sets of quantities. A
+ * framework may override it per role, and an empty override means no minimum.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
 
-/** Alternatives; each is a list of [resource name, thousandths], all of which must be there. Empty: anything goes. */
+/**
+ * Alternative minimums. Each lists [resource name, thousandths] pairs that must all be present. An empty list means no
+ * minimum.
+ */
 export type MinAllocatable = readonly (readonly (readonly [name: string, milli: number])[])[];
 
 export function minAllocatableOf(alternatives: readonly Resources[]): MinAllocatable {
@@ -15,7 +18,7 @@ export function minAllocatableOf(alternatives: readonly Resources[]): MinAllocat
   );
 }
 
-/** What the framework set for `role`; undefined: the default of the cluster holds. */
+/** Returns the framework's minimum offer size for `role`, or undefined if the cluster default applies. */
 export function frameworkMinAllocatable(info: mesos.FrameworkInfo, role: string): MinAllocatable | undefined {
   const filters = info.offer_filters;
   if (filters === undefined || !Object.hasOwn(filters, role)) return undefined;

@@ -1,7 +1,8 @@
 /**
- * Offer constraints (docs/protocol.md#offer-constraints): per role an OR over groups of an AND over constraints on an
- * agent's attributes. Regular expressions come from the wire: they run in re2js (linear time), never in RegExp, and match
- * the full value. The calls were validated before; an expression that does not compile all the same matches nothing.
+ * Offer constraints (docs/protocol.md#offer-constraints). An agent matches a role's constraints if it satisfies every
+ * constraint of at least one group. Regular expressions are untrusted, so they run in linear-time re2js, never in
+ * RegExp, and must match the whole value. Calls are validated earlier; an expression that still fails to compile
+ * matches nothing.
  */
 import { RE2JS } from 're2js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -14,7 +15,7 @@ export interface AgentPredicate {
 
 type Test = (agent: mesos.AgentInfo) => boolean;
 
-/** undefined: the role has no entry, every agent will do. */
+/** Compiles the constraints for `role`. Returns undefined if it has none, in which case every agent matches. */
 export function compileConstraints(
   constraints: scheduler.OfferConstraints | undefined,
   role: string,
@@ -29,7 +30,7 @@ export function compileGroups(constraints: scheduler.OfferConstraints_RoleConstr
   return { matches: (agent) => groups.some((tests) => tests.every((test) => test(agent))) };
 }
 
-/** One constraint alone, for whoever asks which of them fails. */
+/** Compiles a single constraint. `explain` uses this to find the one that fails. */
 export function compileOne(constraint: scheduler.AttributeConstraint): Test {
   const select = selectorOf(constraint.selector);
   const { onMissing, onText, onOther } = predicateOf(constraint.predicate);
@@ -40,7 +41,7 @@ export function compileOne(constraint: scheduler.AttributeConstraint): Test {
   };
 }
 
-/** Stands for an attribute that is there but is no text. */
+/** Marks an attribute that exists but is not of type TEXT. */
 const NOT_TEXT = Symbol('not text');
 
 type Selected = string | typeof NOT_TEXT | undefined;
@@ -70,7 +71,7 @@ function selectAttribute(agent: mesos.AgentInfo, name: string): Selected {
 interface Outcomes {
   readonly onMissing: boolean;
   readonly onText: (value: string) => boolean;
-  /** For an attribute that is no text. */
+  /** The result for an attribute that is not of type TEXT. */
   readonly onOther: boolean;
 }
 

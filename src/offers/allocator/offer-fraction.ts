@@ -1,7 +1,7 @@
 /**
- * Split offers (--max-offer-fraction; Mesos has nothing like it): at most a part of an agent's total of what can be divided, that is of
- * unreserved scalars that are not revocable and no whole disks; never less than the smallest offer. One place for the allocation
- * run and for `explain`. Pure but for the order in which several disks of one name are taken.
+ * Implements --max-offer-fraction, which Mesos does not have. An offer contains at most a fraction of the agent's
+ * divisible resources (unreserved, non-revocable scalars other than whole disks), but never less than the minimum offer
+ * size. Shared by the allocation run and `explain`. Pure, except for the random order of disks with the same name.
  */
 import type { Random } from '../../base/random.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
@@ -12,15 +12,15 @@ import { Measure, type ScalarNames } from './quantities.js';
 import { shrinkScalars } from './shrink.js';
 
 export interface FractionContext {
-  /** undefined: an offer may hold all of an agent. */
+  /** If undefined, an offer may contain a whole agent. */
   readonly maxOfferFraction?: number | undefined;
-  /** Default of the cluster. */
+  /** The cluster's default minimum offer size. */
   readonly minimum: MinAllocatable;
   readonly names: ScalarNames;
   readonly random: Random;
 }
 
-/** What one offer may hold of `visible`, where it holds `held` already. */
+/** Returns the part of `visible` that may be added to an offer that already contains `held`. */
 export function withinFraction(
   context: FractionContext,
   { agent, client }: { readonly agent: AgentState; readonly client: Client },

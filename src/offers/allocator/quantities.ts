@@ -1,8 +1,7 @@
 /**
- * Scalar quantities in thousandths as dense vectors: the books of the allocator add and compare these instead of
- * `Resources`. Index i of every vector means the same name, given by the one `ScalarNames` of the allocator.
- * Names are interned in the order they appear and never forgotten (their number is the number of distinct scalar names
- * that agents announce, a handful).
+ * Dense vectors of scalar quantities in thousandths, which the ledger adds and compares instead of `Resources`. The
+ * allocator's single `ScalarNames` maps each name to the same index in every vector. Names are interned on first use
+ * and never removed; agents announce only a handful.
  */
 import { STANDARD_NAMES, STANDARD_SCALARS } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
@@ -10,13 +9,13 @@ import type { Resources } from '../resources/resources.js';
 export class ScalarNames {
   readonly #indexOfName = new Map<string, number>();
   readonly names: string[] = [];
-  /** 1: does not count in fair sharing. */
+  /** By name index: 1 if the resource is excluded from fair sharing. */
   readonly excluded: number[] = [];
   readonly #excludedNames: ReadonlySet<string>;
 
   constructor(excludedNames: ReadonlySet<string>) {
     this.#excludedNames = excludedNames;
-    // First, so that their index is their place among the standard names.
+    // Intern the standard names first, so that their indexes match `STANDARD_NAMES`.
     for (const name of STANDARD_NAMES.slice(0, STANDARD_SCALARS)) this.indexOf(name);
   }
 
@@ -80,7 +79,7 @@ export class Quantities {
     for (let i = 0; i < values.length; i++) values[i] = 0;
   }
 
-  /** Overwrites everything. */
+  /** Sets the four standard scalars and zeroes all others. */
   setStandard(cpus: number, mem: number, disk: number, gpus: number): void {
     const { values } = this;
     values[0] = cpus;
@@ -90,7 +89,7 @@ export class Quantities {
     for (let i = STANDARD_SCALARS; i < values.length; i++) values[i] = 0;
   }
 
-  /** Nothing above zero. */
+  /** Whether no component is positive. */
   get isEmpty(): boolean {
     return this.values.every((milli) => milli <= 0);
   }
@@ -107,18 +106,18 @@ export class Quantities {
   }
 }
 
-/** The scalars of a `Resources`, split the way the books need them. A shared volume counts once. */
+/** The scalars of a `Resources`, split into the categories that the ledger tracks. A shared volume counts once. */
 export interface Amounts {
   readonly all: Quantities;
   readonly reserved: Quantities;
-  /** Unreserved and not revocable: what quota counts. */
+  /** Unreserved, non-revocable amounts, which count against quota. */
   readonly firm: Quantities;
   readonly revocable: Quantities;
-  /** Nothing is reserved or revocable: those two are 0. */
+  /** If true, `reserved` and `revocable` are zero. */
   readonly isPlain: boolean;
 }
 
-/** Scratch for amounts that are used at once and not kept. */
+/** A reusable buffer for amounts that are consumed immediately. */
 export class Measure implements Amounts {
   readonly all = new Quantities();
   readonly reserved = new Quantities();
@@ -128,14 +127,14 @@ export class Measure implements Amounts {
 
   constructor(private readonly names: ScalarNames) {}
 
-  /** Overwrites the former measure. */
+  /** Overwrites the buffer with the scalars of `resources`. */
   take(resources: Resources): this {
     const standard = resources.standardMilli;
     if (standard === undefined) return this.#takeEach(resources);
     return this.takeStandard(standard[0] ?? 0, standard[1] ?? 0, standard[2] ?? 0, standard[3] ?? 0);
   }
 
-  /** Of nothing but plain standard resources; by their place in `STANDARD_NAMES`. */
+  /** Overwrites the buffer with unreserved, non-revocable standard scalars, in `STANDARD_NAMES` order. */
   takeStandard(cpus: number, mem: number, disk: number, gpus: number): this {
     this.all.setStandard(cpus, mem, disk, gpus);
     this.firm.setStandard(cpus, mem, disk, gpus);
@@ -175,12 +174,12 @@ export class Measure implements Amounts {
   }
 }
 
-/** Amounts of standard resources by a slot, next to one another: what is gone through slot by slot is near in memory. */
+/** Standard scalar amounts per slot, stored contiguously for cache locality. */
 export class StandardRows {
-  /** NaN first: the amounts are not standard. */
+  /** A row that starts with NaN has no standard amounts. */
   #values = new Float64Array(64 * STANDARD_SCALARS);
 
-  /** undefined: not to be kept. */
+  /** Stores the amounts for `slot`. Undefined or non-standard resources mark the row as unknown. */
   set(slot: number, resources: Resources | undefined): void {
     const base = slot * STANDARD_SCALARS;
     if (base >= this.#values.length) {
@@ -192,7 +191,7 @@ export class StandardRows {
     for (let i = 0; i < STANDARD_SCALARS; i++) this.#values[base + i] = standard?.[i] ?? Number.NaN;
   }
 
-  /** Reads them into `measure`; false: they are not known. */
+  /** Reads a row into `measure`. Returns false if the row is unknown. */
   take(slot: number, measure: Measure): boolean {
     const base = slot * STANDARD_SCALARS;
     const cpus = this.#values[base] ?? Number.NaN;
@@ -202,7 +201,9 @@ export class StandardRows {
   }
 }
 
-/** Totals of the cluster: the denominators of dominant shares. `version` moves with every change. */
+/**
+ * The cluster's total resources, which are the denominators of dominant shares. `version` increases with every change.
+ */
 export class ClusterTotals {
   readonly all = new Quantities();
   readonly revocable = new Quantities();

@@ -1,40 +1,45 @@
 /**
- * What follows from quota and from what roles consume, kept up to date with every charge, so that a run starts without looking
- * at the roles and a changed quota costs what it changes: what guarantees still lack, and which roles can still get something
- * below their limits. It decides nothing; quota-run.ts reads it.
+ * Tracks unmet quota guarantees and the roles that are still below their limits. It is updated on every charge, so a
+ * run starts without scanning roles and a quota change costs only as much as it affects. It makes no decisions;
+ * quota-run.ts reads it.
  *
- * Invariants, for every role: `kept` is the larger of what its own guarantee lacks and what is kept below it, by name;
- * `keptBelow` is the sum of `kept` over its children; `isOpen` holds exactly when the role takes part and a smallest offer
- * fits below its limits and those of all roles above it.
+ * Invariants for every role: per resource name, `kept` is the maximum of the role's unmet guarantee and `keptBelow`;
+ * `keptBelow` is the sum of its children's `kept`; `isOpen` is true exactly when the role is active and a minimum offer
+ * fits within its own and its ancestors' limits.
  */
 import { Quantities } from './quantities.js';
 import type { RoleNode, RoleQuota } from './role-tree.js';
 
-/** The least an offer must hold, by index of `ScalarNames`: alternatives, each a list of amounts that must all be there. */
+/** The minimum offer size by `ScalarNames` index. Each alternative lists amounts that must all be present. */
 export type MinimumByIndex = readonly (readonly (readonly [index: number, milli: number])[])[];
 
-/** What a role keeps here. */
+/** The quota tracking state of one role. */
 export class RoleStanding {
-  /** By name index; undefined: nothing is guaranteed to exactly this role. */
+  /** The role's own guarantee by name index, if it has one. */
   guaranteed: Float64Array | undefined;
-  /** The own guarantee is not met. */
+  /** Whether the role's own guarantee is unmet. */
   isLacking = false;
   kept: Quantities | undefined;
   keptBelow: Quantities | undefined;
-  /** By alternative of the minimum, 1: it fits below the limits of exactly this role; undefined: it has no limit. */
+  /**
+   * For each alternative of the minimum offer size, 1 if it fits within this role's own limits. Undefined if the role
+   * has no limits.
+   */
   fits: Uint8Array | undefined;
   isOpen = false;
-  /** Frameworks tracked under the role that set their own minimum. */
+  /** Number of frameworks in this role that override the minimum offer size. */
   ownMinimums = 0;
   isCountedForOwnMinimum = false;
 }
 
 export class QuotaBooks {
-  /** What guarantees still lack, all together. */
+  /** The total of all unmet guarantees. */
   readonly required = new Quantities();
-  /** Roles taking part that can still get unreserved resources. */
+  /** Number of active roles that can still receive unreserved resources. */
   openRoles = 0;
-  /** Roles taking part where a framework may take what is too small for all others. */
+  /**
+   * Number of active roles with a framework that overrides the minimum offer size, and so may accept smaller offers.
+   */
   rolesWithOwnMinimum = 0;
   readonly #roles = new Set<RoleNode>();
 
@@ -57,17 +62,17 @@ export class QuotaBooks {
     this.#settleBelow(role);
   }
 
-  /** What `role` consumes changed, and with it what all above it do. */
+  /** Updates `role` and its ancestors after its consumption changed. */
   onConsumed(role: RoleNode): void {
     if (this.#roles.size > 0) this.#update(role);
   }
 
-  /** A framework of `role` joined or left the allocation. */
+  /** Updates `role` after one of its frameworks became active or inactive. */
   onActivity(role: RoleNode): void {
     this.#settle(role);
   }
 
-  /** So many frameworks more have a minimum of their own. */
+  /** Adjusts the number of frameworks in `role` that override the minimum offer size. */
   onOwnMinimum(role: RoleNode, step: 1 | -1): void {
     role.standing.ownMinimums += step;
     this.#settle(role);
@@ -92,7 +97,7 @@ export class QuotaBooks {
     for (let index = 0; index < size; index++) {
       const lack = guaranteed === undefined ? 0 : (guaranteed[index] ?? 0) - role.consumed(index);
       if (lack > 0) standing.isLacking = true;
-      // A guarantee covers those below it, so the larger of the two counts.
+      // A guarantee includes those of its subroles, so take the maximum instead of the sum.
       const now = Math.max(0, lack, keptBelow?.get(index) ?? 0);
       const before = standing.kept.get(index);
       if (now === before) continue;
@@ -106,7 +111,7 @@ export class QuotaBooks {
     return role.standing.keptBelow;
   }
 
-  /** Returns whether anything is other than it was. */
+  /** Recomputes `fits` and returns whether it changed. */
   #updateFits(role: RoleNode, fits: Uint8Array): boolean {
     let isChanged = false;
     for (let alternative = 0; alternative < fits.length; alternative++) {
@@ -147,7 +152,7 @@ export class QuotaBooks {
     this.rolesWithOwnMinimum += hasOwnMinimum ? 1 : -1;
   }
 
-  /** No smallest offer fits any more; a framework with a minimum of its own may take what is smaller. */
+  /** Whether no minimum offer fits within the limits. Always false if a framework in the role overrides the minimum. */
   #reachedLimit(role: RoleNode): boolean {
     if (this.minimum.length === 0 || role.standing.ownMinimums > 0) return false;
     for (let alternative = 0; alternative < this.minimum.length; alternative++)

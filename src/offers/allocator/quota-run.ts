@@ -1,11 +1,10 @@
 /**
- * Quota during one allocation run (docs/protocol.md#quota): how much a role may still get, how much must be left for
- * guarantees, and which roles cannot get anything any more. What is consumed and what is lacking is read from the role tree,
- * which is charged at once; what is fixed for the run, the headroom, is kept here. Starting one is O(names).
+ * Quota state for one allocation run (docs/protocol.md#quota): how much each role may still receive, how much headroom
+ * guarantees need, and which roles are exhausted. Consumption and unmet guarantees are read live from the role tree;
+ * the headroom is stored here. Construction is O(resource names).
  *
- * Two deviations, both asked for by the purpose of quota: limits of all ancestors hold for a role, not only its own; and a
- * guarantee of a role serves its subroles too. Below a role with a guarantee others may have their own: it covers theirs, so
- * what is kept for it and what is kept for them is not added up.
+ * There are two intentional differences from Mesos: a role is also bound by its ancestors' limits, and a role's
+ * guarantee also serves its subroles. A guarantee includes those of the subroles, so their headroom is not added to it.
  */
 import type { Ledger } from './ledger.js';
 import { Quantities } from './quantities.js';
@@ -13,9 +12,9 @@ import type { QuotaBooks } from './quota-books.js';
 import type { RoleNode } from './role-tree.js';
 
 export class QuotaRun {
-  /** What unsatisfied guarantees still need; what stage 2 gives does not count. */
+  /** Resources that unmet guarantees still need. Stage 2 offers do not reduce it. */
   readonly requiredHeadroom = new Quantities();
-  /** Firm resources that are neither charged nor reserved. */
+  /** Unreserved, non-revocable scalars that are neither offered nor allocated. */
   readonly availableHeadroom = new Quantities();
   readonly #books: QuotaBooks;
 
@@ -29,7 +28,7 @@ export class QuotaRun {
     return !this.requiredHeadroom.isEmpty;
   }
 
-  /** What is missing, by name index, to the guarantee that `role` draws on: its own, or the nearest one above not met yet. */
+  /** Returns the shortfall, by name index, of the nearest unmet guarantee of `role` or its ancestors. */
   findMissing(role: RoleNode): Float64Array | undefined {
     for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent) {
       const missing = this.findUnsatisfied(at);
@@ -38,7 +37,7 @@ export class QuotaRun {
     return undefined;
   }
 
-  /** What is missing to the guarantee of `role` itself, by name index; undefined: nothing. */
+  /** Returns the shortfall, by name index, of the role's own guarantee. Undefined if there is none. */
   findUnsatisfied(role: RoleNode): Float64Array | undefined {
     if (!role.standing.isLacking) return undefined;
     const missing = new Float64Array(this.ledger.names.size);
@@ -47,7 +46,7 @@ export class QuotaRun {
     return missing;
   }
 
-  /** What `role` may get for the sake of that guarantee below its limits; undefined: nothing. */
+  /** Returns the shortfall from `findMissing`, capped by the role's limits. Undefined if nothing remains. */
   findWanted(role: RoleNode): Float64Array | undefined {
     const missing = this.findMissing(role);
     if (missing === undefined) return undefined;
@@ -61,7 +60,7 @@ export class QuotaRun {
     return isWanted ? missing : undefined;
   }
 
-  /** What limits leave to `role`; Infinity where nothing limits it. */
+  /** Returns how much more `role` may consume, by name index. Unlimited resources are Infinity. */
   remainingLimits(role: RoleNode): Float64Array {
     return leastLimits(role, this.ledger.names.size, (at, index, milli) => Math.max(0, milli - at.consumed(index)));
   }
@@ -73,12 +72,12 @@ export class QuotaRun {
     );
   }
 
-  /** As `remainingLimits`, of a role that uses nothing. */
+  /** Returns the effective limits of `role`, ignoring current consumption. */
   limitsOf(role: RoleNode): Float64Array {
     return leastLimits(role, this.ledger.names.size, (_, __, milli) => milli);
   }
 
-  /** Lowers `target` to what may be given away without touching what guarantees need. */
+  /** Caps `target` in place so that the headroom required for guarantees remains. */
   boundByHeadroom(target: Float64Array): Float64Array {
     if (this.requiredHeadroom.isEmpty) return target;
     for (let i = 0; i < target.length; i++) {
@@ -88,7 +87,7 @@ export class QuotaRun {
     return target;
   }
 
-  /** Whether no unreserved resources that reach the minimum may be given to anybody. */
+  /** Whether limits and headroom prevent every role from receiving a minimum offer of unreserved resources. */
   get isSpent(): boolean {
     const { minimum, openRoles, rolesWithOwnMinimum } = this.#books;
     if (openRoles === 0) return true;
@@ -98,12 +97,12 @@ export class QuotaRun {
     );
   }
 
-  /** Of a role that takes part. */
+  /** Whether an active role has reached its quota limit. */
   isExhausted(role: RoleNode): boolean {
     return !role.standing.isOpen;
   }
 
-  /** `firm` went to a role, in stage 1 for the sake of a guarantee; the books have it already. */
+  /** Updates the headroom after quota resources were offered. The ledger must already be charged. */
   onGiven(firm: Quantities, stage: 1 | 2): void {
     if (stage === 1) this.requiredHeadroom.copy(this.#books.required);
     this.availableHeadroom.subtractClamped(firm);
@@ -121,7 +120,10 @@ export class QuotaRun {
   }
 }
 
-/** By name index, the least of what `leaves` makes of each limit at the role and all above it; Infinity: nothing limits it. */
+/**
+ * Applies `leaves` to each limit of the role and its ancestors, and returns the minimum per name index. Unlimited
+ * resources are Infinity.
+ */
 export function leastLimits(
   role: RoleNode,
   size: number,
@@ -134,7 +136,7 @@ export function leastLimits(
   return least;
 }
 
-/** Of one name, at the role and all above it; Infinity: nothing limits it. */
+/** Returns how much more of one resource the limits of the role and its ancestors allow, or Infinity. */
 function roomBelowLimits(role: RoleNode, index: number): number {
   let room = Number.POSITIVE_INFINITY;
   for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent) {

@@ -1,13 +1,13 @@
 /**
- * Which quotas of roles can hold together, at any level of the tree of roles (beyond Mesos, whose quotas are of top-level roles):
- * a role guarantees at least what the roles below it guarantee together, so that what the top guarantees is all that is
- * guaranteed; and no role may use more than one above it. Pure.
+ * Validates quotas across the role hierarchy; Mesos allows quota only on top-level roles. A role must guarantee at
+ * least the sum of its children's guarantees, so top-level guarantees cover all others. No limit may exceed an
+ * ancestor's. Pure.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { toMilli } from '../resources/resource-value.js';
 import { parentRole } from '../resources/roles.js';
 
-/** By name of the resource, in natural units; a name that is absent is not guaranteed, or not limited. */
+/** Guarantees and limits by resource name, in natural units. An absent name has no guarantee or no limit. */
 export interface QuotaAmounts {
   readonly guarantees: ReadonlyMap<string, number>;
   readonly limits: ReadonlyMap<string, number>;

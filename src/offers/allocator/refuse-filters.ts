@@ -1,28 +1,28 @@
 /**
- * Refuse filters (docs/protocol.md#offers-and-filters): "do not offer client C anything on agent A that these resources
- * contain, until t". A client is a framework under one role. Columns of typed arrays with a hash over (client, agent), a
- * list per client and a heap by end: a large cluster with long filters holds millions, and objects would cost ten times the
- * memory.
+ * Refuse filters (docs/protocol.md#offers-and-filters): "until time t, do not offer client C any subset of these
+ * resources on agent A". A client is a framework under one role. Filters are stored in typed-array columns, with a hash
+ * on (client, agent), a list per client and a heap by expiry. A large cluster can hold millions, and objects would use
+ * ten times the memory.
  *
- * Invariant: a live filter is in one bucket, in the list of its client and in the heap. A removed one leaves bucket and list
- * at once, the heap when it is popped or when the dead outnumber the living.
+ * Invariant: a live filter is in one bucket, in its client's list and in the heap. Removal unlinks it from the bucket
+ * and list immediately. It leaves the heap when popped, or when removed entries outnumber live ones.
  */
 import type { Resources } from '../resources/resources.js';
 
 const NONE = -1;
 const INITIAL_CAPACITY = 256;
 
-/** By which decline a filter came: only for whoever asks why. */
+/** The decline that created a filter. Used only by `explain`. */
 export interface Decline {
   readonly atMs: number;
-  /** Number of the declined offer, as the caller counts them. */
+  /** The caller's sequence number of the declined offer. */
   readonly offer: number;
 }
 
 /** A filter that keeps something from being offered. */
 export interface BlockingFilter {
   readonly untilMs: number;
-  /** undefined: it was not recorded. */
+  /** The decline that created the filter, if it was recorded. */
   readonly decline: Decline | undefined;
 }
 
@@ -30,7 +30,7 @@ export class RefuseFilters {
   #client = new Int32Array(INITIAL_CAPACITY);
   #agent = new Int32Array(INITIAL_CAPACITY);
   #untilMs = new Float64Array(INITIAL_CAPACITY);
-  /** When and what was declined, at 2i and 2i + 1; an offer of -1 is not known. There is none until one is recorded. */
+  /** Decline time and offer number of filter i, at 2i and 2i + 1. An offer of -1 is unknown. Allocated on first use. */
   #declines: Float64Array<ArrayBuffer> | undefined;
   #refused: (Resources | undefined)[] = [];
   #nextInBucket = new Int32Array(INITIAL_CAPACITY);
@@ -56,12 +56,12 @@ export class RefuseFilters {
     return this.#countOfClient[client] ?? 0;
   }
 
-  /** Filters the columns have room for: what memory use follows. */
+  /** Allocated length of the columns, which determines memory use. */
   get capacity(): number {
     return this.#client.length;
   }
 
-  /** A filter that a longer and wider one covers is not kept twice. */
+  /** Adds a filter. If one filter covers another in both resources and duration, only the covering one is kept. */
   add(client: number, agent: number, refused: Resources, untilMs: number, decline?: Decline): void {
     for (let id = this.#first(client, agent); id !== NONE; ) {
       const next = this.#nextMatch(id, client, agent);
@@ -80,7 +80,7 @@ export class RefuseFilters {
     return false;
   }
 
-  /** The filter of `client` on `agent` that keeps `candidate` away longest after `nowMs`; undefined: none does. */
+  /** Returns the latest-expiring filter of `client` on `agent` that blocks `candidate` at `nowMs`, if any. */
   findBlocking(client: number, agent: number, candidate: Resources, nowMs: number): BlockingFilter | undefined {
     let longest = NONE;
     for (let id = this.#first(client, agent); id !== NONE; id = this.#nextMatch(id, client, agent)) {
@@ -90,7 +90,10 @@ export class RefuseFilters {
     return longest === NONE ? undefined : { untilMs: this.#endOf(longest), decline: this.#declineOf(longest) };
   }
 
-  /** Drops the filters that ended by `nowMs`, at most `limit` of them, and names them. Returns whether all are dropped. */
+  /**
+   * Removes up to `limit` filters that expired by `nowMs`, calling `onExpired` for each. Returns whether no expired
+   * filter remains.
+   */
   expire(nowMs: number, onExpired: (client: number, agent: number) => void, limit = Number.POSITIVE_INFINITY): boolean {
     for (let dropped = 0; this.#heapSize > 0; dropped++) {
       const id = this.#heap[0] ?? 0;
@@ -197,7 +200,7 @@ export class RefuseFilters {
     this.#buckets[bucket] = id;
   }
 
-  /** Leaves its heap place behind, dead. */
+  /** Unlinks a filter and leaves a tombstone in the heap. */
   #remove(id: number): void {
     this.#unlink(id);
     if (this.#heapSize > 2 * this.#live + INITIAL_CAPACITY) this.#dropDead();

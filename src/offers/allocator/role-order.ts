@@ -1,7 +1,6 @@
 /**
- * In which order the roles are served (docs/protocol.md#fair-shares): by dominant share level by level, or at random by
- * weight. A pass visits the roles that have frameworks taking part, each once, in the order that held when the pass
- * began.
+ * The order in which roles receive offers (docs/protocol.md#fair-shares): by dominant share at each level, or weighted
+ * random. A pass visits each role with active frameworks once, in the order at the start of the pass.
  */
 import type { Random } from '../../base/random.js';
 import type { RoleNode, RoleTree } from './role-tree.js';
@@ -42,7 +41,10 @@ export class DrfRoleOrder implements RoleOrder {
     return undefined;
   }
 
-  /** Only here the order below `node` is brought up to date: what the pass charged so far was not below it. */
+  /**
+   * Descends into `node` and sorts its children. Sorting this late is safe, because the pass has not charged this
+   * subtree yet.
+   */
   #enter(node: RoleNode): void {
     node.childOrder.refresh();
     this.#depth++;

@@ -1,9 +1,9 @@
 /**
- * The roles as a tree of path components (docs/protocol.md#roles): quota, weight, the frameworks of each role, and the
- * sums that quota and fair sharing need. Every sum covers the subtree: a change is applied to the role and all ancestors.
- * Nodes appear on demand and are pruned when they say nothing any more.
+ * The role hierarchy (docs/protocol.md#roles), with each role's quota, weight, frameworks, and the sums for quota and
+ * fair sharing. Sums cover the subtree, so a change is applied to the role and all its ancestors. Nodes are created on
+ * demand, and pruned when unused and unconfigured.
  *
- * A role that has frameworks of its own and child roles competes with its children as a leaf of its own (`ownSlot`).
+ * If a role has both frameworks and children, its frameworks compete with the children as a virtual leaf (`ownSlot`).
  */
 import { assert } from '../../base/assert.js';
 import { parentRole } from '../resources/roles.js';
@@ -14,7 +14,7 @@ import { type OrderKeys, orderKeys, type ShareTable } from './share-table.js';
 import { SiblingOrder, type SlotOrder } from './sibling-order.js';
 
 const DEFAULT_WEIGHT = 1;
-/** Of roles that are only imagined. */
+/** Slot of a hypothetical role that is not in the tree. */
 const NO_SLOT = -1;
 
 /** Amounts by index of `ScalarNames`; names that are absent are not guaranteed, or not limited. */
@@ -29,10 +29,10 @@ export class RoleNode {
   /** Frameworks tracked under exactly this role. */
   readonly clients = new Map<string, Client>();
   readonly children = new Map<string, RoleNode>();
-  /** Of `clients`, those that take part in allocation. */
+  /** Number of active `clients`. */
   activeClients = 0;
   activeChildren = 0;
-  /** Clients of the role and of all below it. */
+  /** Number of clients in this role and its descendants. */
   clientsWithin = 0;
   /** Sums over the subtree. */
   readonly reservations = new Quantities();
@@ -41,7 +41,7 @@ export class RoleNode {
   readonly allocatedFirm = new Quantities();
   /** Used by tasks and executors, whatever kind of resource. */
   readonly allocated = new Quantities();
-  /** Of the quota books. */
+  /** State maintained by `QuotaBooks`. */
   readonly standing = new RoleStanding();
   /** Active children, and `ownSlot` while the role is both leaf and inner node. */
   readonly childOrder: SiblingOrder;
@@ -51,9 +51,9 @@ export class RoleNode {
   constructor(
     readonly path: string,
     readonly parent: RoleNode | undefined,
-    /** Place of the subtree in the share table. */
+    /** Share table slot for the whole subtree. */
     readonly slot: number,
-    /** Place of the role's own frameworks alone. */
+    /** Share table slot for the role's own frameworks only. */
     readonly ownSlot: number,
     readonly clientOrder: SlotOrder,
     table: ShareTable,
@@ -70,7 +70,10 @@ export class RoleNode {
     return this === top || this.parent?.isWithin(top) === true;
   }
 
-  /** Charged firm resources and all reservations of the subtree, in thousandths. */
+  /**
+   * Returns the subtree's quota consumption in thousandths: charged unreserved, non-revocable resources plus all
+   * reservations.
+   */
   consumed(index: number): number {
     return this.chargedFirm.get(index) + this.reservations.get(index);
   }
@@ -84,7 +87,7 @@ export class RoleTree {
   /** Everything charged in the cluster. */
   readonly chargedTotal = new Quantities();
   readonly chargedRevocable = new Quantities();
-  /** Moves when a role joins or leaves the allocation or its weight changes. */
+  /** Incremented when a role's activity or weight changes. */
   structureVersion = 0;
 
   constructor(
@@ -116,7 +119,10 @@ export class RoleTree {
     return node;
   }
 
-  /** The role as it would be: a node of its own that the tree does not know, below the known ancestors. */
+  /**
+   * Returns the role's node. For an unknown role, returns a temporary node that points to its ancestors but is not
+   * added to the tree.
+   */
   imagine(path: string): RoleNode {
     const known = this.#nodes.get(path);
     if (known !== undefined) return known;
@@ -131,8 +137,8 @@ export class RoleTree {
   }
 
   /**
-   * The allocations made to a role are forgotten with its last framework, as in Mesos, where it leaves the sorter then. That a
-   * weight, quota or reservation keeps its node must not decide whose turn it is.
+   * Removes a client. A role's allocation count resets with its last framework, as in Mesos, where the role then leaves
+   * the sorter. A weight, quota or reservation that keeps the node alive must not affect the order.
    */
   removeClient({ role, frameworkId }: Client): void {
     role.clients.delete(frameworkId);
@@ -142,7 +148,7 @@ export class RoleTree {
     this.prune(role);
   }
 
-  /** Forgets `node` and its ancestors as far as they are empty and at their defaults. */
+  /** Removes `node` and its ancestors as long as they are unused and have default settings. */
   prune(node: RoleNode): void {
     let candidate: RoleNode | undefined = node;
     while (candidate?.parent !== undefined && isForgettable(candidate)) {
@@ -165,7 +171,7 @@ export class RoleTree {
     this.structureVersion++;
   }
 
-  /** A framework of `node` joined (+1) or left (-1) the allocation. */
+  /** Records that a framework of `node` became active (+1) or inactive (-1). */
   changeActive(node: RoleNode, step: 1 | -1): void {
     node.activeClients += step;
     this.#settleOrder(node);
@@ -182,8 +188,9 @@ export class RoleTree {
   }
 
   /**
-   * As `charge` for shared volumes, which others below an ancestor may hold already: `amountsOf` tells what is new, or gone, at
-   * a role with all below it, or at its own frameworks alone. It counts as no allocation.
+   * Like `charge`, but for shared volumes, which other clients in an ancestor's subtree may already hold. `amountsOf`
+   * returns the net change for a role's subtree, or for its own frameworks if `alone`. The allocation count is not
+   * incremented.
    */
   chargeVolumes(node: RoleNode, sign: 1 | -1, amountsOf: (at: RoleNode, alone: boolean) => Amounts): void {
     this.#chargeOwn(node, amountsOf(node, true), sign, false);
@@ -220,7 +227,10 @@ export class RoleTree {
     return this.table.share[node.slot] ?? 0;
   }
 
-  /** By what siblings are put in order: share by weight, allocations made, path; `own`: of the role's frameworks alone. */
+  /**
+   * Returns the keys that sort the role among its siblings. With `own`, returns those of the virtual leaf for its own
+   * frameworks.
+   */
   orderKeysOf(node: RoleNode, own: boolean): OrderKeys {
     return orderKeys(this.table, own ? node.ownSlot : node.slot);
   }
@@ -259,7 +269,7 @@ export class RoleTree {
     if (parent !== undefined && inOrder) parent.childOrder.touch(slot);
   }
 
-  /** Puts `node` and its ancestors into, or takes them out of, the orders they belong in. */
+  /** Inserts `node` and its ancestors into their sorters, or removes them, according to whether they are active. */
   #settleOrder(node: RoleNode): void {
     const needsOwn = node.activeClients > 0 && node.activeChildren > 0;
     if (needsOwn !== node.ownInOrder) {

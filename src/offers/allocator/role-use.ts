@@ -1,7 +1,6 @@
 /**
- * What roles have and what they may expect, for views (docs/protocol.md#fair-shares). Fair shares go down the tree: a role's
- * part is its parent's, divided by weight among the children that take part in allocation; frameworks of the parent itself
- * compete with them as one child of weight 1. Reads the books, changes nothing.
+ * Reports each role's usage and fair share for views (docs/protocol.md#fair-shares). A parent's fair share is divided
+ * by weight among its active children; its own frameworks count as one child of weight 1. Read-only.
  */
 
 import { fromMilli } from '../resources/resource-value.js';
@@ -42,7 +41,7 @@ export function describeUnused(ledger: Ledger): Amounts {
   return amounts(ledger, (index) => all.get(index) - revocable.get(index) - used(index));
 }
 
-/** Only what is above zero. */
+/** Returns the positive amounts by resource name, in natural units. */
 function amounts({ names }: Ledger, milliOf: (index: number) => number): Amounts {
   const out = new Map<string, number>();
   for (const [index, name] of names.names.entries()) {
@@ -61,7 +60,7 @@ function dominantShare({ names, totals }: Ledger, node: RoleNode): number {
   return dominant;
 }
 
-/** Of the roles that take part in allocation. O(roles). */
+/** Computes the fair share of every active role. O(roles). */
 function fairShares({ tree }: Ledger): ReadonlyMap<RoleNode, number> {
   const shares = new Map<RoleNode, number>([[tree.root, 1]]);
   const weightOfChildren = new Map<RoleNode, number>();

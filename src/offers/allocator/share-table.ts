@@ -1,10 +1,11 @@
 /**
- * Dominant shares of the nodes of a sorter (docs/protocol.md#fair-shares), in columns indexed by slot: a share is read
- * by every comparison, so it is a Float64Array element and never a boxed number. share = max over counted names of
- * allocated / cluster total, divided by the weight. `count` is the number of allocations made; what is given back stays counted.
+ * Dominant shares of a sorter's nodes (docs/protocol.md#fair-shares), in columns indexed by slot. Every comparison
+ * reads a share, so shares are unboxed Float64Array elements. A share is the maximum of allocated / cluster total over
+ * non-excluded resources, divided by the weight. `count` is the number of allocations made and is not reduced by
+ * releases.
  *
- * `sortedShare` and `sortedCount` are the keys under which a slot stands in its `SiblingOrder` now; the live ones may be
- * ahead of them until the order is refreshed.
+ * `sortedShare` and `sortedCount` are the keys by which a slot is currently positioned in its `SiblingOrder`. They lag
+ * behind the live values until the order is refreshed.
  */
 import type { ClusterTotals, Quantities, ScalarNames } from './quantities.js';
 
@@ -15,7 +16,7 @@ export class ShareTable {
   count = new Float64Array(INITIAL_SLOTS);
   sortedShare = new Float64Array(INITIAL_SLOTS);
   sortedCount = new Float64Array(INITIAL_SLOTS);
-  /** 1: noted by its order as changed, to be moved. */
+  /** 1 if the slot has changed and its sorter must reposition it. */
   dirty = new Uint8Array(INITIAL_SLOTS);
   readonly path: string[] = [];
 
@@ -51,7 +52,9 @@ export class ShareTable {
     this.recompute(slot);
   }
 
-  /** An allocation was made (counts) or resources changed hands without one (`counts` false). The share is not worked out yet. */
+  /**
+   * Adjusts a slot's allocated amounts, and increments its allocation count if `counts`. Does not recompute the share.
+   */
   charge(slot: number, delta: Quantities, sign: 1 | -1, counts: boolean): void {
     const values = delta.values;
     if (values.length > this.#stride) this.#reserve(this.path.length, values.length);
@@ -105,14 +108,14 @@ export class ShareTable {
   }
 }
 
-/** By what siblings are put in order, first to last. */
+/** The keys that sort siblings, in order of precedence. */
 export interface OrderKeys {
   readonly share: number;
   readonly count: number;
   readonly path: string;
 }
 
-/** As of now, which may be ahead of the order that the last pass had. */
+/** Returns a slot's current sort keys, which may be newer than those of the last pass. */
 export function orderKeys(table: ShareTable, slot: number): OrderKeys {
   table.recompute(slot);
   return { share: table.share[slot] ?? 0, count: table.count[slot] ?? 0, path: table.path[slot] ?? '' };

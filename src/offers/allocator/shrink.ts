@@ -1,13 +1,15 @@
 /**
- * Chopping scalars to a target (docs/protocol.md#allocation-runs): entries of one name share its target, in random order
- * where there are several; disks that only go as a whole are taken whole or skipped.
+ * Shrinks scalar resources to a target (docs/protocol.md#allocation-runs). Entries with the same name consume its
+ * target in random order. Indivisible disks are taken whole or skipped.
  */
 import { type Random, shuffle } from '../../base/random.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
 import { isFirmScalar } from './eligibility.js';
 import type { ScalarNames } from './quantities.js';
 
-/** @param target thousandths by name index; absent: 0, Infinity: no limit. Not changed. */
+/**
+ * @param target Maximum thousandths by name index. A missing index means 0, and Infinity means no limit. Not modified.
+ */
 export function shrinkScalars(scalars: Resources, target: Float64Array, names: ScalarNames, random: Random): Resources {
   const left = target.slice();
   const takenOf = new Map<ResourceEntry, number>();
@@ -24,10 +26,10 @@ export function shrinkScalars(scalars: Resources, target: Float64Array, names: S
   });
 }
 
-/** Where the order of several disks of one name is of no matter. */
+/** A constant `Random`, for callers that do not care which of several disks is taken first. */
 export const ANY_ORDER: Random = { next: () => 0 };
 
-/** The same for what of `resources` quota is about; everything else stays. */
+/** Shrinks the unreserved, non-revocable scalars to `target` and keeps all other resources. */
 export function shrinkFirm(
   resources: Resources,
   target: Float64Array,

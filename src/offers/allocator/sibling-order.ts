@@ -1,15 +1,15 @@
 /**
- * Siblings of a DRF sorter, in ascending order of (share, allocations made, path) (docs/protocol.md#fair-shares). A
- * changed sibling is only noted; `refresh` moves it. So the order a pass started with stays fixed during the pass, and
- * an allocation costs two binary searches and a short memory move instead of a sort. The slots lie in the middle of a
- * buffer with room at both ends: fair sharing moves the first to (nearly) the last place, which then costs O(1).
+ * Keeps the siblings of a DRF sorter in ascending order of (share, allocation count, path)
+ * (docs/protocol.md#fair-shares). A changed sibling is only marked dirty until `refresh` moves it. The order therefore
+ * stays fixed during a pass, and an allocation costs two binary searches and a short move instead of a sort. The buffer
+ * has spare capacity at both ends, so the common move from first to (nearly) last is O(1).
  *
- * Invariant: slots stand in the order of their *sorted* keys in the table; those change in `refresh` only.
+ * Invariant: slots are ordered by their `sortedShare` and `sortedCount` in the table, which change only in `refresh`.
  */
 import { assert } from '../../base/assert.js';
 import type { ShareTable } from './share-table.js';
 
-/** What the allocation loop needs of an order, DRF or random. */
+/** The interface of the DRF and random sorters, as used by the allocation loop. */
 export interface SlotOrder {
   insert(slot: number): void;
   remove(slot: number): void;
@@ -27,7 +27,7 @@ export class SiblingOrder implements SlotOrder {
   #head = 4;
   #tail = 4;
   #cursor = 0;
-  /** Each once; marked in the table. */
+  /** Slots to reposition. The table's `dirty` column prevents duplicates. */
   readonly #dirty: number[] = [];
   #totalsVersion: number;
 
@@ -80,7 +80,7 @@ export class SiblingOrder implements SlotOrder {
     if (isAnotherTotal && few) this.#followTotals();
     else if (few) for (const slot of this.#dirty) this.#relocate(slot);
     else this.#sortAll();
-    // One by one: setting the length gives the memory away, and the next change has to get it again.
+    // Pop one by one: setting `length` frees the backing store, which the next change would have to reallocate.
     while (this.#dirty.length > 0) this.table.dirty[this.#dirty.pop() ?? 0] = 0;
   }
 
@@ -93,7 +93,10 @@ export class SiblingOrder implements SlotOrder {
     }
   }
 
-  /** Another cluster total changes every share, but the order of few: one pass over the keys, and those few move. */
+  /**
+   * Restores the order after the cluster total changed. All shares change but few positions do, so one pass moves the
+   * misplaced slots.
+   */
   #followTotals(): void {
     for (const slot of this.#dirty) this.#take(slot);
     const slots = this.#slots;
@@ -106,14 +109,14 @@ export class SiblingOrder implements SlotOrder {
       const last = slots[i - 1] ?? 0;
       const former = sortedShare[slot] ?? 0;
       this.#takeKeys(slot);
-      // Two that had equal shares and have so again stand right: that spares comparing their paths.
+      // Neighbours that were tied and still are remain in order, which saves comparing their paths.
       const isTiedAgain = former === formerOfLast && sortedShare[slot] === sortedShare[last];
       if (i === this.#head || isTiedAgain || !this.#isBefore(slot, last)) {
         formerOfLast = former;
         continue;
       }
       misplaced++;
-      // Far enough from sorted, sorting is cheaper; the slots that follow have their old keys until then.
+      // With many misplaced slots a full sort is cheaper. The remaining slots keep their old keys until then.
       if (misplaced > mostMisplaced) break;
       const position = this.#search(slot, i);
       this.#move(position + 1, position, i);
@@ -123,7 +126,7 @@ export class SiblingOrder implements SlotOrder {
     if (misplaced > mostMisplaced) this.#sortAll();
   }
 
-  /** From here on the slot stands by what it has now. */
+  /** Copies the slot's live share and count to its sort keys. */
   #takeKeys(slot: number): void {
     this.table.recompute(slot);
     this.table.sortedShare[slot] = this.table.share[slot] ?? 0;
@@ -143,7 +146,7 @@ export class SiblingOrder implements SlotOrder {
     );
   }
 
-  /** By their sorted keys. */
+  /** Compares two slots by their stored sort keys. */
   #isBefore(slot: number, other: number): boolean {
     const { sortedShare, sortedCount, path } = this.table;
     const difference =
@@ -197,7 +200,7 @@ export class SiblingOrder implements SlotOrder {
     }
   }
 
-  /** As copyWithin, whose call costs more than a short move. */
+  /** Like `copyWithin`, but uses a loop for short ranges, where the call overhead dominates. */
   #move(to: number, from: number, end: number): void {
     const slots = this.#slots;
     const length = end - from;
@@ -206,7 +209,7 @@ export class SiblingOrder implements SlotOrder {
     else for (let i = length - 1; i >= 0; i--) slots[to + i] = slots[from + i] ?? 0;
   }
 
-  /** Room of at least the own length at both ends: amortised O(1) a move. */
+  /** Leaves at least `length` free elements at both ends of the buffer, which makes moves amortized O(1). */
   #recentre(): void {
     const length = this.length;
     const head = length + 4;

@@ -1,8 +1,8 @@
 /**
- * A set of small integers, read in ascending order: bits, and above them bits that say which words are not empty. Reading it
- * costs what is in it, not what could be: of 50,000 agents with three free ones, three.
+ * A two-level bit set of small integers, read in ascending order. The upper level marks non-empty words, so iteration
+ * cost depends on the number of members: three free agents among 50,000 take three steps.
  *
- * Invariant: a bit of the upper level is set exactly when the word below it is not 0.
+ * Invariant: an upper-level bit is set exactly when its word is non-zero.
  */
 export class SlotSet {
   #words = new Uint32Array(32);
@@ -29,7 +29,7 @@ export class SlotSet {
     this.#upper[word >>> 5] = bits !== 0 ? upper | upperBit : upper & ~upperBit;
   }
 
-  /** Writes the members to `out`, which has room for `size` of them, in ascending order. */
+  /** Writes the members to `out` in ascending order. `out` must have at least `size` elements. */
   copyTo(out: Int32Array): void {
     let count = 0;
     for (let at = 0; at < this.#upper.length; at++)

@@ -1,6 +1,6 @@
 /**
- * What views, metrics and tests see of the allocator's books; copies, safe to keep. Those of agents are made when they are asked for: they
- * cost the most, and metrics have no use for them.
+ * Copies the allocator's state for views, metrics and tests. Agents are copied lazily, because they are the most
+ * expensive part and metrics do not need them.
  */
 import type { AllocatorSnapshot } from './allocator.js';
 import type { Ledger } from './ledger.js';

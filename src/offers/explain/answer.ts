@@ -1,73 +1,74 @@
 /**
- * The words of `explain`: what can be asked, and what an answer holds. Codes are closed and stable; texts may change. The extension
- * API carries the same shapes (mesoctl/api.proto, `Why`). Amounts are in natural units (cores, MB), times Unix milliseconds.
+ * Query and result types of `explain`. The codes are a closed, stable set; message texts may change. The extension API
+ * uses the same structures (mesoctl/api.proto, `Why`). Amounts are in natural units (cores, MB), and times are Unix
+ * milliseconds.
  */
 import type { Instant } from '../../base/clock.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import type { Resources } from '../resources/resources.js';
 
-/** Why something is not offered; in the order in which the allocator looks, whoever is asked about first. */
+/** Reasons why resources are not offered, in the order in which the allocator checks them. */
 export type Code =
-  // Of the cluster or of whoever asks: no agent would do.
+  // The state of the cluster or the framework, which rules out all agents.
   | 'NO_AGENTS'
   | 'PAUSED'
   | 'NOT_SUBSCRIBED'
   | 'BACKPRESSURE'
-  /** It has as many offers outstanding as it may. */
+  /** The framework has reached its limit of outstanding offers. */
   | 'OFFER_LIMIT'
   | 'SUPPRESSED'
-  // Of an agent, whatever is free there.
+  // The state of an agent, regardless of its free resources.
   | 'UNREACHABLE'
   | 'DEACTIVATED'
   | 'DRAINING'
   | 'MAINTENANCE'
-  /** Its machine has run out of something that every task needs. */
+  /** The agent's machine has run out of a system resource that every task needs. */
   | 'FULL'
-  /** The allocator leaves it out, and nobody says why. */
+  /** The agent is inactive in the allocator, and the master reports no reason. */
   | 'INACTIVE'
   | 'WHITELIST'
-  // Of an agent and a framework.
+  // A mismatch between an agent and a framework.
   | 'CAPABILITY'
   | 'REGION'
   | 'CONSTRAINT'
-  // Of what the agent has.
+  // The agent's resources.
   | 'TOO_SMALL'
   | 'RESERVED'
   /** One offer may hold only a part of the agent. */
   | 'OFFER_FRACTION'
   | 'IN_USE'
   | 'OFFERED'
-  // Of the role.
+  // The role's quota.
   | 'QUOTA_LIMIT'
   | 'HEADROOM'
-  // Of the offer that would be made.
+  // The offer that would be made.
   | 'BELOW_MINIMUM'
   | 'FILTERED'
   | 'DRF_ORDER'
-  /** Nothing: the next run offers it. */
+  /** Nothing blocks the resources; the next run offers them. */
   | 'AVAILABLE';
 
 export interface Question {
   readonly frameworkId?: string | undefined;
-  /** This role and everything below it. */
+  /** Restricts the query to this role and its descendants. */
   readonly role?: string | undefined;
-  /** This agent alone; without framework and role, all frameworks are asked about. */
+  /** Restricts the query to this agent. Without a framework or role, it covers all frameworks. */
   readonly agentId?: string | undefined;
   /**
-   * What one offer must hold; empty: any offer at all. A SCALAR by the name of ranges or of a set stands for so many of
-   * them, whichever.
+   * Resources that a single offer must contain. Empty matches any offer. A SCALAR with the name of a ranges or set
+   * resource requests that many arbitrary elements.
    */
   readonly wanted: Resources;
-  /** In the place of what the framework subscribed with. */
+  /** Overrides the offer constraints that the framework subscribed with. */
   readonly constraints?: scheduler.OfferConstraints_RoleConstraints | undefined;
-  /** The task has limits beyond its resources: not every agent can hold them. */
+  /** Whether the task has resource limits above its requests, which not every agent supports. */
   readonly hasLimits?: boolean | undefined;
-  /** How many agents (or frameworks) are told of one by one. */
+  /** Maximum number of agents or frameworks to list individually. */
   readonly listed?: number | undefined;
 }
 
-/** Of one resource: what is wanted, what there is, and by how much it falls short. */
+/** The shortfall of one resource: the amounts requested, available (`has`) and missing (`lacks`). */
 export interface Shortage {
   readonly name: string;
   readonly wanted: number;
@@ -78,24 +79,24 @@ export interface Shortage {
   readonly consumed?: number | undefined;
 }
 
-/** Who has, keeps or may have what of it. */
+/** A framework or role that ties up resources through tasks, an offer, a reservation or a guarantee. */
 export interface Holder {
   readonly frameworkId?: string | undefined;
   readonly frameworkName?: string | undefined;
   readonly role: string;
   readonly resources: Resources;
-  /** Of an offer. */
+  /** Set if the resources are in an outstanding offer. */
   readonly offerId?: string | undefined;
   readonly sinceUnixMs?: number | undefined;
-  /** When it is taken back, whoever waits. */
+  /** Time at which the offer expires unconditionally. */
   readonly untilUnixMs?: number | undefined;
-  /** When it is next looked at whether it is to be taken back for somebody who has no offer. */
+  /** Time of the next check whether to rescind the offer for a framework that has none. */
   readonly heldUntilUnixMs?: number | undefined;
 }
 
-/** A place in the order of fair sharing: the dominant share, offers included, and the weight that divides it. */
+/** A position in the fair-share order: the dominant share, including offers, and the weight that divides it. */
 export interface Standing {
-  /** The role at the level where the order is decided; undefined: between frameworks of one role. */
+  /** The role at the level that decides the order. Undefined when comparing frameworks within one role. */
   readonly role: string | undefined;
   readonly frameworkId: string;
   readonly frameworkName?: string | undefined;
@@ -103,12 +104,14 @@ export interface Standing {
   readonly weight: number;
 }
 
-/** The numbers of a reason; which are there follows from the code (docs/extension-api.md has the table). */
+/** The structured data of a reason. `code` determines which fields are set (see the table in docs/extension-api.md). */
 export interface Detail {
   readonly code: Code;
   readonly shortages?: readonly Shortage[] | undefined;
   readonly holders?: readonly Holder[] | undefined;
-  /** QUOTA_LIMIT: whose limit it is. SUPPRESSED, NOT_SUBSCRIBED, BACKPRESSURE, OFFER_LIMIT: of which role. */
+  /**
+   * QUOTA_LIMIT: the role that has the limit. SUPPRESSED, NOT_SUBSCRIBED, BACKPRESSURE, OFFER_LIMIT: the affected role.
+   */
   readonly role?: string | undefined;
   readonly sinceUnixMs?: number | undefined;
   readonly untilUnixMs?: number | undefined;
@@ -116,24 +119,24 @@ export interface Detail {
   readonly offerId?: string | undefined;
   /** CONSTRAINT: what was asked for and what the agent has. */
   readonly constraint?: string | undefined;
-  /** CAPABILITY: its name, and who lacks it. */
+  /** CAPABILITY: the missing capability. `lackedBy` names the side that is missing it. */
   readonly capability?: string | undefined;
   readonly lackedBy?: 'framework' | 'agent' | undefined;
-  /** Of an agent that is away, or of a framework that is not subscribed. */
+  /** State of the unavailable agent or the unsubscribed framework. */
   readonly state?: string | undefined;
-  /** TOO_SMALL: what is wanted is revocable, and the agent lends nothing. */
+  /** TOO_SMALL: revocable resources were requested, but the agent has none. */
   readonly lendsNothing?: boolean | undefined;
-  /** REGION: of the agent; `masterRegion`: of the master. */
+  /** REGION: the agent's region, which differs from `masterRegion`. */
   readonly region?: string | undefined;
   readonly masterRegion?: string | undefined;
-  /** DRF_ORDER: who is served before, first ones first, and where the one that is asked about stands. */
+  /** DRF_ORDER: the frameworks that are served earlier, in order. `own` is the queried framework's position. */
   readonly ahead?: readonly Standing[] | undefined;
   readonly own?: Standing | undefined;
-  /** The offer is held by the very framework that is asked about. */
+  /** Whether the queried framework itself holds the offer. */
   readonly isOwn?: boolean | undefined;
-  /** DRF_ORDER: nobody is first, frameworks are drawn by weight. */
+  /** DRF_ORDER: the sorter is weighted random, so there is no fixed order. */
   readonly isDrawn?: boolean | undefined;
-  /** OFFER_LIMIT: offers of the framework, in all its roles, and how many it may have; the oldest is of `sinceUnixMs`. */
+  /** OFFER_LIMIT: the framework's outstanding offers across all roles. `sinceUnixMs` is the time of the oldest. */
   readonly outstanding?: number | undefined;
   readonly maxOffers?: number | undefined;
   /** OFFER_FRACTION: the part of an agent that one offer holds at most. */
@@ -142,19 +145,19 @@ export interface Detail {
 
 export interface Reason extends Detail {
   readonly message: string;
-  /** How many agents it holds for; of agents that have several, the first. */
+  /** Number of agents for which this is the first blocking reason. */
   readonly agents: number;
-  /** For a question about one agent: how many frameworks, one for each of its roles. */
+  /** For a query about one agent: the number of framework-role pairs with this reason. */
   readonly frameworks?: number | undefined;
   readonly bestAgentId?: string | undefined;
   readonly bestHostname?: string | undefined;
-  /** What of that agent is free for whoever asks. */
+  /** Free resources on the best agent that are visible to the queried framework. */
   readonly bestAvailable?: Resources | undefined;
-  /** What else is in the way on that agent, behind this reason. */
+  /** Further reasons that would block the best agent once this one is resolved. */
   readonly behind: readonly Code[];
 }
 
-/** One agent, or, where one agent is asked about, one framework under one role. */
+/** The result for one agent or, in a query about a single agent, for one framework under one role. */
 export interface Finding {
   readonly agentId: string;
   readonly hostname?: string | undefined;
@@ -169,23 +172,26 @@ export interface Finding {
 export interface Answer {
   /** One sentence with numbers. */
   readonly summary: string;
-  /** The one thing to do first, a sentence; and commands for it. */
+  /** The recommended next step, as a sentence. `commands` carry it out. */
   readonly firstStep: string;
   readonly commands: readonly string[];
   /** Most important first; never empty. */
   readonly reasons: readonly Reason[];
-  /** The nearest to an offer first, at most `listed` of them. */
+  /** Up to `listed` individual results, closest to an offer first. */
   readonly findings: readonly Finding[];
   /** How many agents were considered. */
   readonly agents: number;
-  /** How many of them nothing keeps from being offered. */
+  /** Number of agents that nothing blocks from being offered. */
   readonly available: number;
 }
 
-/** What keeps an agent from being offered that only the master knows. */
+/** A reason, known only to the master, why an agent is not offered. */
 export interface AgentTrouble {
   readonly code: 'UNREACHABLE' | 'DEACTIVATED' | 'DRAINING' | 'MAINTENANCE' | 'FULL';
-  /** UNREACHABLE: also DISCONNECTED, or RECOVERED: not back since the last election. DRAINING: also DRAINED. FULL: what lacks. */
+  /**
+   * Refines `code`. UNREACHABLE may be DISCONNECTED, or RECOVERED (not re-registered since the last election). DRAINING
+   * may be DRAINED. For FULL, the exhausted resource.
+   */
   readonly state?: string | undefined;
   readonly sinceUnixMs?: number | undefined;
   readonly untilUnixMs?: number | undefined;
@@ -196,14 +202,17 @@ export interface AbsentAgent extends AgentTrouble {
   readonly hostname: string | undefined;
 }
 
-/** What only the master knows. The caller gives it, so that explaining stays pure; O(1) but for the iterables. */
+/**
+ * Master state that the allocator does not have. The caller supplies it so that `explain` stays pure. Lookups are O(1),
+ * except for the iterables.
+ */
 export interface ClusterFacts {
   findFrameworkName(frameworkId: string): string | undefined;
-  /** ACTIVE, DISCONNECTED, RECOVERED, REMOVING or COMPLETED; undefined: unknown. */
+  /** Returns ACTIVE, DISCONNECTED, RECOVERED, REMOVING or COMPLETED, or undefined for an unknown framework. */
   findFrameworkState(
     frameworkId: string,
   ): { readonly state: string; readonly sinceUnixMs: number | undefined } | undefined;
-  /** undefined: nothing keeps it from being offered. */
+  /** Returns why the master keeps the agent out of offers, or undefined if it does not. */
   findAgentTrouble(agentId: string): AgentTrouble | undefined;
   canHoldLimits(agentId: string): boolean;
   offersOn(agentId: string): Iterable<{
@@ -212,27 +221,27 @@ export interface ClusterFacts {
     readonly role: string;
     readonly resources: Resources;
     readonly madeAtUnixMs: number;
-    /** When it is taken back in any case. */
+    /** Time at which the offer expires unconditionally. */
     readonly expiresAtUnixMs?: number | undefined;
-    /** When it is looked at whether its holder sits on it while somebody waits. */
+    /** Time of the next check whether another framework is waiting for this unused offer. */
     readonly holdCheckAtUnixMs?: number | undefined;
   }>;
   /** When the oldest outstanding offer of the framework was made. */
   findOldestOffer(frameworkId: string): number | undefined;
   /** Agents that the allocator does not have. */
   absentAgents(): Iterable<AbsentAgent>;
-  /** By the number that a filter keeps. */
+  /** Converts the offer number stored in a filter to an offer id. */
   offerIdOf(offer: number): string;
   readonly domain?: mesos.DomainInfo | undefined;
 }
 
 /**
- * An answer in the making: each `next` does a small piece of the work. Where others may have changed the books since the last one, it is
- * given the time; with undefined, nothing came between.
+ * An incremental `explain` computation; each `next` does a small slice of work. Pass the current time if the allocator
+ * may have changed since the last slice, and undefined otherwise.
  */
 export type Explanation = Generator<undefined, Answer, Instant | undefined>;
 
-/** Of a cluster whose master says nothing more. */
+/** The default for callers that have no master state. */
 export const NO_FACTS: ClusterFacts = {
   findFrameworkName: () => undefined,
   findFrameworkState: () => undefined,

@@ -1,4 +1,4 @@
-/** Which offer constraint an agent fails, in words: what was asked for and what the agent has. Pure. */
+/** Describes which offer constraint an agent fails, with the expected and actual values. Pure. */
 
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
@@ -6,7 +6,7 @@ import { compileOne, selectorOf } from '../allocator/offer-constraints.js';
 
 const MAX_GROUPS = 3;
 
-/** The first constraint that fails in each group: one group would be enough. undefined: the agent fits. */
+/** Describes the first failing constraint of each group. Returns undefined if the agent satisfies any group. */
 export function failedConstraint(
   { groups = [] }: scheduler.OfferConstraints_RoleConstraints,
   agent: mesos.AgentInfo,
@@ -34,7 +34,10 @@ interface Failure {
   readonly isMissing: boolean;
 }
 
-/** A zone may be an attribute or of the fault domain: that the agent has none of one kind says nothing beside the other. */
+/**
+ * Whether a "missing" failure is redundant because another with the same name has a value. A zone can be an attribute
+ * or part of the fault domain.
+ */
 function isKnownBetter({ name, isMissing }: Failure, failures: readonly Failure[]): boolean {
   return isMissing && failures.some((other) => other.name === name && !other.isMissing);
 }
@@ -43,7 +46,7 @@ function nameOf({ selector }: scheduler.AttributeConstraint): string {
   return selector.attribute_name ?? (selector.pseudoattribute_type ?? 'UNKNOWN').toLowerCase();
 }
 
-/** `rack = b2`, `hostname matches node-.*` */
+/** Formats a constraint, such as `rack = b2` or `hostname matches node-.*`. */
 function describe(constraint: scheduler.AttributeConstraint): string {
   const name = nameOf(constraint);
   const { predicate } = constraint;

@@ -1,4 +1,4 @@
-/** What an explanation is made of: the allocator's books, which it only reads, and what the caller knows besides. */
+/** The inputs of `explain`: the allocator's state, which is only read, and additional state from the master. */
 import type { Instant } from '../../base/clock.js';
 import type { AgentState, Client } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
@@ -10,22 +10,22 @@ import { type Wish, wishFor } from './wish.js';
 
 export interface ExplainContext {
   readonly ledger: Ledger;
-  /** Default of the cluster. */
+  /** The cluster's default minimum offer size. */
   readonly minimum: MinAllocatable;
-  /** undefined: no role has quota. */
+  /** Undefined if no role has quota. */
   readonly quota: QuotaRun | undefined;
-  /** undefined: an offer may hold all of an agent. */
+  /** If undefined, an offer may contain a whole agent. */
   readonly maxOfferFraction: number | undefined;
   readonly isPaused: boolean;
   readonly roleSorter: 'drf' | 'random';
   readonly frameworkSorter: 'drf' | 'random';
-  /** Of the master. */
+  /** The master's region. */
   readonly region: string | undefined;
   readonly now: Instant;
   readonly facts: ClusterFacts;
 }
 
-/** One question to the books; `constraints` are those of the question, compiled. */
+/** The context of one explain query, including its compiled constraints. */
 export interface Inquiry extends ExplainContext {
   readonly question: Question;
   readonly constraints: AgentPredicate | undefined;
@@ -35,7 +35,7 @@ export function wishOf({ question, minimum }: Inquiry, client: Client): Wish {
   return wishFor(question.wanted, client.minAllocatable ?? minimum);
 }
 
-/** What stands between one framework under one role and one agent. */
+/** An agent and a client (a framework under one role) to evaluate together. */
 export interface Pair {
   readonly agent: AgentState;
   readonly client: Client;

@@ -1,4 +1,6 @@
-/** The numbers of one reason, for one agent and one framework under one role. Made only of what is told. Pure. */
+/**
+ * Computes the structured data of a reason for one agent and client. Only called for reasons that are reported. Pure.
+ */
 import { thousandths } from '../../base/text/format.js';
 import { maySee, withheldFor } from '../allocator/eligibility.js';
 import type { RoleNode } from '../allocator/role-tree.js';
@@ -11,7 +13,7 @@ import { type Inquiry, type Pair, wishOf } from './context.js';
 import { missingCapability, splitOf, visibleIn, withinRoom } from './obstacles.js';
 import { isForRevocable, isMet, shortagesOf } from './wish.js';
 
-/** More of them are left out. */
+/** Maximum number of holders listed per reason. */
 const MAX_HOLDERS = 5;
 
 export function detailOf(inquiry: Inquiry, code: Code, pair: Pair): Detail {
@@ -75,7 +77,7 @@ function constraintOf({ question, ledger }: Inquiry, { agent, client }: Pair): s
   return constraints === undefined ? undefined : failedConstraint(constraints, agent.info);
 }
 
-/** For whom what is missing is reserved. */
+/** Lists the roles for which the missing resources are reserved. */
 function reservedDetail(inquiry: Inquiry, pair: Pair): Detail {
   const { agent, client } = pair;
   const open = agent.total.filter((entry) => maySee(client, entry));
@@ -90,7 +92,7 @@ function reservedDetail(inquiry: Inquiry, pair: Pair): Detail {
   return { code: 'RESERVED', shortages, holders: Array.from(ofRole, ([role, resources]) => ({ role, resources })) };
 }
 
-/** How much of what is wanted the largest offer of the agent could hold. */
+/** Reports how far the agent's largest possible offer falls short of the request. */
 function fractionDetail(inquiry: Inquiry, pair: Pair): Detail {
   const { agent, client } = pair;
   const wish = wishOf(inquiry, client);
@@ -104,7 +106,7 @@ function fractionDetail(inquiry: Inquiry, pair: Pair): Detail {
   return { code: 'OFFER_FRACTION', shortages: shortagesOf(wish, offer), fraction: inquiry.maxOfferFraction };
 }
 
-/** Who uses what is missing, or was offered it. */
+/** Lists the frameworks that use the missing resources or hold offers for them. */
 function heldDetail(inquiry: Inquiry, code: 'IN_USE' | 'OFFERED', pair: Pair): Detail {
   const { agent, client } = pair;
   const shortages = shortagesOf(wishOf(inquiry, client), visibleIn(inquiry, pair));
@@ -158,7 +160,10 @@ function taskHolders({ facts, ledger }: Inquiry, { agent }: Pair): readonly Hold
     .filter(({ resources }) => !resources.isEmpty);
 }
 
-/** By what each has: the most cpus first. `part` takes from what it holds, given what its role uses. */
+/**
+ * Lists the clients on the agent, most CPUs first. `part` selects what to report from a client's resources, given its
+ * role's usage.
+ */
 function holdersOf(
   facts: Inquiry['facts'],
   agent: Pair['agent'],
@@ -179,7 +184,7 @@ function holdersOf(
   return holders.sort((a, b) => b.resources.scalarMilli('cpus') - a.resources.scalarMilli('cpus'));
 }
 
-/** Of the ancestor, or the role itself, whose limit leaves least of what is missing. */
+/** Reports the tightest quota limit on the missing resource, among the role and its ancestors. */
 function limitDetail(inquiry: Inquiry, pair: Pair): Detail {
   const { quota, ledger } = inquiry;
   const { client, agent } = pair;
@@ -210,7 +215,7 @@ function limitOwner(role: RoleNode, index: number, left: number): RoleNode | und
   return undefined;
 }
 
-/** Roles whose guarantee is not met yet, and what they miss of what is wanted. */
+/** Lists the roles with unmet guarantees, and their shortfall in the requested resources. */
 function headroomDetail(inquiry: Inquiry, pair: Pair): Detail {
   const { quota, ledger } = inquiry;
   const code = 'HEADROOM';
@@ -234,7 +239,7 @@ function headroomDetail(inquiry: Inquiry, pair: Pair): Detail {
   return { code, shortages, holders: holders.slice(0, MAX_HOLDERS) };
 }
 
-/** Of the wish, where at most `room` may be taken of what is neither reserved nor revocable. */
+/** Returns the request's shortfalls when unreserved, non-revocable scalars are capped at `room`. */
 function roomShortages(inquiry: Inquiry, { client }: Pair, free: Resources, room: Float64Array): readonly Shortage[] {
   const { names } = inquiry.ledger;
   const wish = wishOf(inquiry, client);
