@@ -1,13 +1,14 @@
 /**
- * Why something is not offered, with numbers: for a framework, a role, an agent or a wanted task. Looks at the same facts in the same
- * order as the allocation run and changes nothing: no draw of randomness, no order of a sorter moved.
+ * Explains, with numbers, why resources are not offered for a framework, role, agent or requested task. It checks the
+ * same conditions in the same order as the allocation run. It has no side effects: it draws no random numbers and
+ * reorders no sorter.
  *
- * Each agent counts under the first thing that stands in its way. The reasons are in the order of how near their agents are to
- * an offer, so the first one is where to begin.
+ * Each agent is counted under its first blocking reason. Reasons are sorted by how close their agents are to an offer,
+ * so the first is the one to act on.
  *
- * On a large cluster it takes long, so it may be cut into slices. The books change between them, and no moment is kept: counts are of
- * the time the survey took, but all that is named (the reasons' best agents, the findings, shares, amounts) is looked at again
- * in the last slice and true of that moment. See Survey.renewed.
+ * On a large cluster the scan can be split into slices. The ledger changes between slices and is not snapshotted, so
+ * counts span the whole scan. Everything that the result names (best agents, listed entries, shares, amounts) is
+ * re-evaluated in the last slice. See `Survey.renewed`.
  */
 
 import { present } from '../../base/assert.js';
@@ -28,7 +29,7 @@ export function explain(context: ExplainContext, question: Question): Answer {
   return new Report(inquiry, new Survey(inquiry).visitAll()).answer();
 }
 
-/** `contextAt`: of the books as they are when it is called. */
+/** Incremental form of `explain`. `contextAt` returns a context for the allocator's state at the time of the call. */
 export function* explainInSlices(
   contextAt: (now: Instant) => ExplainContext,
   question: Question,
@@ -57,7 +58,7 @@ class Report {
   readonly #inquiry: Inquiry;
   readonly #survey: Survey;
 
-  /** Of a survey that looked at everybody. */
+  /** The scan must be complete. */
   constructor(inquiry: Inquiry, survey: Survey) {
     this.#inquiry = inquiry;
     this.#survey = survey;
@@ -98,7 +99,7 @@ class Report {
     return [...general, ...particular, ...this.#asideDetails().map((detail) => this.#reasonOf(detail, [], undefined))];
   }
 
-  /** What holds whatever the agents are: most important first. */
+  /** Returns the reasons that apply regardless of the agent, most important first. */
   #generalDetails(): readonly Detail[] {
     const { question, isPaused } = this.#inquiry;
     const { looks, clients, byFramework } = this.#survey;
@@ -114,7 +115,7 @@ class Report {
     return details;
   }
 
-  /** Roles of the framework that take no part, while others do. */
+  /** Returns reasons for the framework's blocked roles, if it has other roles that can receive offers. */
   #asideDetails(): readonly Detail[] {
     const { clients } = this.#survey;
     if (this.#inquiry.question.frameworkId === undefined || !clients.some((client) => this.#survey.isOpen(client)))
@@ -171,7 +172,7 @@ class Report {
     };
   }
 
-  /** The framework or role that is asked about. */
+  /** Returns the display name and id of the queried framework or role. */
   #whoIs(client?: Client): Pick<Told, 'who' | 'frameworkId'> {
     const { question, facts } = this.#inquiry;
     const frameworkId = client?.frameworkId ?? question.frameworkId;
@@ -197,7 +198,7 @@ class Report {
     };
   }
 
-  /** `No offer of cpus 4: 3 agents are in use: ... (of 5 agents also 2 draining).` */
+  /** Builds the one-sentence summary: the request, the main reason, and agent counts for the other reasons. */
   #summaryOf({ reason, told }: Explained, others: readonly Explained[]): string {
     const { byFramework, looks } = this.#survey;
     const counted = others.filter((other) => other.reason.agents > 0 && !byFramework);
@@ -213,7 +214,7 @@ class Report {
   }
 }
 
-/** Of an absent agent its id and name are told elsewhere. */
+/** Strips an absent agent's id and hostname, which are reported in other fields. */
 function withoutIdentity(detail: Detail & { readonly id?: string; readonly hostname?: string | undefined }): Detail {
   const { id: _id, hostname: _hostname, ...rest } = detail;
   return rest;

@@ -1,8 +1,8 @@
 /**
- * What stands between an agent and a framework under one role, in the order in which the allocation run looks
- * (docs/protocol.md#allocation-runs). It asks the very functions of the run (eligibility.ts, quota-run.ts, shrink.ts), so that the two
- * cannot disagree, and goes on where the run would stop: what is behind the first obstacle tells how far away an offer is. Whoever is
- * served before is not looked at here.
+ * Finds the reasons that block an agent from being offered to a client, in the order of the allocation run
+ * (docs/protocol.md#allocation-runs). It calls the run's own functions (eligibility.ts, quota-run.ts, shrink.ts), so
+ * the two cannot disagree. Unlike the run, it continues after the first reason, to show how far the agent is from an
+ * offer. The fair-share order is not considered here.
  */
 import { DEMANDS_GPU, DEMANDS_REGION } from '../allocator/allocator-state.js';
 import { maySee, visibleTo } from '../allocator/eligibility.js';
@@ -17,7 +17,10 @@ import type { Code } from './answer.js';
 import type { Inquiry, Pair } from './context.js';
 import { isMet, type Wish } from './wish.js';
 
-/** First the one that the allocator stops at. Empty: nothing is in the way. O(1) but for what the pair has. */
+/**
+ * Returns all blocking reasons, starting with the one at which the allocator stops. The cost does not depend on the
+ * cluster size.
+ */
 export function obstaclesOf(inquiry: Inquiry, pair: Pair, wish: Wish): readonly Code[] {
   const codes: Code[] = [];
   addAgentObstacles(codes, inquiry, pair);
@@ -39,7 +42,7 @@ function addPairObstacles(codes: Code[], inquiry: Inquiry, { agent, client }: Pa
   if (!accepts) codes.push('CONSTRAINT');
 }
 
-/** What the agent or the framework would have to be able to do, whatever is free. */
+/** Returns a capability that the agent or the framework is missing, regardless of free resources. */
 export function missingCapability(
   { question, facts }: Inquiry,
   { agent, client }: Pair,
@@ -52,7 +55,7 @@ export function missingCapability(
   return undefined;
 }
 
-/** By the bits of NEEDS_MULTI_ROLE and NEEDS_HIERARCHICAL_ROLE. */
+/** Capability names, indexed by the missing NEEDS_MULTI_ROLE and NEEDS_HIERARCHICAL_ROLE bits. */
 const AGENT_CAPABILITIES: readonly (string | undefined)[] = [
   undefined,
   'MULTI_ROLE',
@@ -68,7 +71,7 @@ function addAmountObstacles(codes: Code[], inquiry: Inquiry, pair: Pair, wish: W
   // The limit comes first if it would still block the request after the resources have been released.
   if (isByOthers && isBeyondLimits(inquiry, pair, wish, held)) codes.push('QUOTA_LIMIT');
   if (held !== undefined) codes.push(held);
-  // Quota is judged by what could be free, so that it is told also where nothing is.
+  // Check quota against the resources that could become free, so that it is also reported for a busy agent.
   const free = held === undefined ? visible : agent.total.filter((entry) => maySee(client, entry));
   const isByAgent = held === 'TOO_SMALL' || held === 'RESERVED' || held === 'OFFER_FRACTION';
   const byQuota = isByAgent ? undefined : quotaObstacle(inquiry, pair, free, wish);
@@ -81,7 +84,7 @@ function addAmountObstacles(codes: Code[], inquiry: Inquiry, pair: Pair, wish: W
     codes.push('FILTERED');
 }
 
-/** What of the agent is free and may be seen. */
+/** Returns the agent's free resources that are visible to the client. */
 export function visibleIn({ minimum }: Inquiry, { agent, client }: Pair): Resources {
   return visibleTo(agent, client, agent.traits(minimum), undefined);
 }
@@ -135,20 +138,23 @@ function quotaObstacle(
   return isMet(wish, shrunk(roomOf(quota, client.role))) ? undefined : 'HEADROOM';
 }
 
-/** What would be offered of `visible`. */
+/** Returns the part of `visible` that would be offered after applying the offer fraction and quota. */
 export function withinRoom(inquiry: Inquiry, pair: Pair, visible: Resources): Resources {
   const { quota, ledger } = inquiry;
   const part = splitOf(inquiry, pair, visible);
   return quota === undefined ? part : shrinkFirm(part, roomOf(quota, pair.client.role), ledger.names);
 }
 
-/** What one offer may hold of it. */
+/** Returns the part of `visible` that `maxOfferFraction` allows in one offer. */
 export function splitOf({ maxOfferFraction, minimum, ledger }: Inquiry, pair: Pair, visible: Resources): Resources {
   const context = { maxOfferFraction, minimum, names: ledger.names, random: ANY_ORDER };
   return withinFraction(context, pair, visible, Resources.empty);
 }
 
-/** By name index: what limits leave, and of that what is missing to an own guarantee and what no guarantee needs. */
+/**
+ * Returns how much quota allows the role to receive, by name index: its unmet guarantee plus the spare headroom, capped
+ * by its limits.
+ */
 export function roomOf(quota: QuotaRun, role: RoleNode): Float64Array {
   const limits = quota.remainingLimits(role);
   const spare = quota.boundByHeadroom(limits.slice());

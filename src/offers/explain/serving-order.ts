@@ -1,6 +1,6 @@
 /**
- * Who is served before whom (docs/protocol.md#fair-shares), read from the shares as they are now. The orders of the sorters
- * themselves are left alone: they move when a pass begins, and are drawn from randomness where they are not by share. Pure.
+ * Computes the order in which clients receive offers (docs/protocol.md#fair-shares) from the current shares. It does
+ * not use the sorters, because starting a pass would reorder them or consume random numbers. Pure.
  */
 import type { Client } from '../allocator/allocator-state.js';
 import type { RoleNode } from '../allocator/role-tree.js';
@@ -14,7 +14,7 @@ interface Rung {
   readonly weight: number;
 }
 
-/** The first `count` of `order`. */
+/** The clients ahead of a given client: the first `count` elements of `order`. */
 interface Before {
   readonly order: readonly Client[];
   readonly count: number;
@@ -23,17 +23,17 @@ interface Before {
 export class ServingOrder {
   #order: readonly Client[] | undefined;
   readonly #placeOf = new Map<Client, number>();
-  /** Asked for again and again, for each agent. */
+  /** Cache for `before`, which is called for every agent. */
   readonly #before = new Map<Client, Before>();
 
   constructor(private readonly context: ExplainContext) {}
 
-  /** By share there is an order; otherwise everybody may be first. */
+  /** Whether a random sorter is in use, so that any client may come first. */
   get isDrawn(): boolean {
     return this.context.roleSorter === 'random' || this.context.frameworkSorter === 'random';
   }
 
-  /** Those that take part and come before `client`, first ones first; where frameworks are drawn, all others. */
+  /** Returns the active clients ahead of `client`, in order. With a random sorter, returns all other active clients. */
   before(client: Client): Before {
     const known = this.#before.get(client);
     if (known !== undefined) return known;
@@ -54,7 +54,7 @@ export class ServingOrder {
     return { order: others, count: others.length };
   }
 
-  /** Of both, at the level of the tree where they part. */
+  /** Returns the ranks of two clients at the level of the role tree where their paths diverge. */
   compared(client: Client, other: Client): { readonly own: Standing; readonly other: Standing } {
     const own = this.#rungs(client);
     const others = this.#rungs(other);
@@ -84,13 +84,13 @@ export class ServingOrder {
     return compareRungs(this.#rungs(a), this.#rungs(b));
   }
 
-  /** From the top of the tree down to the framework. */
+  /** Returns the client's sort keys at each level, from its top-level role down to the framework. */
   #rungs(client: Client): readonly Rung[] {
     const { tree } = this.context.ledger;
     const path: RoleNode[] = [];
     for (let at: RoleNode | undefined = client.role; at?.parent !== undefined; at = at.parent) path.unshift(at);
     const rungs = path.map((role): Rung => ({ keys: keysOf(tree, role, false), role, weight: role.weight }));
-    // A role with frameworks of its own and child roles competes with these as a child of weight 1.
+    // A role's own frameworks compete with its child roles as one child of weight 1.
     if (client.role.activeChildren > 0)
       rungs.push({ keys: keysOf(tree, client.role, true), role: client.role, weight: 1 });
     const keys = client.slot < 0 ? newcomer(client.frameworkId) : this.context.ledger.orderKeysOf(client);
@@ -102,7 +102,7 @@ function keysOf(tree: ExplainContext['ledger']['tree'], role: RoleNode, own: boo
   return role.slot < 0 ? newcomer(role.path) : tree.orderKeysOf(role, own);
 }
 
-/** Of what has nothing yet. */
+/** Returns the sort keys of a role or framework without allocations. */
 function newcomer(path: string): OrderKeys {
   return { share: 0, count: 0, path };
 }

@@ -1,8 +1,8 @@
 /**
- * Who and what a question is about, and what stands between them: one look an agent (or, where one agent is asked about, a framework).
- * The work is bounded by MAX_PAIRS however large the cluster is: beyond it an agent is judged by one framework alone, and who is
- * served before is not looked for any more. It may be cut into slices, between which the books change: then `renewed` says what
- * holds in the end. Changes nothing. Pure.
+ * Scans the agents and clients that an explain query covers. It produces one evaluation per agent, or per framework if
+ * the query is about a single agent. Work is limited to `MAX_PAIRS` regardless of cluster size; beyond that, each agent
+ * is evaluated for only one framework and the fair-share order is skipped. If the scan is sliced and the ledger changes
+ * in between, `renewed` refreshes the result. Pure and read-only.
  */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { type AgentState, Client } from '../allocator/allocator-state.js';
@@ -16,20 +16,22 @@ import { ServingOrder } from './serving-order.js';
 import { fitOf } from './wish.js';
 
 const DEFAULT_LISTED = 20;
-/** Some 100 ms. */
+/** Budget of agent-client pairs per query, roughly 100 ms of work. */
 const MAX_PAIRS = 100_000;
 const MAX_AHEAD = 5;
-/** Those that are known to gain nothing are passed over at about this part of the cost. */
+/** Number of skipped clients that cost as much as evaluating one pair. */
 const SKIPS_PER_PAIR = 64;
-/** Of what is looked at again in the last slice: some 5 ms. */
+/** Budget of pairs for re-evaluation in the last slice, roughly 5 ms of work. */
 const MAX_RENEWED_PAIRS = 5_000;
-/** Each round looks again at what the answer would tell of; after so many, at everybody. */
+/** Rounds of re-evaluating only the reported entries, after which all entries are re-evaluated. */
 const MAX_ROUNDS = 8;
 
-/** What keeps a framework from every offer: most important first. */
+/** Reasons that block all offers to a framework, most important first. */
 export const CLIENT_CODES: readonly Code[] = ['NOT_SUBSCRIBED', 'BACKPRESSURE', 'OFFER_LIMIT', 'SUPPRESSED'];
 
-/** How far away an offer is behind such an obstacle: what passes by itself is near, what has to be changed by people is far. */
+/**
+ * How far each reason puts an agent from an offer. Transient reasons score low; those that need an operator score high.
+ */
 const DISTANCE: Readonly<Record<Code, number>> = {
   AVAILABLE: 0,
   DRF_ORDER: 1,
@@ -60,15 +62,18 @@ const DISTANCE: Readonly<Record<Code, number>> = {
   NO_AGENTS: 200,
 };
 
-/** One agent as the client that gets furthest there sees it; `pair` undefined: the allocator does not have the agent. */
+/**
+ * The evaluation of one agent for the client that is closest to an offer there. `pair` is undefined if the allocator
+ * does not know the agent or there is no client.
+ */
 export interface Look {
   readonly pair: Pair | undefined;
-  /** Of the allocator, where nobody is there who could be looked at. */
+  /** Set instead of `pair` if the agent is known but there is no client to evaluate. */
   readonly agent?: AgentState | undefined;
   readonly absent?: AbsentAgent | undefined;
   readonly codes: readonly Code[];
   readonly distance: number;
-  /** The work was used up: who is served before was not looked for. */
+  /** True if the budget ran out, so the fair-share order was not checked. */
   readonly isCoarse?: boolean | undefined;
 }
 
@@ -84,21 +89,21 @@ const ALL_CAPABILITIES = (
 ).map((type) => ({ type }));
 
 export class Survey {
-  /** Those that are asked about, whether or not they take part. */
+  /** The clients that the query covers, active or not. */
   readonly clients: readonly Client[];
   looks: Look[] = [];
-  /** One agent is asked about, and nobody in particular: what is counted are frameworks. */
+  /** True if the query names only an agent, so results are counted per framework. */
   readonly byFramework: boolean;
   readonly #inquiry: Inquiry;
-  /** The same for those that are served before: they may want any offer. */
+  /** The context for evaluating competing clients, which may accept any offer. */
   readonly #ofOthers: Inquiry;
   readonly #order: ServingOrder;
-  /** Of looks that may be the best of their code. */
+  /** Cached tie-break scores of the evaluations that may be the best for their code. */
   #worths = new Map<Look, number>();
   readonly #leastDistance = new Map<Code, number>();
   #pairsLeft = MAX_PAIRS;
 
-  /** Nobody is looked at yet; see `visit`. */
+  /** Prepares the scan. `visit` runs it. */
   constructor(inquiry: Inquiry) {
     const { frameworkId, role, agentId } = inquiry.question;
     this.#inquiry = inquiry;
@@ -108,7 +113,7 @@ export class Survey {
     this.clients = this.#clientsMeant();
   }
 
-  /** Looks at everybody, a few pairs or one absent agent between two yields. */
+  /** Evaluates all agents, yielding after every few pairs and after each absent agent. */
   *visit(): Generator<undefined, void> {
     const considered = this.#considered();
     for (const agent of this.#agents()) {
@@ -123,28 +128,28 @@ export class Survey {
     }
   }
 
-  /** As `visit`, in one go. */
+  /** Runs `visit` to completion. */
   visitAll(): this {
     for (const _ of this.visit());
     return this;
   }
 
   /**
-   * The same survey by the books as they are now, after others changed them between two pieces of it. Every look that the answer
-   * tells of is taken again, until those that it tells of then are all new; who is gone does not count. The others count as they
-   * were when they were looked at. When its own work is used up, it stays with the framework that got furthest before.
+   * Returns a copy of the scan, refreshed after the ledger changed between slices. Reported entries are re-evaluated
+   * until all of them are current, and removed agents are dropped. Other entries keep their earlier result. Once the
+   * budget runs out, an agent is re-evaluated only for its previous best client.
    */
   renewed(inquiry: Inquiry): Survey {
     const next = new Survey(inquiry);
     next.#pairsLeft = MAX_RENEWED_PAIRS;
     next.#takeOver(this);
-    // The one agent that is asked about left: it may be among the absent ones.
+    // The queried agent was removed, so it may now be among the absent agents.
     if (next.looks.length === 0 && inquiry.question.agentId !== undefined) return next.visitAll();
     next.#lookAgain();
     return next;
   }
 
-  /** Those of agents that are still there; where only the framework is gone, another one may be the nearest now. */
+  /** Copies the evaluations of agents that still exist, and re-evaluates those whose client was removed. */
   #takeOver(former: Survey): void {
     const { ledger } = this.#inquiry;
     const considered = this.#considered();
@@ -185,12 +190,12 @@ export class Survey {
     if (agent === undefined) return look;
     const staysWithOne = pair !== undefined && (this.byFramework || look.isCoarse === true || this.#pairsLeft <= 0);
     const again = this.#look(staysWithOne ? [pair.client] : considered, agent, look.isCoarse);
-    // Whether somebody is served before cannot be found out any more: it was so a moment ago.
+    // No budget remains to check the fair-share order, so keep the earlier result.
     const isUnsure = again.codes[0] === 'AVAILABLE' && again.isCoarse === true && look.isCoarse !== true;
     return isUnsure && look.codes[0] === 'DRF_ORDER' ? { ...again, codes: look.codes, distance: look.distance } : again;
   }
 
-  /** What an answer tells more of than that it counts. */
+  /** Returns the evaluations that the result reports in detail rather than only counts. */
   #told(): readonly Look[] {
     const bests = new Map<Code, Look>();
     for (const look of this.looks) {
@@ -201,7 +206,7 @@ export class Survey {
     return [...this.nearest(), ...bests.values()];
   }
 
-  /** By the first thing in the way. */
+  /** Groups the evaluations by their first blocking reason. */
   groups(): Map<Code, Look[]> {
     const groups = new Map<Code, Look[]>();
     for (const look of this.looks) {
@@ -213,7 +218,10 @@ export class Survey {
     return groups;
   }
 
-  /** As many as are to be listed, the nearest to an offer first. Distances are few: this is faster than to sort them all. */
+  /**
+   * Returns the evaluations to list, closest to an offer first. There are few distinct distances, so bucketing beats
+   * sorting.
+   */
   nearest(): readonly Look[] {
     const wanted = this.#inquiry.question.listed ?? DEFAULT_LISTED;
     const byDistance = new Map<number, Look[]>();
@@ -234,7 +242,7 @@ export class Survey {
     this.#worth(look);
   }
 
-  /** Those that may be offered something, or take part at least; all of them when none does. */
+  /** Returns the clients to evaluate: those that can receive offers, otherwise the active ones, otherwise all. */
   #considered(): readonly Client[] {
     const open = this.clients.filter((client) => this.isOpen(client));
     const active = open.length > 0 ? open : this.clients.filter((client) => client.active);
@@ -242,7 +250,10 @@ export class Survey {
     return this.byFramework && considered.length === 0 ? [this.#newcomer(DEFAULT_ROLE)] : considered;
   }
 
-  /** Those that are meant; for a wanted task that no framework asks for, one that would come for it. */
+  /**
+   * Returns the clients that match the query. A resource request without a matching framework gets a hypothetical
+   * client.
+   */
   #clientsMeant(): readonly Client[] {
     const { ledger, question } = this.#inquiry;
     const { frameworkId, role, agentId, wanted } = question;
@@ -262,7 +273,7 @@ export class Survey {
     return this.#inquiry.ledger.clients.filter((client): client is Client => client !== undefined);
   }
 
-  /** A framework that has nothing yet, and can do whatever an agent may demand. */
+  /** Creates a hypothetical client with all capabilities and no allocations. */
   #newcomer(role: string): Client {
     const client = new Client(-1, '', this.#inquiry.ledger.tree.imagine(role));
     client.describe({
@@ -288,7 +299,7 @@ export class Survey {
     return ledger.agents.filter((agent): agent is AgentState => agent !== undefined);
   }
 
-  /** In one go. */
+  /** Evaluates one agent without yielding. */
   #look(clients: readonly Client[], agent: AgentState, isCoarse = false): Look {
     const pairsLeft = this.#pairsLeft;
     if (isCoarse) this.#pairsLeft = 0;
@@ -299,12 +310,15 @@ export class Survey {
     return next.value;
   }
 
-  /** Of the client that gets furthest; when the work is used up, of the first one. */
+  /**
+   * Evaluates an agent for the client closest to an offer, or only for the first client once the budget has run out.
+   */
   *#visitAgent(clients: readonly Client[], agent: AgentState): Generator<undefined, Look> {
     let nearest: Look | undefined;
     for (const client of clients) {
       yield;
-      // What constraints say of an agent is remembered by its slot: of one that left, it would hold for the next there.
+      // Stop if the agent was removed. Constraint results are cached by slot and would wrongly apply to the slot's next
+      // agent.
       if (this.#inquiry.ledger.agents[agent.slot] !== agent) break;
       if (nearest !== undefined && this.#pairsLeft <= 0) break;
       if (client.slot >= 0 && this.#inquiry.ledger.clients[client.slot] !== client) continue;
@@ -328,12 +342,12 @@ export class Survey {
     return this.#rivals(pair, 1).length > 0 ? ['DRF_ORDER'] : ['AVAILABLE'];
   }
 
-  /** Whether it may be offered something. */
+  /** Whether the client is active and below its offer limit. */
   isOpen({ slot, active }: Client): boolean {
     return slot < 0 ? active : this.#inquiry.ledger.isOpen(slot);
   }
 
-  /** What keeps it from every offer. */
+  /** Returns the reason that blocks all offers to the client, if any. */
   clientObstacle({ frameworkId, role, active, slot }: Client): Code | undefined {
     if (slot < 0) return this.byFramework ? 'NOT_SUBSCRIBED' : undefined;
     if (active) return this.#inquiry.ledger.isOpen(slot) ? undefined : 'OFFER_LIMIT';
@@ -343,7 +357,10 @@ export class Survey {
     return framework.suppressedRoles.has(role.path) ? 'SUPPRESSED' : 'NOT_SUBSCRIBED';
   }
 
-  /** Those that are served before and would take what is free on the agent, at most `limit`. */
+  /**
+   * Returns up to `limit` clients that come earlier in the fair-share order and would be offered the agent's free
+   * resources.
+   */
   #rivals({ agent, client }: Pair, limit: number): readonly Client[] {
     const rivals: Client[] = [];
     const { order, count } = this.#order.before(client);
@@ -351,7 +368,7 @@ export class Survey {
       const other = order[at] as Client;
       if (rivals.length >= limit || this.#pairsLeft <= 0) break;
       this.#pairsLeft -= 1 / SKIPS_PER_PAIR;
-      // The order may be of an earlier slice.
+      // The cached order may come from an earlier slice.
       if (!other.active || agent.isSettled(other.slot) || !this.isOpen(other)) continue;
       this.#pairsLeft--;
       const inquiry = this.#ofOthers;
@@ -360,7 +377,7 @@ export class Survey {
     return rivals;
   }
 
-  // What is told of it.
+  // Details for the result.
 
   clientDetail(code: Code, { frameworkId, role, slot }: Client): Detail {
     if (slot < 0) return { code };
@@ -385,7 +402,7 @@ export class Survey {
     };
   }
 
-  /** The nearest to an offer; of equals, the one that could give most of what is wanted. */
+  /** Returns the evaluation closest to an offer. On a tie, the agent that covers most of the request wins. */
   bestOf(group: readonly Look[]): Look {
     let best = group[0] as Look;
     for (const look of group) if (this.#isBetter(look, best)) best = look;
@@ -397,7 +414,7 @@ export class Survey {
     return look !== best && this.#worth(look) > this.#worth(best);
   }
 
-  /** What tells equally near looks apart; found out once. Of filters, the one that ends first is worth most. */
+  /** Returns the cached tie-break score. Among filtered agents, the earliest filter expiry scores highest. */
   #worth(look: Look): number {
     const known = this.#worths.get(look);
     if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * What one offer must hold to be of use, and by how much something falls short of it. Amounts are thousandths inside, natural units in
- * what is told. A wish is a list of alternatives; one of them has to be met in full. Pure.
+ * A resource request that a single offer must satisfy, and its shortfalls. A request is a list of alternatives, one of
+ * which must be met in full. Amounts are thousandths internally and natural units in results. Pure.
  */
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { countRanges, fromMilli, type ItemList, type RangeList, subtractRanges } from '../resources/resource-value.js';
@@ -10,14 +10,14 @@ import type { Shortage } from './answer.js';
 interface Need {
   readonly name: string;
   readonly milli: number;
-  /** These very integers or items; undefined: any of them. */
+  /** The specific ranges (or set `items`) required. If undefined, any elements will do. */
   readonly ranges?: RangeList | undefined;
   readonly items?: ItemList | undefined;
-  /** Only revocable ones are of use; false: any. */
+  /** If true, only revocable resources qualify. Otherwise all do. */
   readonly isRevocable?: boolean | undefined;
 }
 
-/** No alternatives: anything that is not nothing. */
+/** Alternative sets of required resources. An empty list accepts any non-empty offer. */
 export type Wish = readonly (readonly Need[])[];
 
 export function wishFor(wanted: Resources, minimum: MinAllocatable): Wish {
@@ -48,7 +48,7 @@ export function isMet(wish: Wish, available: Resources): boolean {
   return false;
 }
 
-/** Of the alternative that comes nearest. Empty: it is met. */
+/** Returns the shortfalls of the alternative that is closest to being met. Empty if the request is met. */
 export function shortagesOf(wish: Wish, available: Resources): readonly Shortage[] {
   let nearest: readonly Need[] = [];
   let best = -1;
@@ -67,7 +67,7 @@ export function shortagesOf(wish: Wish, available: Resources): readonly Shortage
   });
 }
 
-/** 0 to 1: the smallest part of what one alternative needs that is there. */
+/** Returns how well the best alternative is met, from 0 to 1, measured by its scarcest resource. */
 export function fitOf(wish: Wish, available: Resources): number {
   if (wish.length === 0) return available.isEmpty ? 0 : 1;
   return wish.reduce((best, all) => Math.max(best, metFraction(all, available)), 0);

@@ -1,4 +1,4 @@
-/** Reasons as sentences, and the one thing to do first about each, as somebody reads them who was just woken. Pure. */
+/** Formats explain reasons as sentences with a recommended first step, written for an on-call operator. Pure. */
 
 import { formatCounted, formatShare, formatSpan, shortId } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -7,23 +7,23 @@ import { fromMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
 import type { Code, Detail, Holder, Question, Shortage, Standing } from './answer.js';
 
-/** What a sentence is about. */
+/** The data needed to format one reason. */
 export interface Told {
   readonly detail: Detail;
   readonly agents: number;
-  /** For a question about one agent. */
+  /** Number of frameworks with this reason. Set only for a query about one agent. */
   readonly frameworks: number | undefined;
-  /** It is about one agent, which is then called by its name. */
+  /** Whether the message concerns one agent, which is then named instead of counted. */
   readonly isSingle: boolean;
-  /** Hostname of the agent that stands for the others, or its id. */
+  /** Hostname or id of the representative agent. */
   readonly best: string;
   readonly nowUnixMs: number;
-  /** Name of the framework, or the role, that is asked about. */
+  /** Display name of the queried framework or role. */
   readonly who: string;
   readonly frameworkId: string | undefined;
 }
 
-/** For lists of counts. */
+/** Short labels for the per-reason agent counts in the summary. */
 export const SHORT_WORDS: Readonly<Partial<Record<Code, string>>> = {
   AVAILABLE: 'free',
   DRF_ORDER: 'free, others first',
@@ -123,7 +123,7 @@ const AWAY: Readonly<Record<string, string>> = {
   REACTIVATED: 'was drained and has to register again',
 };
 
-/** What to do about it, a sentence; commands that can be pasted. */
+/** Returns the recommended next step as a sentence, with commands to paste. */
 export function firstStepOf(told: Told, question: Question): { readonly text: string; readonly commands: string[] } {
   const { detail, best, who } = told;
   const onAgent = [sh`mesoctl agent show ${best}`];
@@ -165,7 +165,7 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
             sh`mesoctl task list --filter host==${best}`,
           );
     case 'MAINTENANCE':
-      // No command shows it: the agent of a machine that is down is not known any more.
+      // There is no command to suggest, because the agent of a machine that is down has been removed.
       return step(`Bring ${best} up when its maintenance is over (STOP_MAINTENANCE).`);
     case 'FULL':
       return step(`Make room on ${best}, or end the task that fills it; it is offered again by itself.`, ...onAgent);
@@ -235,7 +235,7 @@ function absentStep({ detail, who, frameworkId }: Told): { readonly text: string
   return step(`Look after the scheduler of ${who}: it has to subscribe again.`, command);
 }
 
-/** By the end of its id: names may hold blanks. */
+/** Returns the command that shows a framework. It uses the short id, because names may contain spaces. */
 function showFramework(frameworkId: string | undefined): string {
   return frameworkId === undefined ? 'mesoctl framework list' : sh`mesoctl framework show ${shortId(frameworkId)}`;
 }
@@ -244,12 +244,12 @@ function step(text: string, ...commands: string[]): { readonly text: string; rea
   return { text, commands };
 }
 
-/** What the sentence begins with: so many agents, or the one that is asked about. */
+/** Returns the subject of a sentence: the agent's name, or the number of agents. */
 function countedOf({ agents, isSingle, best }: Told): string {
   return isSingle ? best : formatCounted(agents, 'agent');
 }
 
-/** The agent that the numbers are of; where it is the only one, it was named. */
+/** Refers to the representative agent, with a pronoun if the sentence has already named it. */
 function bestOf({ isSingle, best }: Told): string {
   return isSingle ? 'it' : best;
 }
@@ -258,12 +258,12 @@ function nearest(told: Told): string {
   return told.isSingle ? bestOf(told) : `the nearest, ${told.best},`;
 }
 
-/** Where one agent is asked about, its name was said. */
+/** Returns a clause that names an example agent, unless the sentence has already named it. */
 function named({ isSingle, best }: Told): string {
   return isSingle ? '' : `, such as ${best}`;
 }
 
-/** Of an agent that could be offered, if only somebody took part. */
+/** Returns the prefix for a queried agent that has free resources but no framework to offer them to. */
 function untakenText({ frameworks, best }: Told): string {
   return frameworks === undefined ? '' : `${best} has something free, but `;
 }
@@ -329,7 +329,7 @@ function takenBackText(holder: Holder | undefined, { nowUnixMs }: Told): string 
   return `, taken back in ${formatSpan(holder.heldUntilUnixMs - nowUnixMs)} if somebody waits for it`;
 }
 
-/** `f holds 3 offers, as many as it may, the oldest for 12s` */
+/** Describes a framework at its offer limit: the number of offers and the age of the oldest. */
 function offerLimitText(told: Told): string {
   const { outstanding = 0, sinceUnixMs } = told.detail;
   const since =
@@ -365,7 +365,7 @@ function standingName({ role, frameworkId, frameworkName }: Standing): string {
   return role === undefined ? framework : `role ${role}${framework === '' ? '' : ` (${framework})`}`;
 }
 
-/** `cpus 2 of the 4 wanted, mem 0.5G of the 8G wanted` */
+/** Formats the available and the requested amount of each missing resource. */
 export function shortText(shortages: readonly Shortage[] = []): string {
   return shortages.map(ofWanted).join(', ') || 'nothing';
 }
@@ -393,13 +393,13 @@ function limitText(shortages: readonly Shortage[] = []): string {
   return texts.join(', ') || 'too little for an offer';
 }
 
-/** Freeing does not help a wish that is beyond the limit as such. */
+/** Suggests freeing resources, unless the request alone exceeds the limit. */
 function orFree(shortages: readonly Shortage[] = []): string {
   const isBeyond = shortages.some(({ limit, wanted }) => limit !== undefined && limit < wanted);
   return isBeyond ? '' : ', or free what it uses and is offered';
 }
 
-/** More may be consumed than a limit allows that was set since. */
+/** Formats the limits that the request would need. Consumption may already exceed a limit that was set later. */
 function raisedText(shortages: readonly Shortage[] = []): string {
   const raised = shortages.flatMap(({ name, limit, consumed = 0, lacks }) =>
     limit === undefined ? [] : [[name, Math.max(limit, consumed) + lacks] as const],
@@ -435,13 +435,13 @@ function untilText({ untilUnixMs }: Detail, { nowUnixMs }: Told): string {
   return untilUnixMs === undefined ? '' : ` for ${formatSpan(untilUnixMs - nowUnixMs)}`;
 }
 
-/** Scalars by name, ranges and sets by how many: `cpus 2, mem 512M, ports 3`. */
+/** Formats resources, showing ranges and sets as counts: `cpus 2, mem 512M, ports 3`. */
 export function amountsText(resources: Resources): string {
   const amounts = [...resources.names()].map((name) => [name, fromMilli(resources.quantityMilli(name))] as const);
   return formatAmounts(amounts) || 'nothing';
 }
 
-/** Names are never written with a capital that they do not have. */
+/** Capitalizes a sentence unless it starts with an agent or framework name. */
 export function opened(text: string, { who, best }: Told): string {
   return text.startsWith(best) || (isFramework(who) && text.startsWith(who)) ? text : capital(text);
 }

@@ -1,13 +1,13 @@
 /**
- * Names and amounts of resources as people write them in flags, files and quotas, and read them in answers. Any name is legal, as in Mesos, but one that is a
- * known one misspelt would be taken and limit nothing: it is refused. Pure.
+ * Parses and formats resource names and amounts for flags, files, quotas and output. As in Mesos, any name is legal,
+ * except that misspellings of standard names are rejected because they would silently have no effect. Pure.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { formatExactSizes, formatScalar, formatSize, thousandths } from '../../base/text/format.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
-/** What else people call them; another case, and letters that changed places, need no row. */
+/** Common wrong names for standard resources. Wrong case and transposed letters are detected separately. */
 const MEANT: Readonly<Record<string, string>> = {
   cpu: 'cpus',
   core: 'cpus',
@@ -22,18 +22,18 @@ const MEANT: Readonly<Record<string, string>> = {
   gpu: 'gpus',
   port: 'ports',
 };
-/** In megabytes; everything else is counted. */
+/** Resources measured in megabytes. All others are plain counts. */
 const SIZES: ReadonlySet<string> = new Set(['mem', 'disk']);
 const KNOWN = ['cpus', 'mem', 'disk', 'gpus', 'ports'];
 const NAME_OF_LETTERS: ReadonlyMap<string, string> = new Map(KNOWN.map((name) => [lettersOf(name), name]));
-/** No machine has more. */
+/** Sanity limit, far above any real machine. */
 const MAX_AMOUNT = 1e12;
 
 function lettersOf(name: string): string {
   return [...name].sort().join('');
 }
 
-/** undefined: it can be meant. */
+/** Rejects a name that looks like a misspelled standard resource. Returns undefined if it is acceptable. */
 export function misspeltResource(name: string): Rejection | undefined {
   if (KNOWN.includes(name)) return undefined;
   const lower = name.toLowerCase();
@@ -41,7 +41,10 @@ export function misspeltResource(name: string): Rejection | undefined {
   return meant === undefined ? undefined : reject('invalid', `no resource ${name}: did you mean ${meant}?`);
 }
 
-/** Nobody asks for `ports:31000` or `cpus:[1-4]`: they would be offered and never taken. undefined: as it should be. */
+/**
+ * Rejects a standard resource with the wrong value type, such as `ports:31000` or `cpus:[1-4]`, which no framework
+ * would use.
+ */
 export function mistypedResource(name: string, type: mesos.Value_Type): Rejection | undefined {
   if (!KNOWN.includes(name) || type === (name === 'ports' ? 'RANGES' : 'SCALAR')) return undefined;
   return reject(
@@ -50,7 +53,9 @@ export function mistypedResource(name: string, type: mesos.Value_Type): Rejectio
   );
 }
 
-/** `4` of anything, `500m` of cpus, `8G` of mem and disk, which count in megabytes. */
+/**
+ * Parses an amount: `4` for any resource, `500m` for cpus, or `8G` for mem and disk, which are returned in megabytes.
+ */
 export function parseAmount(name: string, text: string): number | Rejection {
   if (SIZES.has(name)) return parseMegabytes(text);
   const [, count, milli] = /^(\d+(?:\.\d+)?|\.\d+)(m?)$/.exec(text.trim()) ?? [];
@@ -60,17 +65,17 @@ export function parseAmount(name: string, text: string): number | Rejection {
   return amount;
 }
 
-/** `25.5`, `15.2G`: rounded, for columns. */
+/** Formats a rounded amount for a table column: `25.5`, `15.2G`. */
 export function formatAmount(name: string, amount: number): string {
   return SIZES.has(name) ? formatSize(amount) : formatScalar(amount);
 }
 
-/** Of one resource, to be compared or typed again: nothing is rounded, and sizes are in one unit. */
+/** Formats amounts of one resource without rounding and in one unit, so that they can be compared or typed back in. */
 export function formatExactAmounts(name: string, ...amounts: readonly number[]): readonly string[] {
   return SIZES.has(name) ? formatExactSizes(...amounts) : amounts.map((amount) => String(thousandths(amount)));
 }
 
-/** `cpus 4, mem 8G`, as exact; '' of nothing. */
+/** Formats exact amounts as `cpus 4, mem 8G`. Returns '' for an empty list. */
 export function formatAmounts(amounts: Iterable<readonly [name: string, amount: number]>): string {
   return Array.from(amounts, ([name, amount]) => `${name} ${formatExactAmounts(name, amount)[0]}`).join(', ');
 }

@@ -1,7 +1,7 @@
 /**
- * Attributes of an agent: `key:value;key:value`, split on `;` or line breaks and on the first `:` only
- * (docs/protocol.md#resource-values). A number that is no scalar (negative, infinite) is text, which is legal here; a set is not.
- * A bad entry stops the agent's start.
+ * Agent attributes in the form `key:value;key:value`, split on `;` or newlines and then on the first `:`
+ * (docs/protocol.md#resource-values). Negative and infinite numbers are treated as text. Sets are not allowed. An
+ * invalid entry prevents the agent from starting.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { splitList, withoutComments } from '../../base/text/split-list.js';
@@ -38,12 +38,12 @@ export function formatAttributeValue(attribute: mesos.Attribute): string {
   }
 }
 
-/** `rack:r1;level:10` */
+/** Formats attributes as `rack:r1;level:10`. */
 export function formatAttributes(attributes: readonly mesos.Attribute[]): string {
   return attributes.map((attribute) => `${attribute.name}:${formatAttributeValue(attribute)}`).join(';');
 }
 
-/** Whether two agents announce the same attributes; their order counts, because the first of a name is what matters. */
+/** Whether two attribute lists are equal. Order matters, because the first attribute with a given name wins. */
 export function sameAttributes(left: readonly mesos.Attribute[], right: readonly mesos.Attribute[]): boolean {
   return (
     left.length === right.length && left.every((attribute, i) => attributeKey(attribute) === attributeKey(right[i]))

@@ -1,18 +1,19 @@
 /**
- * What of an agent's resources was made at run time: dynamic reservations and persistent volumes. The agent remembers
- * exactly these, and lays them over what it is configured with whenever it starts. Pure.
- * See docs/protocol.md#reservations.
+ * Checkpointed resources: the dynamic reservations and persistent volumes created at runtime. The agent persists
+ * exactly these and applies them to its configured resources at every start. See docs/protocol.md#reservations. Pure.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type ResourceEntry, Resources } from './resources.js';
 
-/** The part of an agent's total that is not in its configuration. */
+/** Returns the dynamic reservations and persistent volumes in an agent's total. */
 export function checkpointedOf(total: Resources): Resources {
   return total.filter(isCheckpointed);
 }
 
-/** `configured` with what was made of it at run time; `conflict`: it does not hold that (any more). */
+/**
+ * Applies checkpointed reservations and volumes to the configured resources. Returns `conflict` if they no longer fit.
+ */
 export function applyCheckpointed(configured: Resources, checkpointed: Resources): Resources | Rejection {
   const origin = Resources.of(checkpointed.toWire().map(asConfigured));
   if (!configured.contains(origin)) return reject('conflict', `${configured} does not contain ${origin}`);

@@ -1,8 +1,10 @@
 /**
- * The operations that turn some resources of an agent into others: RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME and
- * SHRINK_VOLUME (docs/protocol.md#operations). Master and agent apply the same conversions, so their totals agree. Laws:
- * every amount is preserved; RESERVE and UNRESERVE, CREATE and DESTROY, GROW and SHRINK undo each other; a rejected
- * operation changes nothing. What needs a framework, a principal or an agent is not judged here.
+ * The operations that convert an agent's resources: RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME and SHRINK_VOLUME
+ * (docs/protocol.md#operations). Master and agent apply the same conversions, so their totals agree. Checks that need a
+ * framework, principal or agent happen elsewhere.
+ *
+ * Invariants: amounts are preserved; RESERVE/UNRESERVE, CREATE/DESTROY and GROW/SHRINK are inverses; a rejected
+ * operation changes nothing.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -12,13 +14,19 @@ import { fromMilli, toMilli } from './resource-value.js';
 import { Resources } from './resources.js';
 import { upgradeResource, validateResources } from './validation.js';
 
-/** What an operation takes away and what it puts in its place; stack format, `allocation_info` as it was given. */
+/**
+ * The resources that an operation consumes and produces, in post-refinement format and with the original
+ * `allocation_info`.
+ */
 export interface Conversion {
   readonly consumed: Resources;
   readonly converted: Resources;
 }
 
-/** Of operations that are no conversions (LAUNCH, LAUNCH_GROUP, CREATE_DISK, DESTROY_DISK): `unimplemented`. */
+/**
+ * Validates an operation and returns its conversion. Returns `unimplemented` for LAUNCH, LAUNCH_GROUP, CREATE_DISK and
+ * DESTROY_DISK.
+ */
 export function conversionOf(operation: mesos.Offer_Operation): Conversion | Rejection {
   switch (operation.type) {
     case 'RESERVE':
@@ -38,15 +46,15 @@ export function conversionOf(operation: mesos.Offer_Operation): Conversion | Rej
   }
 }
 
-/** `total` (not allocated) of an agent after the operation, whoever the resources were allocated to. */
+/** Applies an operation to an agent's untagged `total`, ignoring the operation's allocation roles. */
 export function applyOperation(total: Resources, operation: mesos.Offer_Operation): Resources | Rejection {
   const conversion = conversionOf(operation);
   return isRejection(conversion) ? conversion : applyConversion(total, unallocated(conversion));
 }
 
 /**
- * `conflict`: `resources` do not contain what is consumed. `invalid`: a new volume's id is taken among them. What was there before stays
- * described as it was: a volume that is resized keeps its path and mode, however the operation writes them.
+ * Applies a conversion. Returns `conflict` if `resources` do not contain the consumed ones, and `invalid` if a new
+ * volume's id is in use. A resized volume keeps its path and mode, whatever the operation specifies.
  */
 export function applyConversion(resources: Resources, { consumed, converted }: Conversion): Resources | Rejection {
   if (!resources.contains(consumed)) return reject('conflict', `${resources} does not contain ${consumed}`);
@@ -57,12 +65,12 @@ export function applyConversion(resources: Resources, { consumed, converted }: C
   return rest.add(converted.describedAs(resources));
 }
 
-/** The same without `allocation_info`, as an agent's total has it. */
+/** Strips `allocation_info` from a conversion, so that it can be applied to an agent's total. */
 export function unallocated({ consumed, converted }: Conversion): Conversion {
   return { consumed: consumed.unallocated(), converted: converted.unallocated() };
 }
 
-/** Every resource that a conversion names, as it was given. */
+/** Returns all resources in a conversion operation, unmodified. */
 export function resourcesIn(operation: mesos.Offer_Operation): mesos.Resource[] {
   const found: mesos.Resource[] = [];
   mapResources(operation, (resource) => {
@@ -72,7 +80,7 @@ export function resourcesIn(operation: mesos.Offer_Operation): mesos.Resource[] 
   return found;
 }
 
-/** The operation with each of its resources replaced; operations that are no conversions are returned as they are. */
+/** Applies `change` to each resource of a conversion operation. Other operations are returned unchanged. */
 export function mapResources(
   operation: mesos.Offer_Operation,
   change: (resource: mesos.Resource) => mesos.Resource,
@@ -111,7 +119,10 @@ function reserveComplaint(resource: mesos.Resource): string | undefined {
   return resource.disk?.persistence === undefined ? undefined : 'a persistent volume is reserved before it is created';
 }
 
-/** From the reservations of `source` to others: both sides are the same but for them, and each side has one stack. */
+/**
+ * Replaces the reservations of `source`. Both sides must be equal apart from their reservations, and each must have a
+ * single reservation stack.
+ */
 function reserveAgain(
   source: mesos.Resource[],
   reserved: readonly mesos.Resource[],
@@ -252,7 +263,7 @@ function resizeComplaint(volume: mesos.Resource): Rejection | undefined {
     : reject('invalid', `a volume on a ${type} disk cannot be resized: it is the whole disk`);
 }
 
-/** The disk that the volume is made of. */
+/** Returns the disk resource that underlies a volume. */
 function withoutVolume(resource: mesos.Resource): mesos.Resource {
   const { disk, shared, ...rest } = resource;
   return disk?.source === undefined ? rest : { ...rest, disk: { source: disk.source } };
@@ -266,7 +277,7 @@ function resized(resource: mesos.Resource, milli: number): mesos.Resource {
   return { ...resource, scalar: { value: fromMilli(milli) } };
 }
 
-/** Role and id: what a volume's directory is named after. */
+/** Returns the role and persistence id of each volume, which together name its directory. */
 function volumeIds(resources: Resources): ReadonlySet<string> {
   const ids = new Set<string>();
   for (const { kind } of resources.entries)
@@ -279,9 +290,9 @@ function describeVolume(roleAndId: string): string {
   return `volume '${roleAndId.slice(space + 1)}' of role '${roleAndId.slice(0, space)}'`;
 }
 
-// What any resource of an operation must be.
+// Validation common to all operations.
 
-/** In stack format; at least one. */
+/** Validates a non-empty resource list and converts it to post-refinement format. */
 function given(resources: readonly mesos.Resource[] | undefined, field: string): mesos.Resource[] | Rejection {
   if (resources === undefined || resources.length === 0) return reject('invalid', `\`${field}\` is empty`);
   const invalid = validateResources(resources);

@@ -1,6 +1,6 @@
 /**
- * What a task has once some of its scalars have other amounts. More is taken first of the kinds that it has already, then of what nobody reserved, then of
- * what is reserved for its role; what is given back first is what others can use. Pure.
+ * Computes a task's resources after resizing its scalars. Growth takes the kinds that the task already has, then
+ * unreserved resources, then those reserved for its role. Shrinking releases unreserved resources first. Pure.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { formatExactAmounts } from './amount-text.js';
@@ -8,10 +8,13 @@ import { fromMilli, toMilli } from './resource-value.js';
 import type { ResourceEntry, Resources } from './resources.js';
 import { isAllocatableToRole } from './roles.js';
 
-/** By name, in natural units. */
+/** Scalar amounts by resource name, in natural units (cores, MB). */
 export type Amounts = ReadonlyMap<string, number>;
 
-/** `resources` are allocated, `unused` is what no task of the agent uses, and is not. */
+/**
+ * Resizes the role-tagged `resources` to `wanted`, drawing on the agent's untagged `unused` resources. Returns
+ * `conflict` if those are insufficient.
+ */
 export function resized(resources: Resources, wanted: Amounts, unused: Resources): Resources | Rejection {
   let result = resources;
   for (const [name, amount] of wanted) {
@@ -28,7 +31,7 @@ export function resized(resources: Resources, wanted: Amounts, unused: Resources
   return result;
 }
 
-/** Disks and volumes are no amounts. */
+/** Matches the resizable scalars with this name, which excludes separate disks and volumes. */
 function isScalarOf(name: string): (entry: ResourceEntry) => boolean {
   return ({ kind }) => kind.name === name && kind.type === 'SCALAR' && kind.disk === undefined && !kind.shared;
 }
@@ -43,7 +46,7 @@ function forOthersFirst({ kind }: ResourceEntry): number {
   return kind.reservations.length;
 }
 
-/** At most `milli` in all, of the entries with the lowest rank first. */
+/** Takes up to `milli` in total, from the lowest-ranked entries first. */
 function takeOf(from: Resources, milli: number, rankOf: (entry: ResourceEntry) => number): Resources {
   const parts = new Map<ResourceEntry, number>();
   let left = milli;

@@ -1,9 +1,8 @@
 /**
- * What a resource is apart from its amount and from whom it is allocated to: name, value type, reservations, disk,
- * revocable, shared, provider. Two resources merge only when their kinds have the same key
- * (docs/protocol.md#resource-arithmetic). `disk.volume` and the principal of a persistent volume are not part of the key:
- * they say how a holder uses the disk, not which disk it is. Kinds are immutable and shared between the resources derived
- * from one another.
+ * The identity of a resource, excluding its amount and allocation role: name, value type, reservations, disk,
+ * revocable, shared and provider. Two resources merge only if their kinds have the same key
+ * (docs/protocol.md#resource-arithmetic). `disk.volume` and a persistent volume's principal are not in the key, because
+ * they describe how a disk is used, not which disk it is. Kinds are immutable and shared with derived resources.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
@@ -13,20 +12,23 @@ export type ResourceType = 'SCALAR' | 'RANGES' | 'SET';
 export interface ResourceKind {
   readonly name: string;
   readonly type: ResourceType;
-  /** Equal keys: same kind. */
+  /** Identity key. Two kinds are the same if their keys are equal. */
   readonly key: string;
-  /** Bottom first; empty: unreserved. */
+  /** The reservation stack, bottom first. Empty if unreserved. */
   readonly reservations: readonly mesos.Resource_ReservationInfo[];
-  /** Role on top of the stack; `*`: unreserved. */
+  /** The role of the top reservation, or `*` if unreserved. */
   readonly reservationRole: string;
   readonly disk: mesos.Resource_DiskInfo | undefined;
   readonly revocable: boolean;
   readonly shared: boolean;
   readonly isPersistentVolume: boolean;
-  /** MOUNT, BLOCK, RAW with an id, persistent volumes: never merged, taken away only as a whole. */
+  /**
+   * Whether the resource can be neither merged nor split: MOUNT and BLOCK disks, RAW disks with an id, and persistent
+   * volumes.
+   */
   readonly whole: boolean;
   readonly providerId: string | undefined;
-  /** Place in `STANDARD_NAMES` of what is nothing but such a name; -1: anything else. */
+  /** Index in `STANDARD_NAMES` for a standard resource without reservations or other metadata, otherwise -1. */
   readonly standard: number;
 }
 
@@ -38,11 +40,11 @@ const STANDARD: readonly (readonly [name: string, type: 'SCALAR' | 'RANGES'])[] 
   ['ports', 'RANGES'],
 ];
 
-/** Scalars first. */
+/** Names of the standard resources, scalars first. */
 export const STANDARD_NAMES: readonly string[] = STANDARD.map(([name]) => name);
 export const STANDARD_SCALARS = STANDARD.filter(([, type]) => type === 'SCALAR').length;
 
-/** What nearly all resources of agents and tasks are, so there is one object of each: equal without comparing, near in memory. */
+/** Interned kinds for plain standard resources, the common case. They compare by identity and stay in the CPU cache. */
 const PLAIN_KINDS: ReadonlyMap<string, ResourceKind> = new Map(
   STANDARD.map(([name, type], standard) => [name, { ...describeKind({ name, type }), standard }]),
 );
@@ -53,7 +55,7 @@ export function kindOf(resource: mesos.Resource): ResourceKind {
   return plain !== undefined && isPlain(resource) && plain.type === resource.type ? plain : describeKind(resource);
 }
 
-/** Nothing but a name and an amount, whoever it is allocated to. */
+/** Whether the resource has no metadata other than its allocation role. */
 function isPlain({ reservations, disk, revocable, shared, provider_id }: mesos.Resource): boolean {
   const isReserved = reservations !== undefined && reservations.length > 0;
   return (

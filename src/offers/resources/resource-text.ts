@@ -16,15 +16,15 @@ import { toPostRefinement, validateResources } from './validation.js';
 import { formatItems, formatRanges, parseValue } from './value-text.js';
 
 /**
- * Reads the text grammar or a JSON array of Resource; POST format, as listed: zero amounts are kept, because naming a
- * resource switches off its detection (docs/protocol.md#detected-resources).
+ * Parses the text grammar or a JSON array of Resource into post-refinement format. Zero amounts are kept, because
+ * naming a resource disables its auto-detection (docs/protocol.md#detected-resources).
  */
 export function parseResourceList(text: string, defaultRole: string = DEFAULT_ROLE): mesos.Resource[] | Rejection {
   const listed = text.trimStart().startsWith('[') ? parseJsonList(text) : parseTextList(text, defaultRole);
   return isRejection(listed) ? listed : checkResourceList(listed, defaultRole);
 }
 
-/** Of resources that a person wrote, in either format; gives the POST format. */
+/** Validates user-written resources in either reservation format and converts them to post-refinement format. */
 export function checkResourceList(
   written: readonly mesos.Resource[],
   defaultRole: string = DEFAULT_ROLE,
@@ -69,14 +69,14 @@ function parseJsonList(text: string): mesos.Resource[] | Rejection {
   const twice: string[] = [];
   const written = parseWrittenJsonText(text, (key, line) => twice.push(`line ${line}: "${key}" is there twice`));
   if (isRejection(written)) return written;
-  // Of two resources in one object the first would be lost.
+  // Duplicate keys suggest two resources in one object, and the first would be lost.
   if (twice[0] !== undefined) return reject('invalid', twice[0]);
-  // Request is the message whose only list is one of resources.
+  // Decode through `mesos.Request`, a convenient message with a list of resources.
   const request = decodeJsonValue(mesos.Request, { resources: written });
   return isRejection(request) ? request : (request.resources ?? []);
 }
 
-/** `cpus(allocated: eng)(reservations: [(DYNAMIC,eng,ops)])[...]{REV}<SHARED>:1.5` */
+/** Formats one resource as `cpus(allocated: eng)(reservations: [(DYNAMIC,eng,ops)])[...]{REV}<SHARED>:1.5`. */
 export function formatEntry(entry: ResourceEntry): string {
   const kind = entry.kind;
   let out = kind.name;

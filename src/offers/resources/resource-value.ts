@@ -29,7 +29,7 @@ export function coalesceRanges(pairs: readonly (readonly [number, number])[]): R
   return out;
 }
 
-/** `out` ends before `begin` or overlaps it; begins never go down. */
+/** Appends a range, merging it with the last one if they touch. Ranges must be appended in order of `begin`. */
 function appendRange(out: number[], begin: number, end: number): void {
   const lastEnd = out.at(-1);
   if (lastEnd === undefined || begin > lastEnd + 1) out.push(begin, end);
@@ -54,7 +54,7 @@ export function addRanges(left: RangeList, right: RangeList): RangeList {
   return out;
 }
 
-/** All of them at once: one after the other each would be copied as often as there are others. */
+/** Returns the union of many range lists in one pass. Adding them pairwise would be quadratic. */
 export function sumRanges(lists: readonly RangeList[]): RangeList {
   const pairs: (readonly [number, number])[] = [];
   for (const list of lists) for (let i = 0; i + 1 < list.length; i += 2) pairs.push([list[i] ?? 0, list[i + 1] ?? 0]);
@@ -68,7 +68,7 @@ export function subtractRanges(left: RangeList, right: RangeList): RangeList {
     let begin = left[l] ?? 0;
     const end = left[l + 1] ?? 0;
     while (r + 1 < right.length && (right[r + 1] ?? 0) < begin) r += 2;
-    // The cut that reaches past `end` is looked at again for the next range.
+    // A subtracted range that extends past `end` is revisited for the next range.
     for (let cut = r; cut + 1 < right.length && (right[cut] ?? 0) <= end && begin <= end; cut += 2) {
       const cutBegin = right[cut] ?? 0;
       if (cutBegin > begin) out.push(begin, cutBegin - 1);

@@ -1,9 +1,10 @@
 /**
- * The resource algebra (docs/protocol.md#resource-arithmetic). Immutable. Invariants of a `Resources`: no entry is empty;
- * two entries of one kind and one allocation role exist only where the kind never merges (MOUNT, BLOCK, identified RAW,
- * persistent volumes); identical shared volumes are one entry with a count. Subtraction takes away what is there and
- * never goes below zero. Results that equal an operand are that operand: callers (the allocator's filters) rely on `===`
- * as a fast path.
+ * Immutable resource sets and their arithmetic (docs/protocol.md#resource-arithmetic). Subtraction ignores missing
+ * resources and never goes below zero. A result that equals an operand is that same object, because the allocator's
+ * filters use `===` as a fast path.
+ *
+ * Invariants: no entry is empty; kind and allocation role are unique, except for kinds that never merge (MOUNT, BLOCK,
+ * RAW with an id, persistent volumes); identical shared volumes form one entry with a count.
  */
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -30,38 +31,41 @@ import { isAllocatableToRole } from './roles.js';
 import { downgradeResource, toEndpointFormat, upgradeResource } from './validation.js';
 import { encodeRanges } from './value-text.js';
 
-/** One resource. Which of `milli`, `ranges` and `items` counts follows from `kind.type`; the others are empty. */
+/** One resource. `kind.type` selects which of `milli`, `ranges` and `items` holds the value; the others are empty. */
 export interface ResourceEntry {
   readonly kind: ResourceKind;
-  /** `allocation_info.role`; undefined: not allocated. */
+  /** The value of `allocation_info.role`, or undefined if unallocated. */
   readonly allocationRole: string | undefined;
-  /** Thousandths. */
+  /** The scalar amount in thousandths. */
   readonly milli: number;
   readonly ranges: RangeList;
   readonly items: ItemList;
-  /** Holders of a shared volume; 1 for everything else. */
+  /** Reference count of a shared volume. Always 1 for other resources. */
   readonly count: number;
 }
 
 const NOTHING: readonly never[] = [];
 
-/** From here on pairwise comparison loses against an index. */
+/** Number of pairwise comparisons above which building an index is faster. */
 const INDEX_THRESHOLD = 256;
 
 export class Resources {
   static readonly empty: Resources = new Resources([]);
 
   #plain: Resources | undefined;
-  /** The last answer of `allocatedTo`: the same agent is offered under the same role again and again. */
+  /** Cached result of `allocatedTo`, since an agent is often offered under the same role repeatedly. */
   #tagged: Resources | undefined;
   #taggedRole: string | undefined;
   #hasShared: boolean | undefined;
-  /** null: there is something else. */
+  /** Cached `standardMilli`. Null if non-standard resources are present. */
   #standard: readonly number[] | null | undefined;
 
   private constructor(readonly entries: readonly ResourceEntry[]) {}
 
-  /** Of valid resources (`validateResources`) in POST or PRE format; zero amounts vanish. */
+  /**
+   * Builds a set from validated wire resources (`validateResources`) in either reservation format. Zero amounts are
+   * dropped.
+   */
   static of(wire: readonly mesos.Resource[]): Resources {
     return Resources.#merged(wire.map(entryOf));
   }
@@ -105,7 +109,9 @@ export class Resources {
     return entries.length === 0 ? Resources.empty : new Resources(entries);
   }
 
-  /** There is one empty object, so this does not touch the entries: the allocator asks all the time. */
+  /**
+   * Compares with the `empty` singleton instead of reading the entries, because this is on the allocator's hot path.
+   */
   get isEmpty(): boolean {
     return this === Resources.empty;
   }
@@ -118,7 +124,9 @@ export class Resources {
     return Resources.#from(set.toArray());
   }
 
-  /** Takes away what is there; what is not there is ignored. Whole resources only go as a whole. */
+  /**
+   * Subtracts `other`, ignoring anything that is not present. Indivisible resources are removed only on an exact match.
+   */
   subtract(other: Resources): Resources {
     if (other === this) return Resources.empty;
     if (this.isEmpty || other.isEmpty) return this;
@@ -127,7 +135,7 @@ export class Resources {
     return set.changed ? Resources.#from(set.toArray()) : this;
   }
 
-  /** What covers both: of each kind the larger amount. */
+  /** Returns the smallest set that contains both operands: the larger amount of each kind. */
   union(other: Resources): Resources {
     return this.add(other.subtract(this));
   }
@@ -147,12 +155,12 @@ export class Resources {
     );
   }
 
-  /** POST format. A shared volume is written once, whatever its count. */
+  /** Encodes in post-refinement format. A shared volume appears once regardless of its count. */
   toWire(): mesos.Resource[] {
     return this.entries.map(encodeEntry);
   }
 
-  /** For reports: reservations that are not refined in the new and in the old form at once. */
+  /** Encodes for HTTP endpoints, with unrefined reservations in both the old and the new format. */
   toEndpointFormat(): mesos.Resource[] {
     return toEndpointFormat(this.toWire());
   }
@@ -161,7 +169,7 @@ export class Resources {
     return this.entries.map(encodePreRefinement);
   }
 
-  /** The same, tagged with `allocation_info.role`. */
+  /** Returns these resources tagged with `allocation_info.role`. */
   allocatedTo(role: string): Resources {
     if (this.isEmpty) return this;
     if (this.#tagged !== undefined && this.#taggedRole === role) return this.#tagged;
@@ -175,7 +183,7 @@ export class Resources {
     return tagged;
   }
 
-  /** The same without `allocation_info`; entries that differed in nothing else merge. */
+  /** Returns these resources without `allocation_info`, merging entries that differed only in role. */
   unallocated(): Resources {
     if (this.#plain !== undefined) return this.#plain;
     const isPlain = this.entries.every((entry) => entry.allocationRole === undefined);
@@ -190,7 +198,7 @@ export class Resources {
     return role;
   }
 
-  /** By allocation role; what carries none is left out. */
+  /** Groups the resources by allocation role, omitting unallocated ones. */
   byAllocationRole(): Map<string, Resources> {
     const only = this.allocationRole;
     if (only !== undefined) return new Map([[only, this]]);
@@ -213,7 +221,7 @@ export class Resources {
     return kept.length === this.entries.length ? this : Resources.#from(kept);
   }
 
-  /** Each entry replaced by what `change` makes of it (undefined: dropped); amounts may only shrink. */
+  /** Maps each entry with `change`, which may only reduce amounts. Returning undefined drops the entry. */
   shrinkEach(change: (entry: ResourceEntry) => ResourceEntry | undefined): Resources {
     const kept = this.entries.map(change).filter((entry) => entry !== undefined && !isNothing(entry));
     const same = kept.length === this.entries.length && kept.every((entry, i) => entry === this.entries[i]);
@@ -221,8 +229,8 @@ export class Resources {
   }
 
   /**
-   * The same, with each disk as `original` has it. Where a volume is mounted, whether read-only and for which principal does not make
-   * it another one (resource-kind.ts), so a task may have said it otherwise than whoever created it.
+   * Returns these resources with each disk's metadata taken from `original`. A volume's mount path, mode and principal
+   * are not part of its identity (resource-kind.ts), so a task may specify other values than its creator did.
    */
   describedAs(original: Resources): Resources {
     if (this.entries.every(({ kind }) => kind.disk === undefined)) return this;
@@ -263,8 +271,8 @@ export class Resources {
   }
 
   /**
-   * Thousandths of the standard scalars, by their place in `STANDARD_NAMES`, when there is nothing but plain standard resources:
-   * none reserved, revocable, shared or on a disk of its own. undefined: something is. Whoever it is allocated to does not matter.
+   * The standard scalars in thousandths, in `STANDARD_NAMES` order. Undefined if any resource is non-standard,
+   * reserved, revocable, shared or on a separate disk. Allocation roles are ignored.
    */
   get standardMilli(): readonly number[] | undefined {
     if (this.#standard === undefined) this.#standard = this.#sumStandard() ?? null;
@@ -305,7 +313,7 @@ export class Resources {
     return fromMilli(this.scalarMilli(name));
   }
 
-  /** As `scalar`, in thousandths. */
+  /** Returns the sum of the scalars with this name, in thousandths. */
   scalarMilli(name: string): number {
     let milli = 0;
     for (const entry of this.entries)
@@ -318,12 +326,12 @@ export class Resources {
     return sumByName(this.entries.filter((entry) => entry.kind.type === 'SCALAR'));
   }
 
-  /** As `scalars`, with ranges counted by integers and sets by items. */
+  /** Returns amounts by name like `scalars`, and also the element counts of ranges and sets. */
   quantities(): ReadonlyMap<string, number> {
     return sumByName(this.entries);
   }
 
-  /** As `quantities` for one name, in thousandths. */
+  /** Returns the scalar sum or element count for one name, in thousandths. */
   quantityMilli(name: string): number {
     let milli = 0;
     for (const entry of this.entries) if (entry.kind.name === name) milli += entryQuantityMilli(entry);
@@ -347,7 +355,7 @@ export class Resources {
   }
 }
 
-/** Amount in thousandths: of the scalar, of the integers in ranges, of the items in a set. */
+/** Returns an entry's scalar value, or the element count of its ranges or set, in thousandths. */
 export function entryQuantityMilli(entry: ResourceEntry): number {
   switch (entry.kind.type) {
     case 'SCALAR':
@@ -390,7 +398,10 @@ function encodeEntry(entry: ResourceEntry): mesos.Resource {
   return out;
 }
 
-/** As `toPreRefinement` of resources/validation writes it, without the copies: there is one for each resource of each offer. */
+/**
+ * Equivalent to `toPreRefinement` in validation.ts, without the intermediate copies. It runs for every resource of
+ * every offer.
+ */
 function encodePreRefinement(entry: ResourceEntry): mesos.Resource {
   if (entry.kind.reservations.length > 0) return downgradeResource(encodeEntry(entry));
   const out = encodeUnreserved(entry);
@@ -430,7 +441,7 @@ function hasAmount(left: ResourceEntry, right: ResourceEntry): boolean {
   return containsItems(left.items, right.items);
 }
 
-// Entries are made member by member: a spread of the old one costs twenty times as much, and these are made for every task.
+// These helpers copy field by field. A spread is twenty times slower, and they run for every task.
 
 function withMilli({ kind, allocationRole, ranges, items, count }: ResourceEntry, milli: number): ResourceEntry {
   return { kind, allocationRole, milli, ranges, items, count };
@@ -469,7 +480,7 @@ function minus(left: ResourceEntry, right: ResourceEntry): ResourceEntry {
   return withItems(left, subtractItems(left.items, right.items));
 }
 
-/** The entries of one object that many holders share, at once where amounts simply add up. */
+/** Appends a set's entries `times` times, multiplying instead where the amounts are additive. */
 function pushRepeated(entries: ResourceEntry[], { entries: own }: Resources, times: number): void {
   for (const entry of own) {
     const { kind } = entry;
@@ -479,12 +490,11 @@ function pushRepeated(entries: ResourceEntry[], { entries: own }: Resources, tim
 }
 
 /**
- * Scratch of one operation: the entries of the left operand while those of the right one are worked in.
- * Looks entries up pairwise, or by key when there are many of them.
+ * A working copy of the left operand during one arithmetic operation. Lookups are linear, or by key for large operands.
  */
 class EntrySet {
   changed = false;
-  /** The operand's own until something is written. */
+  /** The operand's own array until the first write (copy-on-write). */
   #entries: readonly (ResourceEntry | undefined)[];
   #written: (ResourceEntry | undefined)[] | undefined;
   #hasHoles = false;
@@ -508,7 +518,7 @@ class EntrySet {
   add(entry: ResourceEntry): void {
     if (isNothing(entry)) return;
     this.changed = true;
-    // A whole resource stays beside its equals; a shared one is counted when it is the same volume of the same size.
+    // Indivisible resources are never merged. An identical shared volume increases the count.
     const slot = entry.kind.whole && !entry.kind.shared ? -1 : this.#find(entry, entry.kind.shared);
     const held = this.#entries[slot];
     if (held === undefined) {
@@ -528,13 +538,13 @@ class EntrySet {
     this.#replace(slot, held, entry);
   }
 
-  /** Takes `entry` away when all of it is there; returns whether it was. */
+  /** Returns whether all of `entry` is present. An indivisible entry is consumed, so that it matches only once. */
   take(entry: ResourceEntry): boolean {
     const slot = this.#find(entry, entry.kind.whole || entry.kind.shared);
     const held = this.#entries[slot];
     if (held === undefined) return false;
     if (entry.kind.shared) return held.count >= entry.count;
-    // Mergeable entries are unique in the right operand: only whole ones need be struck off.
+    // Mergeable entries are unique in the right operand, so only indivisible ones must be removed.
     if (entry.kind.whole) this.#write(slot, undefined);
     return hasAmount(held, entry);
   }

@@ -1,6 +1,6 @@
 /**
- * Roles as a tree (docs/protocol.md#roles): a resource reserved to role R may be allocated to R and to every strict
- * subrole of R. What a role name is, wire/validation/roles.ts says.
+ * The role hierarchy (docs/protocol.md#roles). A resource reserved for a role may be allocated to that role and its
+ * descendants. Role names are validated in wire/validation/roles.ts.
  */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 

@@ -10,7 +10,7 @@ import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
 import { MAX_SCALAR } from './resource-value.js';
 import { isStrictSubroleOf } from './roles.js';
 
-/** Returns the first complaint about `resources`, in either format; undefined when all are well formed. */
+/** Validates resources in either reservation format. Returns the first error, or undefined if all are valid. */
 export function validateResources(resources: readonly mesos.Resource[]): Rejection | undefined {
   for (const resource of resources) {
     const complaint =
@@ -126,12 +126,14 @@ function sharedComplaint(resource: mesos.Resource): string | undefined {
   return 'only persistent volumes can be shared';
 }
 
-/** POST format of resources in any format. Valid input gives valid output; resources already in POST format are kept. */
+/**
+ * Converts resources to post-refinement format, preserving validity. Resources already in that format are unchanged.
+ */
 export function toPostRefinement(resources: readonly mesos.Resource[]): mesos.Resource[] {
   return resources.map(upgradeResource);
 }
 
-/** POST format of one resource. */
+/** Converts one resource to post-refinement format. */
 export function upgradeResource(resource: mesos.Resource): mesos.Resource {
   if (resource.role === undefined && resource.reservation === undefined) return resource;
   const { role = DEFAULT_ROLE, reservation, ...rest } = resource;
@@ -143,12 +145,15 @@ export function upgradeResource(resource: mesos.Resource): mesos.Resource {
   return merged(rest, { reservations: [only] });
 }
 
-/** PRE format. A refined stack cannot be written in it and keeps its POST format: it must not be sent to such readers. */
+/**
+ * Converts resources to pre-refinement format. Refined reservations cannot be expressed in it and are left as they are,
+ * so callers must not send them to pre-refinement clients.
+ */
 export function toPreRefinement(resources: readonly mesos.Resource[]): mesos.Resource[] {
   return resources.map(downgradeResource);
 }
 
-/** PRE format of one resource; see `toPreRefinement`. */
+/** Converts one resource to pre-refinement format. See `toPreRefinement`. */
 export function downgradeResource(resource: mesos.Resource): mesos.Resource {
   const { reservations, ...rest } = upgradeResource(resource);
   const [only, refinement] = reservations ?? [];
@@ -157,7 +162,10 @@ export function downgradeResource(resource: mesos.Resource): mesos.Resource {
   return merged(rest, preFieldsOf(only));
 }
 
-/** ENDPOINT format: the stack, and the PRE fields beside it wherever they can say the same. */
+/**
+ * Converts resources to endpoint format: the reservation stack, plus the pre-refinement fields where they can express
+ * it.
+ */
 export function toEndpointFormat(resources: readonly mesos.Resource[]): mesos.Resource[] {
   return resources.map((resource) => {
     const upgraded = upgradeResource(resource);

@@ -1,7 +1,6 @@
 /**
- * The Mesos text grammar of values (docs/protocol.md#resource-values): `[1-10,20-30]` ranges, `{a,b}` set, a number,
- * else text; and how values are printed. Blanks of any kind mean nothing and vanish, even inside text: that is the
- * grammar clients know.
+ * Parses and formats the Mesos value grammar (docs/protocol.md#resource-values): ranges `[1-10,20-30]`, sets `{a,b}`,
+ * numbers, and otherwise text. All whitespace is removed, even inside text, as Mesos clients expect.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -9,7 +8,7 @@ import { coalesceRanges, fromMilli, type ItemList, MAX_SCALAR, type RangeList, t
 
 const SMALLEST_NORMAL = 2.2250738585072014e-308;
 
-/** Reads one value. Negative numbers, infinities and NaN are text by the grammar. Rejection: malformed. */
+/** Parses one value, or returns a Rejection. Negative numbers, infinities and NaN are parsed as text. */
 export function parseValue(text: string): mesos.Value | Rejection {
   const squeezed = text.replaceAll(/\s/g, '');
   if (squeezed === '') return reject('malformed', 'the value is empty');

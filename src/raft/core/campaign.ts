@@ -1,6 +1,6 @@
 /**
- * Elections: asking whether a campaign could succeed (pre-vote, thesis 9.6), campaigning (3.4), taking up leadership.
- * A pre-campaign changes nothing that others could notice, so a member that was cut off does not disturb when it returns.
+ * Elections: pre-vote (Raft thesis, 9.6), voting (3.4) and becoming leader. A pre-vote changes no state on other
+ * members, so a partitioned member does not disrupt the cluster when it returns.
  */
 import { type MemberId, voteResult, votersOf } from './configuration.js';
 import { becomeFollower } from './follower.js';
@@ -8,7 +8,7 @@ import { becomeLeader } from './leadership.js';
 import type { Campaign, Node } from './node.js';
 import type { VoteResponse } from './protocol.js';
 
-/** The election time ran out, or the leader asked for it (`isTransfer`). */
+/** Starts a pre-vote or an election, after an election timeout or at the leader's request (`isTransfer`). */
 export function campaign(node: Node, kind: 'pre-vote' | 'vote', isTransfer = false): void {
   if (!node.isElectable) return;
   if (kind === 'vote') node.setTerm(node.term + 1, node.id);
@@ -16,7 +16,7 @@ export function campaign(node: Node, kind: 'pre-vote' | 'vote', isTransfer = fal
   node.role = role;
   node.leader = undefined;
   if (kind === 'pre-vote') node.lostCampaigns += 1;
-  // Of a campaign the time begins when its requests leave: a slow disk must not end it before.
+  // A real election's timeout starts when the requests are sent, so that a slow disk cannot use it up.
   if (kind === 'pre-vote') node.setElectionDeadline();
   else node.electionDeadlineMs = Number.POSITIVE_INFINITY;
   const { lastIndex, lastTerm } = node.log;
@@ -25,20 +25,21 @@ export function campaign(node: Node, kind: 'pre-vote' | 'vote', isTransfer = fal
     if (to === node.id) continue;
     const request = { kind, to, term, lastIndex, lastTerm, isTransfer } as const;
     if (kind === 'pre-vote') node.send(request);
-    // Who forgets that it asked asks for the same term again, and leads it twice (thesis, figure 3.1).
+    // Persist first. Otherwise a restarted candidate could campaign in the same term again and lead it twice (thesis,
+    // figure 3.1).
     else node.sendPersisted(request);
   }
   if (kind === 'pre-vote') countVote(node, role, node.id, true);
   else node.whenPersisted(() => node.role === role && beginCount(node, role));
 }
 
-/** Term and own vote cannot be forgotten any more. */
+/** Starts the election timeout and counts the candidate's own vote, now that the term and vote are durable. */
 function beginCount(node: Node, role: Campaign): void {
   node.setElectionDeadline();
   countVote(node, role, node.id, true);
 }
 
-/** An answer of this term (or, to a pre-vote, of the one it asked about). */
+/** Counts a vote response for the current term, or a pre-vote response for the next term. */
 export function handleVoteResponse(node: Node, { kind, from, isGranted, term }: VoteResponse): void {
   const { role } = node;
   if (role.kind !== 'candidate' && role.kind !== 'pre-candidate') return;

@@ -1,13 +1,13 @@
 /**
- * Who is a member, and what a majority is. During a change of voters both the outgoing and the incoming majority must agree
- * (joint consensus, thesis section 4.3). Pure values; nothing here knows of logs or messages.
+ * Raft configurations and quorum calculations. While voters change, both the old and the new majority must agree (joint
+ * consensus, thesis section 4.3). Pure values, independent of logs and messages.
  *
- * Invariants: no member is voter and learner at once; `outgoing` is empty unless a change is under way; every id of any list
- * is described in `members` exactly once.
+ * Invariants: no member is both voter and learner; `outgoing` is empty unless a change is in progress; every listed id
+ * appears in `members` exactly once.
  */
 import { assert } from '../../base/assert.js';
 
-/** Random, made with the member's directory, never reused; names and addresses may change. */
+/** A random id, created with the member's work directory and never reused. Names and addresses may change. */
 export type MemberId = string;
 
 export interface Member {
@@ -20,9 +20,9 @@ export interface Member {
 export interface Configuration {
   readonly members: readonly Member[];
   readonly voters: readonly MemberId[];
-  /** The voters before the change that is under way. */
+  /** The old voters during joint consensus, otherwise empty. */
   readonly outgoing: readonly MemberId[];
-  /** They receive the log and have no say. */
+  /** Members that receive the log but do not vote. */
   readonly learners: readonly MemberId[];
 }
 
@@ -34,12 +34,12 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.length > 0;
 }
 
-/** Voters of either side, each once. */
+/** Returns the union of the old and new voters. */
 export function votersOf({ voters, outgoing }: Configuration): readonly MemberId[] {
   return outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])];
 }
 
-/** Everybody that gets the log. */
+/** Returns all members that receive the log: voters and learners. */
 export function receiversOf(configuration: Configuration): readonly MemberId[] {
   return [...votersOf(configuration), ...configuration.learners];
 }
@@ -68,7 +68,7 @@ function majorityValue(voters: readonly MemberId[], reached: (id: MemberId) => n
   return values[Math.floor(values.length / 2)] ?? 0;
 }
 
-/** How an election stands; `votes` holds what was answered so far. */
+/** Returns the state of an election, given the `votes` received so far. */
 export function voteResult(configuration: Configuration, votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   const incoming = majorityVote(configuration.voters, votes);
   if (!isJoint(configuration)) return incoming;

@@ -1,23 +1,22 @@
 /**
- * The log as a member sees it: which term every index has, the newest entries themselves, how much of it is durable, and the
- * configurations in it. Older entries are on the disk only.
+ * The in-memory view of the Raft log: the term of every index, the most recent entries, the durable prefix and the
+ * configurations. Older entries exist only on disk.
  *
- * Indexes, in order:
- *   base          everything up to here is in the state machine and gone from the log
- *   recentFrom    from here to `lastIndex` the entries are in memory
- *   stable        up to here the log is durable: what this member may acknowledge
- *   handed        up to here it was given to the disk
- *   lastIndex
- * base <= stable <= handed <= lastIndex. An entry that is not durable is always in memory.
+ * Indexes:
+ * - base: entries up to here are applied and compacted.
+ * - recentFrom: entries from here to `lastIndex` are in memory.
+ * - stable: entries up to here are durable and may be acknowledged.
+ * - handed: entries up to here have been submitted to storage.
  *
- * Invariant: a batch that was asked for before a truncation never makes anything behind the truncation durable: what it
- * wrote there is overwritten by a later batch, and what counts is what is on the disk after a crash between the two.
+ * Invariants: base <= stable <= handed <= lastIndex. Entries that are not durable are always in memory. A batch
+ * submitted before a truncation never advances `stable` past the truncation point, because a crash before the
+ * overwriting batch would leave the old entries on disk.
  */
 import { assert, present } from '../../base/assert.js';
 import { type Configuration, sameConfiguration } from './configuration.js';
 import type { Entry, SnapshotInfo, StoredState } from './protocol.js';
 
-/** What an entry weighs beside its data: header, index and message overhead. Bytes. */
+/** Estimated size of an entry's header, index and message framing. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
 interface TermRun {
@@ -44,7 +43,7 @@ export class EntryLog {
   readonly #terms: TermRun[];
   #recent: Entry[];
   #recentBytes: number;
-  /** Newest last; the first is that of the base. */
+  /** Configurations in log order, starting with the one at the base. */
   #configurations: ConfigurationAt[];
   readonly #batches: { readonly batch: number; lastIndex: number }[] = [];
   readonly #maxRecentBytes: number;
@@ -98,7 +97,7 @@ export class EntryLog {
     return present(at ?? this.#configurations[0], 'a log has a configuration').configuration;
   }
 
-  /** undefined: before the base, or not in the log yet. */
+  /** Returns the term at `index`, or undefined if it is before the base or after the last entry. */
   termAt(index: number): number | undefined {
     if (index === this.#baseIndex) return this.#baseTerm;
     if (index < this.#baseIndex || index > this.#lastIndex) return undefined;
@@ -109,14 +108,14 @@ export class EntryLog {
     return this.termAt(index) === term;
   }
 
-  /** Whether a log that ends like this holds everything that was committed here (thesis, 3.6.1). */
+  /** Whether a candidate's log with this last index and term is at least as up to date as this one (thesis, 3.6.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#lastIndex);
   }
 
   /**
-   * The newest index, at most `index`, whose term here is at most `term`: the first place worth trying after the other side
-   * said that its log ends like that (thesis, 3.5). Never before the base.
+   * Returns the highest index up to `index` whose term is at most `term`, but no less than the base. This is the next
+   * position to probe after a log conflict (thesis, 3.5).
    */
   newestNotAfter(index: number, term: number): number {
     let at = Math.min(index, this.#lastIndex);
@@ -128,7 +127,7 @@ export class EntryLog {
     return Math.max(at, this.#baseIndex);
   }
 
-  /** Directly behind the last one. */
+  /** Appends entries, which must directly follow the last one. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       assert(entry.index === this.#lastIndex + 1, 'entries are appended in order');
@@ -144,7 +143,7 @@ export class EntryLog {
     this.#trimRecent();
   }
 
-  /** Forgets `index` and what follows: a leader says otherwise. */
+  /** Deletes the entries from `index` on, after a conflict with the leader's log. */
   truncateFrom(index: number): void {
     assert(index > this.#baseIndex && index <= this.#lastIndex, 'only what is in the log is taken from it');
     const kept = Math.max(0, index - this.#recentFrom);
@@ -158,8 +157,8 @@ export class EntryLog {
   }
 
   /**
-   * Entries from `from` on, about `maxBytes`, at least one if there is one. `on-disk`: they are in the log and not in memory.
-   * `compacted`: they are no more.
+   * Returns about `maxBytes` of entries starting at `from`, and at least one if any exist. Returns `on-disk` if they
+   * are no longer in memory, and `compacted` if they were deleted.
    */
   entriesFrom(from: number, maxBytes: number): readonly Entry[] | 'on-disk' | 'compacted' {
     if (from <= this.#baseIndex) return 'compacted';
@@ -176,14 +175,14 @@ export class EntryLog {
     return entries;
   }
 
-  /** What was not given to the disk yet; it counts as given from here on. */
+  /** Returns the entries not yet submitted to storage, and marks them as submitted. */
   takeUnhanded(): readonly Entry[] {
     const entries = this.#recent.slice(this.#handed + 1 - this.#recentFrom);
     this.#handed = this.#lastIndex;
     return entries;
   }
 
-  /** `batch` carries everything that was handed so far. */
+  /** Records that `batch` covers all entries submitted so far. */
   onBatch(batch: number): void {
     this.#batches.push({ batch, lastIndex: this.#handed });
   }
@@ -197,7 +196,7 @@ export class EntryLog {
     this.#trimRecent();
   }
 
-  /** The disk dropped everything up to `index`. */
+  /** Records that storage has compacted the log up to `index`. */
   compactTo(index: number): void {
     if (index <= this.#baseIndex) return;
     assert(index <= this.#stable, 'only what is durable is compacted');
@@ -215,7 +214,7 @@ export class EntryLog {
     this.#configurations = [{ index, configuration }, ...this.#configurations.filter((known) => known.index > index)];
   }
 
-  /** A snapshot takes the place of the whole log. */
+  /** Replaces the whole log with a snapshot. */
   resetTo({ index, term, configuration }: SnapshotInfo): void {
     this.#baseIndex = index;
     this.#baseTerm = term;
@@ -252,7 +251,7 @@ export class EntryLog {
   #trimRecent(): void {
     if (this.#recentBytes <= this.#maxRecentBytes) return;
     const droppable = this.#stable + 1 - this.#recentFrom;
-    // Down to three quarters, so that the cost of moving the rest is spread over many entries.
+    // Trim to three quarters of the limit, to amortize the cost of copying the remainder.
     const target = (this.#maxRecentBytes * 3) / 4;
     let count = 0;
     let bytes = this.#recentBytes;

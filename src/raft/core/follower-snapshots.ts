@@ -1,7 +1,7 @@
 /**
- * Receives the leader's snapshot chunk by chunk into a file, and puts it in the place of log and state machine when it is
- * whole (thesis, figure 5.3). Each answer leaves when the chunk is durable. A member that restarted, or met a new
- * snapshot, begins anew.
+ * Receives the leader's snapshot in chunks and, once it is complete, replaces the log and state machine with it
+ * (thesis, figure 5.3). Each chunk is acknowledged when it is durable. The transfer starts over after a restart or when
+ * a different snapshot arrives.
  */
 
 import { hearLeader, mustNotBeCommitted } from './follower.js';

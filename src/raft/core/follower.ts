@@ -1,6 +1,6 @@
 /**
- * What a member does that follows, and how every member comes to follow: appends, heartbeats, votes for others.
- * Sources: thesis 3.4 to 3.6, 4.2.3 (stickiness), 9.6 (pre-vote).
+ * Follower behaviour: stepping down, and handling appends, heartbeats and vote requests. Sources: thesis 3.4 to 3.6,
+ * 4.2.3 (leader stickiness), 9.6 (pre-vote).
  */
 import { AssertionError, assert } from '../../base/assert.js';
 import type { MemberId } from './configuration.js';
@@ -9,8 +9,8 @@ import type { Node } from './node.js';
 import type { AppendRequest, Entry, Heartbeat, VoteRequest } from './protocol.js';
 
 /**
- * The disk of this member lacks what it has acknowledged, so it may have forgotten votes as well: it was put back from a copy, or did
- * not write what it said. Such a member must not speak again.
+ * Thrown when this member's log is missing entries that it acknowledged, because its directory was restored from a copy
+ * or its disk lost writes. It may have lost votes too, so it must never rejoin.
  */
 export class ForgottenEntries extends AssertionError {
   constructor(acknowledged: number, lastIndex: number) {
@@ -19,8 +19,8 @@ export class ForgottenEntries extends AssertionError {
 }
 
 /**
- * The leader's log lacks what was committed here: others have lost what they acknowledged, and elected it. This member must not take part,
- * or its state would differ from theirs for good.
+ * Thrown when the leader's log conflicts with an entry committed here, which means that members that lost data elected
+ * it. This member must stop, or its state would diverge permanently.
  */
 export class ForeignHistory extends AssertionError {
   constructor(index: number, ownTerm: number | undefined, leadersTerm: number) {
@@ -28,7 +28,7 @@ export class ForeignHistory extends AssertionError {
   }
 }
 
-/** Follows `leader` (undefined: nobody is known yet) in `term`, which is not older than its own. */
+/** Becomes a follower in `term`, which must not be older than the current term. `leader` is undefined if unknown. */
 export function becomeFollower(node: Node, term: number, leader: MemberId | undefined): void {
   assert(term >= node.term, 'terms never go back');
   if (term > node.term) node.setTerm(term, undefined);
@@ -40,7 +40,7 @@ export function becomeFollower(node: Node, term: number, leader: MemberId | unde
   answerTransfer(node);
 }
 
-/** Something came from the leader of this term. */
+/** Records a message from the current term's leader and resets the election timeout. */
 export function hearLeader(node: Node, leader: MemberId): void {
   assert(node.role.kind !== 'leader', 'one leader in a term');
   node.leaderHeardMs = node.nowMs;
@@ -55,7 +55,7 @@ export function handleAppend(node: Node, message: AppendRequest): void {
   const { from: to, prevIndex, prevTerm, entries } = message;
   const answer = { kind: 'append-response', to, term: node.term, prevIndex, hintIndex: 0, hintTerm: 0 } as const;
   if (prevIndex < node.log.baseIndex) {
-    // Nothing there can be compared any more, and all of it was committed.
+    // Compacted entries cannot be compared, but all of them were committed.
     node.sendPersisted({ ...answer, match: node.log.baseIndex });
     return;
   }
@@ -71,12 +71,12 @@ export function handleAppend(node: Node, message: AppendRequest): void {
   node.sendPersisted({ ...answer, match });
 }
 
-/** The leader has something else at `index`. */
+/** Throws if the entry at `index`, which conflicts with the leader's log, is already committed. */
 export function mustNotBeCommitted(node: Node, index: number, term: number): void {
   if (index <= node.commit) throw new ForeignHistory(index, node.log.termAt(index), term);
 }
 
-/** Keeps what agrees, replaces from the first entry on that does not (thesis, figure 3.1). */
+/** Appends the leader's entries, truncating the log at the first conflict (thesis, figure 3.1). */
 function takeOver(node: Node, entries: readonly Entry[]): void {
   const at = entries.findIndex(({ index, term }) => !node.log.matches(index, term));
   if (at < 0) return;
@@ -95,7 +95,7 @@ export function handleHeartbeat(node: Node, { from, commit, round }: Heartbeat):
   node.send({ kind: 'heartbeat-response', to: from, term: node.term, round });
 }
 
-/** Gives or refuses a vote, real or not. The term is not older than the member's own. */
+/** Grants or rejects a vote or pre-vote. The request's term must not be older than the current term. */
 export function handleVoteRequest(node: Node, request: VoteRequest): void {
   const { kind, from: to, term, lastIndex, lastTerm } = request;
   const isFree =
@@ -106,7 +106,7 @@ export function handleVoteRequest(node: Node, request: VoteRequest): void {
   if (!isUpToDate) maybeCampaignAsLearner(node);
   const isGranted = isFree && isUpToDate;
   if (kind === 'pre-vote') {
-    // A refusal tells the member's own term, a grant the term that was asked about.
+    // A rejection carries this member's term, and a grant carries the requested term.
     node.send({ kind: 'pre-vote-response', to, term: isGranted ? term : node.term, isGranted });
     return;
   }
@@ -115,7 +115,10 @@ export function handleVoteRequest(node: Node, request: VoteRequest): void {
   node.sendPersisted({ kind: 'vote-response', to, term: node.term, isGranted });
 }
 
-/** Only those are asked who are voters by the log of who asks. */
+/**
+ * Lets a learner campaign after a vote request from a candidate with an older log. The request shows that the
+ * candidate's configuration has this member as a voter.
+ */
 function maybeCampaignAsLearner(node: Node): void {
   if (node.isNeeded || !node.configuration.learners.includes(node.id)) return;
   node.isNeeded = true;

@@ -1,8 +1,8 @@
 /**
- * Changes of membership by joint consensus (thesis, 4.3): the joint configuration is appended, and once it is committed the
- * final one; whichever leader finds a committed joint configuration goes on with it. One change at a time, and none before
- * this leader has committed an entry of its term. A leader that is not in the final configuration steps down when that is
- * committed (thesis, 4.2.2).
+ * Membership changes by joint consensus (thesis, 4.3). The leader appends the joint configuration and, once it commits,
+ * the final one. Any leader that finds a committed joint configuration completes the change. Only one change runs at a
+ * time, and none before the leader has committed an entry in its term. A leader that is not in the final configuration
+ * steps down when it commits (thesis, 4.2.2).
  */
 import { isRejection } from '../../base/rejection.js';
 import { isJoint, isVoter } from './configuration.js';
@@ -41,7 +41,7 @@ function findObstacle(
   return changes.some((change) => change.kind === 'promote' && lags(change.id)) ? 'lagging' : undefined;
 }
 
-/** What follows from what is committed by now. Returns false if this member leads no more. */
+/** Advances a membership change after the commit index moved. Returns false if this member stepped down. */
 export function advanceMembership(node: Node, leader: LeaderState): boolean {
   const { configurationIndex } = node.log;
   if (configurationIndex > node.commit || node.commit < leader.firstIndex) return true;

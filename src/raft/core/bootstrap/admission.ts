@@ -1,11 +1,11 @@
 /**
- * Who may be in the cluster, as its leader decides it (src/raft/DESIGN.md#corebootstrap): newcomers that operators
- * announced, empty directories that take the place of lost ones, members that leave. One change of membership at a time;
- * learners first, voters once they have caught up. It begins when a leader is ready and ends with the leadership; all that
- * it must know of the past is in the configuration, so a new leader goes on where the old one stopped.
+ * The leader's admission state machine (src/raft/DESIGN.md#corebootstrap). It adds masters that an operator announced,
+ * replaces members that lost their work directory, and removes members. It makes one membership change at a time. New
+ * members start as learners and become voters once they have caught up. The machine lives from the leader becoming
+ * ready until it steps down. All history that it needs is in the configuration, so a new leader can continue the work.
  *
- * It never gives a vote to a directory by its name: a new directory has a new id, and the old id leaves before that learns.
- * It tells nobody of a configuration that is not committed: another leader may never have heard of it.
+ * A name never confers a vote: a new work directory has a new id, and the old id is removed before the new one receives
+ * the log. Uncommitted configurations are never announced, because the next leader may not have them.
  */
 import { unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
@@ -17,13 +17,13 @@ import { type KnownPeer, KnownPeers } from './peers.js';
 import type { AdmissionEffect, AdmissionEvent, Followers, Peer, RefuseCode } from './protocol.js';
 
 export interface AdmissionTiming {
-  /** The longest silence of a member that lives. Ms. */
+  /** Maximum election timeout: the longest time that a live member can be silent. */
   readonly electionMaxMs: number;
-  /** What has shown no effect is said or tried again after this. Ms. */
+  /** Interval for resending messages and retrying changes that had no effect. */
   readonly retryMs: number;
-  /** A connection outlives its process for at most this long. Ms. */
+  /** Maximum time that a connection can outlive its process. After it, two peers with one name are real duplicates. */
   readonly duplicateMs: number;
-  /** Operators are answered within this. Ms. */
+  /** Timeout for an operator's add or remove request. */
   readonly requestMs: number;
 }
 
@@ -35,20 +35,20 @@ export const DEFAULT_ADMISSION_TIMING: AdmissionTiming = {
 };
 
 export interface AdmissionOptions {
-  /** This member, as it is now. */
+  /** The leader itself, with its current name and address. */
   readonly member: Member;
   readonly clusterId: string;
-  /** The newest in the log, and where it stands there. */
+  /** The latest configuration in the log, located at `configurationIndex`. */
   readonly configuration: Configuration;
   readonly configurationIndex: number;
-  /** Operators' requests that may wait. */
+  /** Maximum number of pending operator requests. */
   readonly maxRequests: number;
   readonly timing: AdmissionTiming;
 }
 
 export type Admission = Core<AdmissionEvent, AdmissionEffect>;
 
-/** Of a leader that is ready. */
+/** Creates the admission state machine for a leader that has become ready. */
 export function createAdmission(options: AdmissionOptions): Admission {
   return new AdmissionMachine(options);
 }
@@ -67,18 +67,21 @@ class AdmissionMachine implements Admission {
   readonly #peers = new KnownPeers();
   #configuration: Configuration;
   #configurationIndex: number;
-  /** Everything up to there is agreed on, as far as this machine was told. */
+  /** The last commit index reported to this machine. */
   #commit = 0;
   #followers: Followers = new Map();
-  /** What was said of each follower first: a leader begins as if it had heard of everybody. */
+  /**
+   * The first `heardMs` reported for each follower. It does not prove contact, because a new leader initializes it to
+   * the start of its term.
+   */
   #firstHeardMs = new Map<MemberId, number>();
-  /** Not judged yet: that needs a configuration that is agreed on. */
+  /** Operator requests whose validation is waiting for a committed configuration. */
   #asked: Question[] = [];
   #requests: Request[] = [];
-  /** Asked of the Raft core and not answered. */
+  /** The membership change that is pending in the Raft core. */
   #change: readonly MembershipChange[] | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** Learners in turn: when each was tried last. */
+  /** Time of each learner's last promotion attempt, for round-robin order. */
   readonly #promotedMs = new Map<MemberId, number>();
   #expected = '';
   #isDeposed = false;
@@ -201,7 +204,10 @@ class AdmissionMachine implements Admission {
     this.#admitRequest({ kind: 'remove', requestId, name, id: member.id, deadlineMs: this.#deadlineMs });
   }
 
-  /** Whether those that stay could go on: a cluster that cannot agree cannot be mended by a change of membership. */
+  /**
+   * Rejects a removal if the remaining voters would have no reachable majority. No later membership change could repair
+   * that.
+   */
   #majorityFault({ id: leaving, name }: Pick<Member, 'id' | 'name'>): Rejection | undefined {
     const { voters } = this.#configuration;
     const remaining = voters.filter((id) => id !== leaving);
@@ -282,7 +288,7 @@ class AdmissionMachine implements Admission {
     return `no master named ${name} has introduced itself at ${address}: start it with --name ${name} --join, then add it again`;
   }
 
-  /** Learners that have not begun are told to; those that cannot be here are told why. */
+  /** Sends `admit` to a learner that has not started Raft yet, or `refuse` to a peer that cannot join. */
   #greet(peer: KnownPeer, isSettled: boolean): void {
     const { member, standing, clusterId } = peer.introduction;
     const hasBegun = standing === 'member';
@@ -300,7 +306,7 @@ class AdmissionMachine implements Admission {
     else this.#judge(peer);
   }
 
-  /** A directory that has not begun and whose id is in no configuration. */
+  /** Refuses an unknown non-member if its name is unexpected or belongs to a live member. */
   #judge(peer: KnownPeer): void {
     const { name } = peer.introduction.member;
     const namesake = this.#configuration.members.find((member) => member.name === name);
@@ -313,7 +319,10 @@ class AdmissionMachine implements Admission {
       this.#refuse(peer, 'name-in-use', `another master named ${name} is running at ${namesake.address}`);
   }
 
-  /** Both live: more than what a process leaves behind when it ends. */
+  /**
+   * Whether member `id` is running at the same time as the new peer with its name, rather than being a stale
+   * connection.
+   */
   #isAliveBeside(id: MemberId, { metMs }: KnownPeer): boolean {
     const { electionMaxMs, duplicateMs } = this.#options.timing;
     if (id === this.#options.member.id) return true;
@@ -333,7 +342,7 @@ class AdmissionMachine implements Admission {
     return undefined;
   }
 
-  /** A member that was announced, or one that takes the place of a lost one. */
+  /** Returns the change that adds an announced master, or replaces a member that lost its work directory. */
   #nextNewcomer(): readonly MembershipChange[] | undefined {
     for (const { introduction } of this.#peers.all()) {
       const { member, standing } = introduction;
@@ -370,7 +379,7 @@ class AdmissionMachine implements Admission {
     return undefined;
   }
 
-  /** A member came back with another name or address; the leader itself is one of them. */
+  /** Returns the change that records a member's new name or address, including the leader's own. */
   #nextDescription(): readonly MembershipChange[] | undefined {
     const { members } = this.#configuration;
     const introduced = [...this.#peers.all()].map(({ introduction }) => introduction.member);
@@ -383,7 +392,7 @@ class AdmissionMachine implements Admission {
     return undefined;
   }
 
-  /** Learners that answer take turns; the Raft core refuses those that lag. */
+  /** Picks the next responsive learner to promote, round-robin. The Raft core rejects learners that lag. */
   #nextPromotion(): readonly MembershipChange[] | undefined {
     const triedMs = (id: MemberId) => this.#promotedMs.get(id) ?? Number.NEGATIVE_INFINITY;
     const id = this.#configuration.learners
@@ -399,12 +408,12 @@ class AdmissionMachine implements Admission {
     return this.#nowMs - heardMs < this.#options.timing.electionMaxMs;
   }
 
-  /** Here by all signs. */
+  /** Whether the member is both connected and has responded recently. */
   #isInTouch(id: MemberId): boolean {
     return id === this.#options.member.id || (this.#peers.find(id) !== undefined && this.#isHeard(id));
   }
 
-  /** Here by any sign. */
+  /** Whether the member is connected or has responded recently. */
   #lives(id: MemberId): boolean {
     return id === this.#options.member.id || this.#peers.find(id) !== undefined || this.#isHeard(id);
   }
@@ -416,8 +425,9 @@ class AdmissionMachine implements Admission {
   /* ------------------------------------------------------------ effects */
 
   /**
-   * Whoever is refused ends. A deposed leader that does not know it yet could refuse those whom its successor admits, so it waits
-   * for longer than it leads without a quorum. Another cluster is another one whoever leads.
+   * Refuses a peer, which makes its process exit. A deposed leader could otherwise refuse peers that its successor
+   * admitted, so it first waits longer than a leader can last without a quorum. `wrong-cluster` does not depend on the
+   * leader and is sent immediately.
    */
   #refuse(peer: KnownPeer, code: RefuseCode, message: string): void {
     const knownMs = this.#nowMs - peer.standingMs;

@@ -1,13 +1,15 @@
 /**
- * How a directory becomes a member (src/raft/DESIGN.md#corebootstrap), and what members say to those that are not
- * members yet.
+ * The bootstrap state machine, which turns a work directory into a cluster member (src/raft/DESIGN.md#corebootstrap)
+ * and helps peers that have not joined yet.
  *
- * A cluster begins when every listed peer has promised to be in it, and the coordinator, the smallest name, has made itself
- * a member: that is the moment of decision. Promises may be replaced, memberships never; an old proposal never replaces a
- * newer promise. An empty directory becomes a member by its own promise or by a leader's admission, never by its name. Where
- * a cluster is already, nobody proposes or promises another (lookout.ts).
+ * A cluster is created when every listed peer has promised to join and the coordinator (the smallest name) has
+ * persisted its own membership. That write is the commit point. A promise can be replaced, but never by an older
+ * proposal, and membership is permanent. An empty directory becomes a member through its own promise or a leader's
+ * admission, never through its name. A master that detects an existing cluster neither proposes nor promises
+ * (lookout.ts).
  *
- * It never sends what depends on a standing before that is durable. Why it cannot found two clusters: DESIGN.md.
+ * Messages that depend on the bootstrap state are sent only after it is durable. DESIGN.md explains why two clusters
+ * cannot form.
  */
 import { present, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
@@ -27,15 +29,15 @@ import type {
 } from './protocol.js';
 import { describeOtherPeers, describeTakenName, describeWaiting, type Report, suggestionFor } from './reports.js';
 
-/** A leader that is there admits a master sooner. */
+/** Time without admission after which a warning is logged. A working leader admits a master sooner. */
 const ADMISSION_PATIENCE_MS = 15_000;
 
 export interface BootstrapTiming {
-  /** What has shown no effect is said again, and a new proposal follows an old one, after this. Ms. */
+  /** Interval for resending unanswered messages, and minimum interval between proposals. */
   readonly retryMs: number;
-  /** Two of one name may be connected for this long: a connection outlives its process for a while. Ms. */
+  /** How long two peers with the same name are tolerated, because a connection can briefly outlive its process. */
   readonly duplicateMs: number;
-  /** Before a cluster is founded: how long members of another one may need to connect (lookout.ts). Ms. */
+  /** How long to wait for members of an existing cluster to connect before bootstrapping a new one (lookout.ts). */
   readonly quietMs: number;
 }
 
@@ -43,24 +45,24 @@ export const DEFAULT_BOOTSTRAP_TIMING: Omit<BootstrapTiming, 'quietMs'> = { retr
 
 export interface BootstrapOptions {
   readonly member: Member;
-  /** `--peers`; undefined: none. */
+  /** The value of `--peers`, if given. */
   readonly peers: readonly Peer[] | undefined;
-  /** `--join`: a leader will admit it. */
+  /** Whether `--join` was given, so that this master waits for a leader to admit it. */
   readonly isJoining: boolean;
-  /** What the disk holds. */
+  /** The bootstrap state read from disk. */
   readonly standing: Standing;
-  /** Of a member whose log begins at 0: where it begins; otherwise empty. */
+  /** The cluster's initial configuration, if this member's log still starts at index 0. Otherwise empty. */
   readonly first: Configuration;
   readonly features: number;
   readonly apiAddress?: string | undefined;
   readonly version?: string | undefined;
-  /** Random, another each time. */
+  /** Generates a new random cluster id. */
   readonly newClusterId: () => string;
   readonly timing: BootstrapTiming;
 }
 
 export type Bootstrap = Core<BootstrapEvent, BootstrapEffect> & {
-  /** What this member may say of itself now. */
+  /** The current, durable status that this member announces to peers. */
   readonly introduction: Introduction;
 };
 
@@ -68,7 +70,7 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
   return new StandingMachine(options);
 }
 
-/** A standing that is being written, and what follows once it is durable. */
+/** A bootstrap state that is being persisted, and what to do once it is durable. */
 interface Keeping {
   readonly standing: Standing;
   readonly configuration: Configuration | undefined;
@@ -82,12 +84,12 @@ class StandingMachine implements Bootstrap {
   readonly #coordinator: string | undefined;
   readonly #peers = new KnownPeers();
   readonly #lookout: Lookout;
-  /** Durable. */
+  /** The last durable bootstrap state. */
   #standing: Standing;
   #keeping: Keeping | undefined;
   #proposal: Proposal | undefined;
   #proposedMs = Number.NEGATIVE_INFINITY;
-  /** Of a member: the newest and the first configuration of its log. */
+  /** The latest configuration in the log, once this is a member. `#first` is the initial one. */
   #configuration: Configuration;
   #first: Configuration;
   #hasBegun = false;
@@ -214,7 +216,7 @@ class StandingMachine implements Bootstrap {
         this.#handleFound(from, message);
         return;
       case 'admit':
-        // The leader has it in its log; what that says of this member comes with the log.
+        // The configuration that includes this member arrives with the leader's log.
         if (this.#mayJoin) this.#keepMember(message.clusterId, EMPTY_CONFIGURATION);
         return;
       case 'refuse':
@@ -234,7 +236,7 @@ class StandingMachine implements Bootstrap {
   }
 
   #handlePrepare(from: Introduction, prepare: Extract<BootstrapMessage, { kind: 'prepare' }>): void {
-    // One at a time: the coordinator asks again.
+    // Only one write at a time. The coordinator will retry.
     if (this.#keeping !== undefined) return;
     const { clusterId, configuration } = prepare;
     const to = from.member.id;
@@ -264,7 +266,7 @@ class StandingMachine implements Bootstrap {
     if (this.#proposal?.clusterId !== promise.clusterId) return;
     if (promise.isGranted) this.#proposal.grant(id);
     else {
-      // What it has promised is newer than its introduction: the next proposal replaces that.
+      // The peer's promise is newer than its announced status. Record it, so that the next proposal replaces it.
       const known = this.#peers.find(id);
       if (known !== undefined && known.introduction.standing !== 'member' && promise.promised !== undefined)
         known.introduction = { ...known.introduction, standing: 'promised', clusterId: promise.promised };
@@ -273,7 +275,8 @@ class StandingMachine implements Bootstrap {
   }
 
   #handleFound(from: Introduction, found: Extract<BootstrapMessage, { kind: 'found' }>): void {
-    // Said again until it is believed: a lost member of another cluster may be connected for a while.
+    // Ignoring this is safe because the sender retries. A dead member of another cluster may still appear connected for
+    // a while.
     if (!this.#mayJoin || this.#lookout.sees(found.clusterId)) return;
     if (this.#standing.kind === 'promised') {
       const { clusterId, configuration } = this.#standing;
@@ -281,8 +284,8 @@ class StandingMachine implements Bootstrap {
         this.#keepMember(clusterId, configuration);
         return;
       }
-      // The sender is in another cluster for good, so what was promised here cannot be granted by everybody any more. Of
-      // anybody else it may be a late word from before what was promised here.
+      // The sender was part of the promised cluster but has joined another permanently, so the promised one can never
+      // form. From any other sender, this could be a delayed message that predates the promise.
       if (isVoter(configuration, from.member.id)) {
         this.#keepMember(
           found.clusterId,
@@ -299,7 +302,7 @@ class StandingMachine implements Bootstrap {
 
   #handleRefuse(from: Introduction, { code, message }: Extract<BootstrapMessage, { kind: 'refuse' }>): void {
     const isMember = this.#standing.kind === 'member';
-    // A member is moved by its own cluster only, and only for good.
+    // A member obeys only a `removed` refusal from its own cluster.
     if (isMember && (code !== 'removed' || from.clusterId !== this.#promised)) return;
     if (!isMember && from.standing !== 'member' && from.peersDigest !== this.#digest) return;
     this.#giveUp(code, message, suggestionFor(code, this.#self));
@@ -355,7 +358,7 @@ class StandingMachine implements Bootstrap {
   }
 
   #pursue(proposal: Proposal, known: readonly KnownPeer[]): void {
-    // A promise is told by the introduction as well, if its message was lost.
+    // A peer's status also shows its promise, in case the promise message was lost.
     for (const { introduction } of known)
       if (introduction.clusterId === proposal.clusterId) proposal.grant(introduction.member.id);
     if (proposal.isGranted) {
@@ -368,7 +371,7 @@ class StandingMachine implements Bootstrap {
     }
   }
 
-  /** Somebody who is counted as a voter, and does not know yet that the cluster was founded. */
+  /** Whether the peer is a voter that has not yet learned that the cluster was created. */
   #isMissing({ introduction }: KnownPeer): boolean {
     return introduction.standing !== 'member' && isVoter(this.#configuration, introduction.member.id);
   }
@@ -379,7 +382,10 @@ class StandingMachine implements Bootstrap {
       if (this.#isMissing(peer)) this.#tell(peer, () => ({ kind: 'found', clusterId, configuration: this.#first }));
   }
 
-  /** Of two with one name the later one is refused, by one judge: else both might be. Once there is a cluster its leader is. */
+  /**
+   * Refuses the later of two peers with the same name. Only one master decides, because otherwise both could be
+   * refused. Once a cluster exists, its leader decides.
+   */
   #refuseDuplicates(peers: readonly Peer[]): void {
     if ([...this.#peers.all()].some(({ introduction }) => introduction.standing === 'member')) return;
     const names = peers.map(({ name }) => name).sort();
@@ -417,7 +423,7 @@ class StandingMachine implements Bootstrap {
     this.#effects.push({ type: 'now', kind: 'send', to, message });
   }
 
-  /** Says it now, and not again before `retryMs`. */
+  /** Sends a message to the peer at most once per `retryMs`. */
   #tell(peer: KnownPeer, message: () => BootstrapMessage): void {
     if (this.#nowMs - peer.toldMs < this.#options.timing.retryMs) return;
     peer.toldMs = this.#nowMs;
@@ -447,7 +453,7 @@ class StandingMachine implements Bootstrap {
     this.#report(describeWaiting({ selfName: this.#self.name, peers, isJoining, known, clusterId, isLate }));
   }
 
-  /** Not again before it says something else. */
+  /** Logs a report unless it is identical to the previous one. */
   #report({ level, message, fields }: Report): void {
     const text = JSON.stringify([message, fields]);
     if (text === this.#reported) return;

@@ -1,10 +1,11 @@
 /**
- * Whether a cluster is there already. A directory that lost its disk looks like a new one, and those that knew it need a
- * while to connect: so nobody founds a cluster, or promises to be in one, before it has looked around for that long, nor
- * once it has met a member of another.
+ * Detects an existing cluster before bootstrapping. A master that lost its disk looks new, and its former peers need
+ * time to reconnect. So a cluster is only bootstrapped after a quiet period, and never once a member of another cluster
+ * has been seen.
  *
- * A member whose name is in `--peers` counts while it is connected: what it founded may have died with its disk, and others
- * would wait for ever. A member with any other name is proof that a cluster has lived, and is remembered as long as the process.
+ * A member listed in `--peers` blocks bootstrap only while connected, because its cluster may have been lost with its
+ * disk and the others would wait forever. An unlisted member proves that a cluster has been running, and is remembered
+ * until the process exits.
  */
 import type { KnownPeers } from './peers.js';
 import type { Introduction } from './protocol.js';
@@ -14,12 +15,12 @@ export class Lookout {
   readonly #listed: ReadonlySet<string>;
   readonly #quietMs: number;
   #begunMs = 0;
-  /** When it will have been looked around for long enough, by the last answer of `hasLooked`. Monotonic ms. */
+  /** End of the quiet period in monotonic ms, as last computed by `hasLooked`. */
   quietAtMs = Number.NEGATIVE_INFINITY;
-  /** Clusters of members that are not listed. */
+  /** Cluster ids announced by members that are not in `--peers`. */
   readonly #seen = new Set<string>();
 
-  /** `quietMs`: until then everybody who knows this directory's address has connected. */
+  /** `quietMs` is the time within which every master that knows this address will have connected. */
   constructor(peers: KnownPeers, listed: readonly string[], quietMs: number) {
     this.#peers = peers;
     this.#listed = new Set(listed);
@@ -34,12 +35,12 @@ export class Lookout {
     if (standing === 'member' && clusterId !== undefined && !this.#listed.has(member.name)) this.#seen.add(clusterId);
   }
 
-  /** Whether there is a cluster, other than `own`. */
+  /** Whether a cluster other than `own` has been detected. */
   sees(own?: string): boolean {
     return this.#clusters().some((clusterId) => clusterId !== own);
   }
 
-  /** One that is there, for people. */
+  /** The id of a detected cluster, for log messages. */
   get clusterId(): string | undefined {
     return this.#clusters()[0];
   }
@@ -53,7 +54,7 @@ export class Lookout {
     return nowMs - this.#begunMs;
   }
 
-  /** Whether this directory, and everybody that is listed with it, has been there long enough. */
+  /** Whether the quiet period has passed since this master started and since each of `others` connected. */
   hasLooked(nowMs: number, others: readonly { readonly metMs: number }[]): boolean {
     this.quietAtMs = Math.max(this.#begunMs, ...others.map(({ metMs }) => metMs)) + this.#quietMs;
     return nowMs >= this.quietAtMs;

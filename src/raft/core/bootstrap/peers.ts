@@ -1,19 +1,19 @@
 /**
- * What a member knows of those it is connected with, by their introductions. Pure state, no decisions.
+ * Tracks the status that each connected peer has announced. It holds state only and makes no decisions.
  *
- * Invariant: of one id the standing only moves forward: introductions travel over several connections, and an older one
- * may come last.
+ * Invariant: a peer's bootstrap state only moves forward. Status messages travel over several connections, so an older
+ * one may arrive last.
  */
 import type { MemberId } from '../configuration.js';
 import type { Introduction, Peer, Standing } from './protocol.js';
 
 export interface KnownPeer {
   introduction: Introduction;
-  /** When it was met first since it was connected. Monotonic ms. */
+  /** Monotonic time of the peer's first status message since it connected. */
   readonly metMs: number;
-  /** When it was heard first that it has its present standing. Monotonic ms. */
+  /** Monotonic time at which the peer first announced its current bootstrap state. */
   standingMs: number;
-  /** When it was told something last that is repeated until it shows effect. Monotonic ms. */
+  /** Monotonic time at which a retried message was last sent to the peer. */
   toldMs: number;
 }
 
@@ -36,7 +36,7 @@ export class KnownPeers {
     return known;
   }
 
-  /** Another introduction will come with its next connection: nothing is kept. */
+  /** Drops a disconnected peer. It announces its status again when it reconnects. */
   forget(id: MemberId): void {
     this.#peers.delete(id);
   }
@@ -49,7 +49,7 @@ export class KnownPeers {
     return this.#peers.values();
   }
 
-  /** In the order in which they were met. */
+  /** Returns the peers with this name, in the order in which they connected. */
   named(name: string): readonly KnownPeer[] {
     return [...this.#peers.values()]
       .filter(({ introduction }) => introduction.member.name === name)
@@ -57,7 +57,7 @@ export class KnownPeers {
   }
 }
 
-/** Equal for equal lists, in whatever order they were written; readable, since errors show it. */
+/** Returns an order-independent form of a peer list. It is readable text, because error messages show it. */
 export function peersDigest(peers: readonly Peer[]): string {
   return peers
     .map(({ name, address }) => `${name}=${address}`)
@@ -65,12 +65,12 @@ export function peersDigest(peers: readonly Peer[]): string {
     .join(',');
 }
 
-/** Who proposes: the smallest name. */
+/** Returns the name of the bootstrap coordinator, which is the smallest name. */
 export function coordinatorOf(peers: readonly Peer[]): string | undefined {
   return peers.map(({ name }) => name).sort()[0];
 }
 
-/** Why nobody of that name can be started with this list; undefined: it is fine. */
+/** Checks that `--peers` contains `name` and no duplicates. Returns an error message, or undefined if valid. */
 export function peersFault(peers: readonly Peer[], name: string): string | undefined {
   const names = peers.map((peer) => peer.name);
   const twice = names.find((one, i) => names.indexOf(one) !== i);

@@ -1,6 +1,6 @@
 /**
- * Phase one as the coordinator sees it: one proposed cluster, and who has promised to be in it. A proposal is never changed,
- * only given up for another with a new cluster id; that is what makes the order of promises one way (DESIGN.md).
+ * The coordinator's state in phase one of bootstrap: a proposed cluster and the peers that have promised to join it. A
+ * proposal is never modified, only replaced by one with a new cluster id, which keeps promises ordered (DESIGN.md).
  */
 import type { Configuration, Member, MemberId } from '../configuration.js';
 import type { KnownPeer } from './peers.js';
@@ -39,7 +39,7 @@ export class Proposal {
     return this.#granted.size === this.#replaces.size;
   }
 
-  /** Whether the peer is still what it was when this was proposed. */
+  /** Whether the peer's state is still compatible with this proposal. */
   fits({ introduction }: KnownPeer): boolean {
     const { member, standing, clusterId } = introduction;
     if (standing === 'member' || !this.#replaces.has(member.id)) return false;

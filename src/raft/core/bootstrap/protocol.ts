@@ -1,49 +1,55 @@
 /**
- * The boundary of bootstrap: how a directory becomes a member of a cluster (src/raft/DESIGN.md#corebootstrap). A new
- * cluster starts only when every listed peer holds an empty directory, in two phases; everybody else waits to be admitted
- * by a leader. An empty directory under a known name never votes.
+ * Events, effects and messages of cluster bootstrap and admission (src/raft/DESIGN.md#corebootstrap). A new cluster
+ * forms in two phases, and only if every listed peer has an empty work directory. All other masters wait for a leader
+ * to admit them. An empty directory never inherits a vote through its name.
  */
 import type { Rejection } from '../../../base/rejection.js';
 import type { Configuration, Member, MemberId } from '../configuration.js';
 import type { MembershipChange, RefusalReason, RequestId } from '../protocol.js';
 
-/** What a directory is. Kept on its disk; only ever moves from top to bottom (`promised` may be promised anew). */
+/**
+ * The persisted bootstrap state of a work directory. It only advances from `empty` through `promised` to `member`,
+ * although a promise can be replaced.
+ */
 export type Standing =
-  /** It never was a member of anything. */
+  /** The directory has never belonged to a cluster. */
   | { readonly kind: 'empty' }
-  /** It has agreed to a cluster that may or may not come to be. */
+  /** The directory has promised to join a proposed cluster, which may never form. */
   | { readonly kind: 'promised'; readonly clusterId: string; readonly configuration: Configuration }
   | { readonly kind: 'member'; readonly clusterId: string };
 
-/** What members say of themselves whenever they meet; the transport sends it again when it changed. */
+/** The status that a master announces in each peer handshake. The transport resends it whenever it changes. */
 export interface Introduction {
   readonly member: Member;
   readonly standing: Standing['kind'];
-  /** Of the cluster it is in, or has promised itself to. */
+  /** The cluster that the master belongs to or has promised to join. */
   readonly clusterId: string | undefined;
-  /** Of `--peers`, sorted and joined; undefined: started without. Lists that differ never found a cluster. */
+  /** The sorted `--peers` list, if given. Masters with different lists never bootstrap a cluster together. */
   readonly peersDigest: string | undefined;
   /** The newest operation of the replicated log that this build can apply (see `features` of the state machine). */
   readonly features: number;
-  /** HOST:PORT where its process answers clients; undefined: it does not say. */
+  /** HOST:PORT of the master's client API, if announced. */
   readonly apiAddress?: string | undefined;
-  /** Of its software; undefined: it does not say. */
+  /** The master's mesoctl version, if announced. */
   readonly version?: string | undefined;
 }
 
 export type BootstrapMessage =
-  /** Phase one: will you be in this cluster? A cluster id is made anew for each proposal and never proposed again. */
+  /** Phase one: asks the receiver to join the proposed cluster. Each proposal has a new cluster id. */
   | {
       readonly kind: 'prepare';
       readonly clusterId: string;
       readonly configuration: Configuration;
       /**
-       * What the receiver had promised when the proposal was made; undefined: nothing. It agrees only if that still holds, so
-       * that an old proposal, come late, can never take the place of a newer one.
+       * The cluster id that the receiver had promised when the proposal was made, if any. The receiver agrees only if
+       * that is still its promise, so a delayed proposal cannot replace a newer one.
        */
       readonly replaces: string | undefined;
     }
-  /** `promised` is what the sender has promised now, so that a refused proposer knows what to replace. */
+  /**
+   * The response to `prepare`. `promised` is the sender's current promise, so that a rejected coordinator knows what to
+   * replace.
+   */
   | {
       readonly kind: 'promise';
       readonly clusterId: string;
@@ -51,26 +57,29 @@ export type BootstrapMessage =
       readonly promised: string | undefined;
     }
   /**
-   * Phase two, and what any member says to one that is in its configuration and has not begun. `configuration` is the first
-   * one of the cluster; empty: the sender's log no longer begins there.
+   * Phase two: announces that the cluster was created. Any member sends it to voters that have not started yet.
+   * `configuration` is the initial one, or empty if the sender's log no longer starts there.
    */
   | { readonly kind: 'found'; readonly clusterId: string; readonly configuration: Configuration }
-  /** A leader has put the receiver into its configuration: it belongs to that cluster from now on, and gets its log. */
+  /**
+   * The leader has added the receiver to the configuration. The receiver joins the cluster and starts receiving its
+   * log.
+   */
   | { readonly kind: 'admit'; readonly clusterId: string }
-  /** Why the receiver cannot be in this cluster; `code` decides, `message` is for people. */
+  /** The receiver cannot join this cluster. Logic depends only on `code`; `message` is for the operator. */
   | { readonly kind: 'refuse'; readonly code: RefuseCode; readonly message: string };
 
 export type RefuseCode =
-  /** A living member has this name. */
+  /** A running member already has this name. */
   | 'name-in-use'
-  /** Nobody of that name is expected: `mesoctl master add` comes first. */
+  /** The name has not been announced with `mesoctl master add`. */
   | 'not-expected'
   | 'wrong-cluster'
   /** It was a member and has been removed. */
   | 'removed'
   | 'different-peers';
 
-/** Addressed by member id: the transport knows ids from introductions. */
+/** A bootstrap message and its recipient. The transport learns member ids from handshakes. */
 export interface AddressedBootstrapMessage {
   readonly to: MemberId;
   readonly message: BootstrapMessage;
@@ -88,21 +97,24 @@ export type BootstrapEvent =
   | { readonly kind: 'introduction'; readonly introduction: Introduction }
   | { readonly kind: 'disconnected'; readonly id: MemberId }
   | { readonly kind: 'message'; readonly from: Introduction; readonly message: BootstrapMessage }
-  /** What `keep-standing` asked for is durable. */
+  /** The state from the `keep-standing` effect is now durable. */
   | { readonly kind: 'standing-kept' }
-  /** Of the Raft core of a member that has started: the newest configuration in its log. */
+  /** The Raft core reports the latest configuration in its log. */
   | { readonly kind: 'configured'; readonly configuration: Configuration }
   | { readonly kind: 'tick' };
 
 export type GiveUpCode =
   | RefuseCode
-  /** The own name is not in `--peers`, or a name is there twice. */
+  /** This master's name is missing from `--peers`, or a name appears twice. */
   | 'bad-peers'
-  /** It has promised itself to a cluster of several and was started alone. */
+  /** The directory has promised to join a multi-master cluster but was started without `--peers`. */
   | 'promised';
 
 export type BootstrapEffect =
-  /** Answered by `standing-kept`; nothing that depends on it leaves before. `configuration`: base of a member's log. */
+  /**
+   * Persists the bootstrap state; `standing-kept` confirms it. Dependent messages wait until then. `configuration`
+   * becomes the base of a new member's log.
+   */
   | {
       readonly type: 'persist';
       readonly kind: 'keep-standing';
@@ -110,16 +122,16 @@ export type BootstrapEffect =
       readonly configuration: Configuration | undefined;
     }
   | ({ readonly type: 'now'; readonly kind: 'send' } & AddressedBootstrapMessage)
-  /** What this member says of itself from now on, in front of everything that is sent after. */
+  /** Announces this member's new status to its peers, ahead of any later message. */
   | { readonly type: 'now'; readonly kind: 'introduce'; readonly introduction: Introduction }
-  /** It is a member: the Raft core begins, with what the disk holds. Once. */
+  /** Starts the Raft core from the state on disk. Emitted once, when the directory is a member. */
   | {
       readonly type: 'now';
       readonly kind: 'start';
       readonly clusterId: string;
       readonly configuration: Configuration;
     }
-  /** The process ends. `message` says what is wrong, `suggestion` what to do. */
+  /** Makes the process exit. `message` gives the cause and `suggestion` the fix. */
   | {
       readonly type: 'now';
       readonly kind: 'give-up';
@@ -139,41 +151,47 @@ export interface LogEffect {
 
 /* ---------------------------------------------------------------- what a leader's shell tells Admission, and is asked for */
 
-/** Of every other member, as `RaftStatus.followers`: how far its log is, and when it was heard of last (monotonic ms). */
+/** Each follower's match index and last contact time (monotonic ms), as in `RaftStatus.followers`. */
 export type Followers = ReadonlyMap<MemberId, { readonly match: number; readonly heardMs: number }>;
 
 export type AdmissionEvent =
   | { readonly kind: 'introduction'; readonly introduction: Introduction }
   | { readonly kind: 'disconnected'; readonly id: MemberId }
-  /** Of the Raft core: the newest configuration in its log, and where it stands there. */
+  /** The Raft core reports the latest configuration and its log index. */
   | { readonly kind: 'configured'; readonly configuration: Configuration; readonly index: number }
-  /** Before each `tick`. `commit`: everything up to there is agreed on. */
+  /** Follower progress and the commit index, posted before each `tick`. */
   | { readonly kind: 'followers'; readonly followers: Followers; readonly commit: number }
-  /** Of operators; each is answered by one `answer`. */
+  /** Operator requests. Each gets exactly one `answer` effect. */
   | { readonly kind: 'add'; readonly requestId: RequestId; readonly peer: Peer }
   | { readonly kind: 'remove'; readonly requestId: RequestId; readonly name: string }
-  /** What became of the change that was asked for; `index`: of its last configuration, which is committed. */
+  /** The outcome of `change-membership`. `index` is the log index of the committed final configuration. */
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'refused'; readonly reason: RefusalReason }
-  /** This member leads no more; the last event. */
+  /** This member has lost leadership. No further events follow. */
   | { readonly kind: 'deposed' }
   | { readonly kind: 'tick' };
 
 export type AdmissionEffect =
-  /** For the Raft core. One at a time; answered by `changed` or `refused`. */
+  /**
+   * Requests a membership change from the Raft core, which responds with `changed` or `refused`. Only one is pending at
+   * a time.
+   */
   | {
       readonly type: 'now';
       readonly kind: 'change-membership';
       readonly changes: readonly MembershipChange[];
     }
   | ({ readonly type: 'now'; readonly kind: 'send' } & AddressedBootstrapMessage)
-  /** Whom to connect to besides the members: those that operators added and that have not come yet. Replaces the last list. */
+  /**
+   * Addresses to dial in addition to the members: masters that an operator added and that have not joined yet. Replaces
+   * the previous list.
+   */
   | { readonly type: 'now'; readonly kind: 'expect'; readonly addresses: readonly string[] }
   | {
       readonly type: 'now';
       readonly kind: 'answer';
       readonly requestId: RequestId;
-      /** undefined: it is done. */
+      /** Undefined if the request succeeded. */
       readonly rejection: Rejection | undefined;
     }
   | LogEffect;

@@ -1,4 +1,7 @@
-/** What a directory tells people while it is no member yet, and of `--peers` that do not count any more. Pure. */
+/**
+ * Log messages for a master that is waiting to join a cluster, or whose flags disagree with the cluster's
+ * configuration. Pure.
+ */
 import { sh } from '../../../base/text/shell-word.js';
 import type { Member } from '../configuration.js';
 import { type KnownPeers, peersDigest } from './peers.js';
@@ -15,13 +18,13 @@ export interface Waiting {
   readonly peers: readonly Peer[] | undefined;
   readonly isJoining: boolean;
   readonly known: KnownPeers;
-  /** A cluster that is there; undefined: none was met. */
+  /** The id of an existing cluster, if one was detected. */
   readonly clusterId: string | undefined;
-  /** Longer than a leader needs to admit a master. */
+  /** Whether the master has waited longer than a leader needs to admit it. */
   readonly isLate: boolean;
 }
 
-/** Says what it waits for; equal as long as that is the same. */
+/** Describes what the master is waiting for. The result is stable while the situation is unchanged. */
 export function describeWaiting({ selfName, peers, isJoining, known, clusterId, isLate }: Waiting): Report {
   if (clusterId !== undefined && isLate)
     return {
@@ -50,10 +53,10 @@ export function describeWaiting({ selfName, peers, isJoining, known, clusterId, 
   return { level: 'info', message: 'waiting for peers', fields: { missing, duplicates } };
 }
 
-/** Once there is a cluster its own configuration rules. undefined: `--peers` agree with it. */
+/** Returns a warning if `--peers` differs from the cluster's configuration, which takes precedence. */
 export function describeOtherPeers(digest: string | undefined, members: readonly Member[]): Report | undefined {
   if (digest === undefined || members.length === 0) return undefined;
-  // While one takes the place of another there are two of that name.
+  // While a member is being replaced, two members have its name.
   const unique = new Map(members.map((member) => [`${member.name}=${member.address}`, member]));
   const stored = peersDigest([...unique.values()]);
   if (stored === digest) return undefined;
@@ -68,7 +71,7 @@ export function describeOtherPeers(digest: string | undefined, members: readonly
   };
 }
 
-/** A command line that is another master's. undefined: the cluster can call this one by its name. */
+/** Returns a warning if this work directory was started with another member's `--name`. */
 export function describeTakenName({ id, name }: Member, members: readonly Member[]): Report | undefined {
   const known = members.find((member) => member.id === id);
   const namesake = members.find((member) => member.name === name && member.id !== id);
