@@ -97,12 +97,11 @@ describe('images', () => {
   it('run a command, or what they say themselves', async () => {
     const own = await launch();
     expect(own, own.stderr).toMatchObject({ stdout: 'hello from srv\n', status: 0 });
-    const command =
-      'cat /etc/release; ls /etc; echo $COLOR $HOME; echo kept > $MESOS_SANDBOX/file; cat $MESOS_SANDBOX/file';
+    const command = 'cat /etc/release; ls /etc; echo $COLOR $HOME; echo kept > $MESOS_SANDBOX/file; cat $HOME/file';
     const given = await launch('--image-semantics', 'mesos', '--', command);
     expect(given.stdout).toMatch(/^web 1.0\n(?:.*\n)*release\n/);
     expect(given.stdout).not.toContain('gone');
-    expect(given.stdout).toMatch(/green \/\nkept\n$/);
+    expect(given.stdout).toMatch(/green \/mnt\/mesos\/sandbox\nkept\n$/);
     // With Docker semantics HOME comes from the image's passwd, and this image has none.
     expect((await launch('--', 'echo $COLOR $HOME')).stdout).toBe('green /\n');
   });
