@@ -76,7 +76,7 @@ enum privilege_flag {
 #define MOUNT_KEEPS_IDS (1ull << 32)
 /* Another flag of ours: if the volume is empty, it is filled from the directory of the image that it covers (populate.h). */
 #define MOUNT_POPULATES (1ull << 33)
-/* The mount point may be created inside another volume. */
+/* The mount point, and the working directory, may be created inside a volume. */
 #define MOUNT_NESTS (1ull << 34)
 
 /* How the program of a container with Docker semantics runs. */

@@ -232,15 +232,17 @@ static int find_in(int root, const char *path) {
   return resolve_in(root, path, 0);
 }
 
-/* In place of a link that leads nowhere. */
-static int make_entry(int dir, const char *name, bool is_directory) {
-  unlinkat(dir, name, 0);
+/* A dangling link in the image is replaced. One in a volume is the user's data, so it stays and the call fails. */
+enum dangling_links { REPLACE_LINKS, KEEP_LINKS };
+
+static int make_entry(int dir, const char *name, bool is_directory, enum dangling_links links) {
+  if (links == REPLACE_LINKS) unlinkat(dir, name, 0);
   int made = is_directory ? mkdirat(dir, name, 0755) : mknodat(dir, name, S_IFREG | 0644, 0);
   return made < 0 ? -1 : openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
 /* What lies at an absolute path, made with all above it where it is missing. */
-static int make_place(int root, const char *path, bool is_directory) {
+static int make_path(int root, const char *path, bool is_directory, enum dangling_links links) {
   char way[PATH_MAX];
   int found = find_in(root, path);
   if (found >= 0 || errno != ENOENT || strlen(path) >= sizeof way) return found;
@@ -251,7 +253,9 @@ static int make_place(int root, const char *path, bool is_directory) {
     bool is_last = *end == '\0';
     *end = '\0';
     found = find_in(root, way);
-    if (found < 0 && errno == ENOENT) found = make_entry(above, name, !is_last || is_directory);
+    if (found < 0 && errno == ENOENT) found = make_entry(above, name, !is_last || is_directory, links);
+    /* Another task that shares the volume may have just created it. */
+    if (found < 0 && errno == EEXIST) found = find_in(root, way);
     close_quietly(above);
     if (is_last) return found;
     *end = '/';
@@ -259,6 +263,11 @@ static int make_place(int root, const char *path, bool is_directory) {
     above = found;
   }
   return -1;
+}
+
+/* For use before the volumes are mounted. */
+static int make_place(int root, const char *path, bool is_directory) {
+  return make_path(root, path, is_directory, REPLACE_LINKS);
 }
 
 static int bind_in(const struct plan *plan, int root, const struct mount_step *step, bool may_make) {
@@ -269,7 +278,7 @@ static int bind_in(const struct plan *plan, int root, const struct mount_step *s
   int target = -1;
   if (tree >= 0 && !may_make) target = find_in(root, step->target);
   if (tree >= 0 && may_make && fstat(source, &facts) == 0)
-    target = make_place(root, step->target, S_ISDIR(facts.st_mode));
+    target = make_path(root, step->target, S_ISDIR(facts.st_mode), step->inside == NULL ? REPLACE_LINKS : KEEP_LINKS);
   int result = target < 0 ? -1 : bind_attach(tree, target);
   close_quietly(source);
   close_quietly(tree);
@@ -400,8 +409,16 @@ int root_furnish(const struct plan *plan, int root, int sys, const char **wrong)
   return furnish(plan, root, wrong);
 }
 
+/* A volume may have covered the working directory. It is created there if mount points may be; root_chdir reports a failure. */
+static void make_cwd_in_volume(const struct root_plan *own, int root) {
+  bool may_make = false;
+  for (size_t i = 0; i < own->mount_count; i++) may_make |= (own->mounts[i].flags & MOUNT_NESTS) != 0;
+  if (may_make) close_quietly(make_path(root, own->cwd, true, KEEP_LINKS));
+}
+
 int root_enter(const struct plan *plan, int root, const char **wrong) {
   if (prepare_volumes(plan, root, wrong) < 0 || mount_all(plan, root, true, wrong) < 0) return -1;
+  make_cwd_in_volume(&plan->root, root);
   if (plan->root.place != NULL) return 0;
   *wrong = "/";
   if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0) return -1;
