@@ -66,6 +66,14 @@ export const SYSTEM_TIERS = [
     seconds: 45,
   },
   {
+    name: 'images',
+    summary: 'real servers run from images, and containers are compared with those of docker run',
+    needs: [...DOCKER, 'nftables', 'postgresql', 'redis-server', 'nginx', 'default-jdk-headless', 'python3-gunicorn'],
+    sources: ['src/runtime/', 'src/daemon/agent/', 'src/services/placement/', 'src/cli/launch/', 'src/wire/docker-'],
+    seconds: 30,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'kills',
     summary: "agent, supervisors and executors are killed at each point of a container's life",
     needs: ['root'],

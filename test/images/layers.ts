@@ -1,0 +1,54 @@
+/** Builds the layers of this tier's images, as uncompressed tar archives. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join, normalize } from 'node:path';
+import { type TarEntry, tar } from '../unit/fetcher/archives.js';
+
+const MAX_LAYER_BYTES = 1 << 29;
+
+/** Returns the path of a file in test/images/files. */
+export function sourcePath(name: string): string {
+  return join(import.meta.dirname, 'files', name);
+}
+
+export function copy(name: string, path: string, mode = 0o644): TarEntry {
+  return { path, data: readFileSync(sourcePath(name)), mode };
+}
+
+export function directory(path: string, mode = 0o755, uid = 0, gid = uid): TarEntry {
+  return { path, type: '5', mode, uid, gid };
+}
+
+export function symlink(path: string, linkPath: string): TarEntry {
+  return { path, type: '2', linkPath, mode: 0o777 };
+}
+
+/** A shell and the standard utilities, without /etc/passwd. */
+export function busyboxLayer(): Buffer {
+  const applets = execFileSync('/bin/busybox', ['--list'], { encoding: 'utf8' }).trim().split('\n');
+  return tar([
+    ...['bin', 'etc', 'run'].map((path) => directory(path)),
+    directory('root', 0o700),
+    directory('tmp', 0o1777),
+    { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
+    ...applets.filter((name) => name !== 'busybox').map((name) => symlink(`bin/${name}`, 'busybox')),
+  ]);
+}
+
+/** Absolute paths of files that Debian packages have installed on this machine. */
+export interface InstalledFiles {
+  /** Programs and loadable modules. The shared libraries that they need are added. */
+  readonly binaries: readonly string[];
+  /** Other files, and whole directories. */
+  readonly data?: readonly string[];
+  /** Patterns for tar's `--exclude`. */
+  readonly exclude?: readonly string[];
+}
+
+/** Symbolic links are replaced by their targets, which often lie outside the listed paths. */
+export function installedLayer({ binaries, data = [], exclude = [] }: InstalledFiles): Buffer {
+  const linked = execFileSync('ldd', binaries, { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
+  const paths = new Set([...binaries, ...linked.map(normalize), ...data].map((path) => path.slice(1)));
+  const options = ['--dereference', '--hard-dereference', ...exclude.map((pattern) => `--exclude=${pattern}`)];
+  return execFileSync('tar', ['-c', '-C', '/', ...options, ...paths], { maxBuffer: MAX_LAYER_BYTES });
+}
