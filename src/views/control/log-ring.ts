@@ -14,7 +14,7 @@ const SLACK_LINES = 1_000;
 /** Maximum number of bytes decoded from one batch. Earlier lines of the batch are only counted as skipped. */
 const MAX_BATCH_BYTES = 512 * 1024;
 const NEWLINE = 10;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: colours of programs, which are not ours to show
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matches the escape sequences to strip from logs
 const TERMINAL_SEQUENCES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|[@-Z\\-_])/g;
 
 export interface LogLines {

@@ -33,7 +33,7 @@ function App({ lines, port }: { readonly lines: readonly string[]; readonly port
   return (
     <Box flexDirection="column">
       {lines.map((text, row) => (
-        // biome-ignore lint/suspicious/noArrayIndexKey: a line is its row
+        // biome-ignore lint/suspicious/noArrayIndexKey: lines are identified by their row
         <Line key={row} text={text} port={port} />
       ))}
     </Box>

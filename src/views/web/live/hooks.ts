@@ -28,7 +28,7 @@ export function useAnswer<Asked extends Question>(question: Asked | undefined, v
   const [answer, setAnswer] = useState<Answer<AnswerTo<Asked>>>(ASKING);
   const text = question === undefined ? '' : JSON.stringify(question);
   const isOpen = useSyncExternalStore(watchLink, () => link.state.kind === 'open');
-  // biome-ignore lint/correctness/useExhaustiveDependencies: another version is another question
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a new version must resend the request
   useEffect(() => {
     if (text === '' || !isOpen) return;
     const ending = new AbortController();

@@ -21,7 +21,7 @@ export function Bars({ values, label, room }: BarsProps) {
         const tall = most === 0 ? 0 : (value / most) * (HEIGHT - 4);
         return tall === 0 ? null : (
           <rect
-            // biome-ignore lint/suspicious/noArrayIndexKey: a bar is its place
+            // biome-ignore lint/suspicious/noArrayIndexKey: bars are identified by their position
             key={index}
             className="c-bar"
             x={`${((first + index) * step).toFixed(2)}%`}

@@ -68,7 +68,7 @@ function Lines({ part, name, wanted, isWrapped }: LinesProps) {
   const before = firstLine > 1 ? `${formatCount(firstLine - 1)} lines before` : '';
   const passed = skipped > 0 ? `${formatCount(skipped)} lines came too fast and were passed over` : '';
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and keys must reach it
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region needs keyboard focus
     <div className={isWrapped ? 'log' : 'log long'} role="log" aria-live="off" tabIndex={0} aria-label={name}>
       <div>
         <p className="skip-mark">{[before, passed].filter((text) => text !== '').join(', ')}</p>

@@ -32,7 +32,7 @@ export function Loading({ lines = 5 }: { readonly lines?: number }) {
     <div role="status">
       <span className="sr">Loading</span>
       {Array.from({ length: lines }, (_, line) => (
-        // biome-ignore lint/suspicious/noArrayIndexKey: they are all alike
+        // biome-ignore lint/suspicious/noArrayIndexKey: skeleton lines are interchangeable
         <svg className="sk" key={line} aria-hidden="true">
           <rect width={`${30 + ((line * 37) % 50)}%`} y="8" height="12" rx="3" />
         </svg>

@@ -26,7 +26,7 @@ function Form({ isOver }: { readonly isOver: boolean }) {
   const [byToken, setByToken] = useState(false);
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState('');
-  // biome-ignore lint/correctness/useExhaustiveDependencies: another form begins with its first field
+  // biome-ignore lint/correctness/useExhaustiveDependencies: refocus when the form switches
   useEffect(() => first.current?.focus(), [byToken]);
   const submit = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();

@@ -58,7 +58,7 @@ function Line({ window, from, now }: LineProps) {
   return (
     <svg role="img" aria-label={`${machinesText(machines)}, ${whenText(window, now)}`}>
       {Array.from({ length: DAYS }, (_, day) => (
-        // biome-ignore lint/suspicious/noArrayIndexKey: a day is its place
+        // biome-ignore lint/suspicious/noArrayIndexKey: days are identified by their position
         <line key={day} className="ax" x1={`${(100 * day) / DAYS}%`} x2={`${(100 * day) / DAYS}%`} y2="100%" />
       ))}
       <line className="now" x1={`${place(now)}%`} x2={`${place(now)}%`} y2="100%" />

@@ -170,7 +170,7 @@ function File({ taskKey, path }: { readonly taskKey: string; readonly path: stri
           {formatBytes(from)} to {formatBytes(next)} of {formatBytes(sizeBytes)}
         </span>
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and keys must reach it */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region needs keyboard focus */}
       <pre className="file" role="region" tabIndex={0} aria-label={path}>
         {text}
       </pre>

@@ -46,7 +46,7 @@ function Json({ detail }: { readonly detail: TaskDetail | undefined }) {
   return (
     <>
       <CopyButton text={text} />
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and keys must reach it */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region needs keyboard focus */}
       <pre className="file" role="region" tabIndex={0} aria-label="JSON">
         {text}
       </pre>
