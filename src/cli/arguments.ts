@@ -1,10 +1,9 @@
 /**
- * Command lines as users of Mesos and of other tools write them, brought into the form that the parser takes: global flags
- * before the command, `--agent_ping_timeout`, `--insecure=true`. What follows `--` belongs to the task and is never
- * touched. Pure.
+ * Pure functions that normalize command lines written in the style of Mesos or other tools: global flags before the
+ * command, `--agent_ping_timeout`, `--insecure=true`. Arguments after `--` belong to the task and are never changed.
  */
 
-/** Flags that may stand before the command; true: with a value. */
+/** Flags that may precede the command, mapped to whether they take a value. */
 export const LEADING_FLAGS: Readonly<Record<string, boolean>> = {
   '--master': true,
   '--context': true,
@@ -29,7 +28,7 @@ export const LEADING_FLAGS: Readonly<Record<string, boolean>> = {
   '--debug': false,
 };
 
-/** `before` the first `--`, and what is `after` it; undefined: there is no `--`. */
+/** Splits `argv` at the first `--`. `after` is undefined if there is none. */
 export function splitAtDoubleDash(argv: readonly string[]): {
   readonly before: readonly string[];
   readonly after: readonly string[] | undefined;
@@ -38,7 +37,10 @@ export function splitAtDoubleDash(argv: readonly string[]): {
   return at < 0 ? { before: argv, after: undefined } : { before: argv.slice(0, at), after: argv.slice(at + 1) };
 }
 
-/** `—cpus 1 — date`: what text processors and chats make of two dashes; nothing else begins like that. */
+/**
+ * Restores the hyphens that word processors and chat clients turn into typographic dashes, as in `—cpus 1 — date`. No
+ * valid argument starts with such a dash.
+ */
 export function plainDashes(argv: readonly string[]): readonly string[] {
   const end = argv.findIndex((word) => /^(?:--|[–—])$/.test(word));
   const before = (end < 0 ? argv : argv.slice(0, end)).map((word) =>
@@ -76,8 +78,8 @@ export function joinSortValue(argv: readonly string[]): readonly string[] {
 }
 
 /**
- * Underscores in flag names become dashes; `--x=true` and `--x=false` of the named booleans become `--x` and `--no-x`, or nothing where
- * `canNegate` says that there is no such flag.
+ * Replaces underscores in flag names with hyphens. For flags in `booleanNames`, `--x=true` becomes `--x` and
+ * `--x=false` becomes `--no-x`, or is dropped if `canNegate` is false.
  */
 export function normalizeFlagSpelling(
   argv: readonly string[],

@@ -1,4 +1,4 @@
-/** Values of flags that nobody can take: said in words, and with the flag for programs. Pure. */
+/** Builds errors for invalid flag values, with the flag name in both the message and the details. */
 import { MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 
@@ -6,7 +6,7 @@ export function badFlag(flag: string, why: string): MesoError {
   return new MesoError('BAD_INPUT', `${flag}: ${why}`, { details: { flag } });
 }
 
-/** What was read of its value. Throws `badFlag`. */
+/** Returns the parsed flag value, or throws BAD_INPUT if parsing failed. */
 export function checkFlag<T>(flag: string, parsed: T | Rejection): T {
   if (isRejection(parsed)) throw badFlag(flag, parsed.message);
   return parsed;

@@ -1,4 +1,4 @@
-/** What all commands share: flags of the same meaning everywhere, and errors that `main` prints. */
+/** Base class of all commands. It provides the global flags and leaves error printing to `main`. */
 
 import { normalizeFlagSpelling, splitAtDoubleDash } from './arguments.js';
 import { setColor } from './color.js';
@@ -15,34 +15,35 @@ export const globalFlags = {
   debug: Flags.boolean({ summary: 'say more about what happens, and where errors come from', helpGroup: 'GLOBAL' }),
 };
 
-/** What help and manual say beyond what oclif has a place for. */
+/** Content for help and man pages for which oclif has no field. */
 export interface HelpExtras {
   /** Commands that make sense after this one. */
   readonly next?: string | undefined;
   /** Exit codes that differ from 0, 1 and 2. */
   readonly exits?: string | undefined;
-  /** Of lists: what --columns takes, and what --sort and --filter take. */
+  /** For list commands, the names that --columns accepts. `fields` has those for --sort and --filter. */
   readonly columns?: readonly string[] | undefined;
   readonly fields?: readonly string[] | undefined;
-  /** Path of what it reads or writes, and what that is; for the manual. */
+  /** Files that the command reads or writes, as descriptions by path. Used in man pages. */
   readonly files?: Readonly<Record<string, string>> | undefined;
 }
 
 export abstract class BaseCommand extends Command {
   static override baseFlags = globalFlags;
   static helpExtras: HelpExtras = {};
-  /** It changes the cluster: refused in a context that is read-only. */
+  /** Set by commands that modify the cluster. A read-only context refuses them. */
   static changes: Changes | undefined;
 
   override async init(): Promise<void> {
     await super.init();
-    // Else a missing argument is read from stdin: in a loop over machines that is the next machine.
+    // By default oclif reads a missing argument from stdin. In a shell loop over machines, that would consume the next
+    // machine.
     for (const arg of Object.values(this.ctor.args)) arg.ignoreStdin = true;
     const booleans = Object.entries({ ...this.ctor.baseFlags, ...this.ctor.flags }).flatMap(([name, flag]) =>
       flag.type === 'boolean' && flag.allowNo !== true ? [name] : [],
     );
     this.argv = normalizeFlagSpelling(this.argv, new Set(booleans), { canNegate: false });
-    // The parser would take the value for an argument, and complain of another one.
+    // The parser would treat the value as a positional argument and report a misleading error.
     const valued = splitAtDoubleDash(this.argv).before.find((word) =>
       booleans.some((name) => word.startsWith(`--${name}=`)),
     );
@@ -65,7 +66,7 @@ export abstract class BaseCommand extends Command {
     return parsed;
   }
 
-  /** Everything thrown reaches `main`, which knows the one form of errors. */
+  /** Rewrites usage errors and rethrows everything, so that `main` formats all errors. */
   override async catch(error: Error): Promise<never> {
     if (!(error instanceof Errors.CLIError) || error instanceof Errors.ExitError) throw error;
     const { explainUsage, needsCommand } = await import('./usage-error.js');

@@ -1,4 +1,4 @@
-/** Few words for lists that hold every command: the first clause of a summary, what a noun means. Pure. */
+/** Shortens command summaries and topic descriptions for compact command lists. */
 
 /** `Run a whole cluster on this machine: for one ...` becomes `run a whole cluster on this machine`. */
 export function briefOfSummary(summary: string): string {

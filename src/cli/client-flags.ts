@@ -1,4 +1,4 @@
-/** Flags of every command that talks to masters, and what they mean. One table: a flag means the same everywhere. */
+/** Flags of the commands that contact masters. They are defined once so that each has the same meaning everywhere. */
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
 import { parseDuration } from '../base/text/duration.js';
@@ -6,7 +6,7 @@ import { DEFAULT_MASTERS } from '../net/address.js';
 import { globalFlags } from './base-command.js';
 import { Args, Flags } from './oclif.js';
 
-/** What says which cluster a command is about. */
+/** Flags that select the target cluster. */
 export const clusterFlags = {
   context: Flags.string({
     char: 'c',
@@ -27,12 +27,12 @@ export const jsonFlag = {
 
 export const clientFlags = { ...globalFlags, ...clusterFlags, ...jsonFlag };
 
-/** Of commands about one agent. */
+/** Argument of commands that act on one agent. */
 export const agentArgs = {
   agent: Args.string({ description: 'hostname or id, its last part, or a beginning or end of it', required: true }),
 };
 
-/** Of commands that ask agents themselves. */
+/** Flags of commands that query agents directly. */
 export const agentFlags = {
   agent: Flags.string({
     summary: 'only this one, by hostname or id; may be repeated (default: all)',
@@ -42,12 +42,12 @@ export const agentFlags = {
   }),
 };
 
-/** Of commands about machines; named so that agents complete it. */
+/** Argument of commands that act on machines. It is called `agent` so that shell completion offers agents. */
 export const machineArgs = {
   agent: Args.string({ description: 'hostnames or ips of machines, or ids of their agents; - reads them from stdin' }),
 };
 
-/** Of commands that answer a question. */
+/** Flags of commands that send a request and wait for the response. */
 export const queryFlags = {
   ...clientFlags,
   timeout: Flags.string({
@@ -59,7 +59,10 @@ export const queryFlags = {
   quiet: Flags.boolean({ char: 'q', summary: 'no talk on stderr, errors only', helpGroup: 'GLOBAL' }),
 };
 
-/** Of commands whose answer comes when the masters have agreed, or written, or met a newcomer: at most a minute of theirs. */
+/**
+ * Query flags with a longer default timeout, for operations that may take the masters up to a minute: reaching
+ * consensus, writing data or adding a member.
+ */
 export const patientFlags = {
   ...queryFlags,
   timeout: Flags.string({
@@ -72,12 +75,12 @@ export const patientFlags = {
 
 const outputSummary = 'form of the output (default table); --json is -o json';
 
-/** Of commands that show one thing. */
+/** Flags of commands that show one object. */
 export const showFlags = {
   output: Flags.option({ char: 'o', options: ['table', 'json', 'yaml', 'name'] as const, summary: outputSummary })(),
 };
 
-/** Of commands that list. */
+/** Flags of list commands. */
 export const listFlags = {
   output: Flags.option({
     char: 'o',
@@ -99,7 +102,7 @@ export const listFlags = {
   'no-header': Flags.boolean({ summary: 'rows only' }),
 };
 
-/** Of commands that print the log of a daemon. */
+/** Flags of commands that print a daemon's log. */
 export const logFlags = {
   follow: Flags.boolean({ char: 'f', summary: 'go on with what it writes, until Ctrl-C', default: false }),
   tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines', helpValue: 'N', min: 0 }),
@@ -109,25 +112,25 @@ export const watchFlags = {
   watch: Flags.boolean({ char: 'w', summary: 'follow changes: repaint, or a line each (+ ~ -) in a pipe' }),
 };
 
-/** Of commands that ask before they change something. */
+/** Flags of commands that prompt for confirmation. */
 export const questionFlags = {
   confirm: Flags.string({ summary: 'the name, where a context takes that for an answer', helpValue: 'NAME' }),
   yes: Flags.boolean({ char: 'y', summary: 'do not ask' }),
   'no-input': Flags.boolean({ summary: 'never ask: where a question is needed, do nothing and fail' }),
 };
 
-/** The same of those that can be tried. */
+/** Confirmation flags plus `--dry-run`. */
 export const changeFlags = {
   ...questionFlags,
   'dry-run': Flags.boolean({ summary: 'let the master judge it, do nothing', default: false }),
 };
 
-/** Of changes of the masters that can be undone. */
+/** Flags of reversible changes to master membership. */
 export const membershipFlags = {
   'dry-run': Flags.boolean({ summary: 'say what would come of it, do nothing', default: false }),
 };
 
-/** Of commands whose work cannot be undone. */
+/** Flags of irreversible commands. */
 export const finalFlags = {
   confirm: Flags.string({ summary: 'the name, instead of typing it when asked', helpValue: 'NAME' }),
   yes: Flags.boolean({ char: 'y', summary: 'not enough here: --confirm NAME' }),
@@ -135,12 +138,12 @@ export const finalFlags = {
   ...membershipFlags,
 };
 
-/** Milliseconds of a `--timeout`. Throws BAD_INPUT. */
+/** Parses `--timeout` into milliseconds. Throws BAD_INPUT. */
 export function timeoutFrom(text: string): number {
   return durationFrom('--timeout', text);
 }
 
-/** Milliseconds of a flag that takes a duration. Throws BAD_INPUT. */
+/** Parses a duration flag into milliseconds. Throws BAD_INPUT. */
 export function durationFrom(flag: string, text: string): number {
   const ms = parseDuration(text);
   if (isRejection(ms)) throw new MesoError('BAD_INPUT', `${flag}: ${ms.message}`);

@@ -1,7 +1,11 @@
-/** Whether to colour, decided once: `--color`, then NO_COLOR and FORCE_COLOR, then whether it is a terminal. */
+/**
+ * Decides whether to use colour: `--color` takes precedence, then NO_COLOR and FORCE_COLOR, then terminal detection.
+ */
 import { splitAtDoubleDash } from './arguments.js';
 
-/** chalk and oclif read the environment when they are loaded: tell them before. */
+/**
+ * Applies `--color` to the environment. Call it before loading chalk and oclif, which read the environment on import.
+ */
 export function setColor(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): void {
   const choice = findColorChoice(argv);
   if (choice === 'never') {

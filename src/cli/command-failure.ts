@@ -1,4 +1,4 @@
-/** An error whose exit status is not that of its code: a task's own status, passed on. */
+/** An error with an explicit exit status, such as that of a task, instead of the default for its error code. */
 import { MesoError, type MesoErrorCode, type MesoErrorOptions } from '../base/error.js';
 
 export class CommandFailure extends MesoError {

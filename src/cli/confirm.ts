@@ -1,7 +1,8 @@
 /**
- * The questions before something that many would feel: what will be hit, on which cluster, default No. Level 1 is y/N; level 2,
- * for what cannot be undone, takes the name of the thing. In a context with `confirm: name` level 1 takes the name of the context. Where
- * nobody can answer, nothing happens.
+ * Confirmation prompts for disruptive operations. A prompt names the affected objects and the cluster, and defaults to
+ * No. Level 1 asks y/N, or for the context name if the context has `confirm: name`. Level 2, for irreversible
+ * operations, asks for the object's name. If a required prompt cannot be shown, the command fails without changing
+ * anything.
  */
 
 import { MesoError } from '../base/error.js';
@@ -11,24 +12,24 @@ import type { Console } from './console.js';
 import type { Context } from './context/contexts.js';
 
 export interface Question {
-  /** `Kill 31 tasks on prod?` */
+  /** The prompt, such as `Kill 31 tasks on prod?`. */
   readonly text: string;
-  /** What will be hit, one line each; the first of them are shown. */
+  /** The affected objects, one per line. Only the first few are printed. */
   readonly items: readonly string[];
-  /** How many there are, where `items` does not hold all. */
+  /** Total number of affected objects, if `items` is incomplete. */
   readonly total?: number | undefined;
-  /** Whether the command has the flag; default: yes. */
+  /** Whether the command supports `--dry-run`. Defaults to true. */
   readonly hasDryRun?: boolean | undefined;
 }
 
 export interface ConfirmOptions {
   readonly yes: boolean;
   readonly noInput: boolean;
-  /** `--confirm`: the name of the context, typed already. */
+  /** Value of `--confirm`: the context name, which replaces the prompt. */
   readonly confirm?: string | undefined;
 }
 
-/** Where somebody is asked, and about which cluster. */
+/** The console to prompt on, and the context of the target cluster. */
 export interface Asking {
   readonly console: Console;
   readonly context?: Context | undefined;
@@ -36,7 +37,7 @@ export interface Asking {
 
 const SHOWN_ITEMS = 10;
 
-/** False: the user said no. Throws BAD_INPUT where nobody can be asked. */
+/** Returns whether the user confirmed. Throws BAD_INPUT if prompting is impossible. */
 export async function confirm(
   question: Question,
   options: ConfirmOptions,
@@ -68,7 +69,7 @@ function shownItems({ items, total = items.length }: Question): readonly string[
   return [...shown, ...(more > 0 ? [`and ${formatCount(more)} more`] : [])];
 }
 
-/** A habit answers y in any cluster. */
+/** Requires the context name, because users answer y out of habit on any cluster. */
 function confirmContext(
   { name }: Context,
   question: Question,
@@ -85,25 +86,28 @@ function confirmContext(
 }
 
 export interface NameQuestion {
-  /** `Remove m3 from prod?` */
+  /** The prompt, such as `Remove m3 from prod?`. */
   readonly text: string;
-  /** What will come of it, one line each. */
+  /** The consequences, one per line. */
   readonly items: readonly string[];
-  /** What must be typed. */
+  /** The name that the user must type. */
   readonly name: string;
-  /** Default: it cannot be undone. */
+  /** Whether the operation is irreversible. Defaults to true. */
   readonly isFinal?: boolean | undefined;
-  /** As for Question. */
+  /** Whether the command supports `--dry-run`. Defaults to true. */
   readonly hasDryRun?: boolean | undefined;
 }
 
 export interface NameOptions {
-  /** `--confirm`: the name, typed already. */
+  /** Value of `--confirm`: the name, which replaces the prompt. */
   readonly confirm: string | undefined;
   readonly noInput: boolean;
 }
 
-/** False: the user typed something else. Throws BAD_INPUT where nobody can be asked, and for another name in `--confirm`. */
+/**
+ * Returns whether the user typed the expected name. Throws BAD_INPUT if prompting is impossible or `--confirm` has a
+ * different name.
+ */
 export async function confirmByName(
   { hasDryRun, isFinal = true, items, name, text }: NameQuestion,
   { confirm: given, noInput }: NameOptions,

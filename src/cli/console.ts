@@ -1,6 +1,7 @@
 /**
- * Where a command prints: stdout is data, stderr is talk. The one place that asks what the two are, so that everything else
- * can be tested without a terminal. Control and bidirectional characters in text for a terminal are escaped here, whichever command prints it.
+ * Standard streams of a command: stdout carries data, and stderr carries messages. Terminal detection is centralized
+ * here so that other code can be tested without a terminal. Control and bidirectional characters in terminal text are
+ * escaped here for all commands.
  */
 
 import { escapeControls } from '../base/text/sanitize.js';
@@ -8,34 +9,34 @@ import { wantsColor } from './color.js';
 import { mapBetweenColors } from './severity-color.js';
 
 export interface Console {
-  /** Cells of a line of stdout; undefined: no terminal, and nothing is cut. */
+  /** Terminal width. Undefined if stdout is not a terminal, in which case output is not truncated. */
   readonly columns: number | undefined;
-  /** Lines that a terminal shows at once. */
+  /** Terminal height in lines. */
   readonly rows: number;
-  /** Of stdout. */
+  /** Whether stdout uses colour. */
   readonly color: boolean;
-  /** Somebody sits there who can answer: stdin and stderr are terminals. */
+  /** Whether prompts are possible: stdin and stderr are both terminals. */
   readonly canAsk: boolean;
-  /** stderr is a terminal whose last line may be painted over. */
+  /** Whether stderr is a terminal whose last line may be redrawn to show progress. */
   readonly isLively: boolean;
-  /** stdin and stdout are a terminal that may be taken whole. */
+  /** Whether stdin and stdout are a terminal that allows a full-screen display. */
   readonly canRepaint: boolean;
-  /** Data. Bytes are written unchanged, and so is text that goes to a pipe. Resolves when more may follow. */
+  /** Writes data to stdout and resolves when it is flushed. Bytes, and text for a pipe, are not escaped. */
   print(data: string | Uint8Array): Promise<void>;
-  /** One line of talk, for people and logs alike. */
+  /** Writes a status line to stderr, unless `--quiet` is set. */
   say(line: string): void;
-  /** Talk that only helps somebody who watches: footers, next steps. */
+  /** Writes a footer or a suggested next step to stderr, on a terminal only. */
   hint(line: string): void;
-  /** Text on stderr, without a line feed. It may begin with `ERASE_LINE`. */
+  /** Writes text to stderr without a newline. It may begin with `ERASE_LINE`. */
   writeTalk(text: string): void;
-  /** The next line of stdin; undefined: its end. */
+  /** Reads the next line of stdin. Resolves to undefined at EOF. */
   readLine(): Promise<string | undefined>;
-  /** The same, and the terminal does not show it. */
+  /** Reads the next line of stdin with echo turned off. */
   readSecret(): Promise<string | undefined>;
 }
 
 export interface ConsoleOptions {
-  /** No talk at all but errors and questions. */
+  /** Suppresses all messages except errors and prompts. */
   readonly quiet?: boolean | undefined;
 }
 
@@ -68,7 +69,7 @@ export function openConsole(
     canRepaint: isTerminal && stdin.isTTY === true && isMoving,
     print: (data) =>
       new Promise((resolve) => {
-        // A reader that went away is the stream's own error event; main ends the process for it.
+        // A closed pipe raises the stream's error event, on which `main` exits.
         stdout.write(isTerminal && typeof data === 'string' ? forTerminal(data) : data, () => resolve());
       }),
     say,
@@ -81,14 +82,14 @@ export function openConsole(
 
 const DEFAULT_ROWS = 24;
 
-/** Nothing moves for logs of CI and for screen readers. */
+/** Whether animation is disabled, as it is for CI logs and screen readers. */
 function isPlain(env: NodeJS.ProcessEnv): boolean {
   return [env.CI, env.MESOCTL_ACCESSIBLE].some((value) => value !== undefined && value !== '') || env.TERM === 'dumb';
 }
 
 async function readLine(): Promise<string | undefined> {
   const { createInterface } = await import('node:readline');
-  // Not as a terminal: the line is edited by the terminal itself, and Ctrl-C stays a signal.
+  // With `terminal: false`, the terminal driver edits the line and Ctrl-C still sends SIGINT.
   const lines = createInterface({ input: process.stdin, terminal: false });
   return new Promise((resolve) => {
     lines.once('line', (line) => {
@@ -100,12 +101,12 @@ async function readLine(): Promise<string | undefined> {
 }
 
 async function readSecret(): Promise<string | undefined> {
-  // Before anything is waited for: what a program types at once is not to be seen either.
+  // Turn off echo before the first await, so that input that a program sends immediately is hidden too.
   if (process.stdin.isTTY) process.stdin.setRawMode(true);
   const { createInterface } = await import('node:readline');
   const { Writable } = await import('node:stream');
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  // As a terminal, whose keys are shown nowhere; Ctrl-C is a key then.
+  // Use terminal mode and discard the echo. Ctrl-C then arrives as a key instead of a signal.
   const lines = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
   return new Promise((resolve) => {
     lines.once('SIGINT', () => {

@@ -1,6 +1,7 @@
 /**
- * Exit status of a daemon that no restart helps: whoever keeps it running can tell it from a crash and stop trying (systemd's
- * RestartPreventExitStatus). What passes by itself, a port in use or a locked directory, stays 1.
+ * Gives daemon errors that a restart cannot fix their own exit status, so that a service manager can stop retrying
+ * (systemd's RestartPreventExitStatus). Transient errors, such as a port in use or a locked directory, still exit with
+ * 1.
  */
 import { MesoError, type MesoErrorCode, NEEDS_MENDING_STATUS } from '../base/error.js';
 import { CommandFailure } from './command-failure.js';
@@ -15,7 +16,7 @@ const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
   'WORK_DIR_OLDER',
 ]);
 
-/** Rejects with what `run` rejects with. */
+/** Runs a daemon and rethrows its error, with the dedicated exit status if a restart cannot fix it. */
 export async function withDaemonStatus(run: () => Promise<void>): Promise<void> {
   try {
     await run();

@@ -1,4 +1,4 @@
-/** From a flag table to what oclif takes: the only place where the two meet. */
+/** Converts daemon flag tables to oclif flags. This is the only link between the two. */
 
 import { defaultTextOf, type FlagTable } from '../daemon/config/flag.js';
 import { findMesosFlag, isBooleanFlag, type MesosFlagTable } from '../daemon/config/mesos-flags.js';
@@ -9,8 +9,8 @@ import { Flags } from './oclif.js';
 const HELP_CONTEXT = { isRoot: true, env: {} };
 
 /**
- * No default is handed over: oclif must not know one, or the environment and the file could never win over it. Help shows
- * the default of root.
+ * Builds the oclif flags for a table. They have no defaults, which would override the environment and the configuration
+ * file. Help shows the defaults for root.
  */
 export function daemonFlagsOf(table: FlagTable) {
   const entries = Object.values(table).map((row) => {
@@ -66,7 +66,7 @@ function booleanNamesOf(table: FlagTable): ReadonlySet<string> {
   );
 }
 
-/** What the parser found, by flag name. */
+/** Returns the values given on the command line, by flag name. */
 export function givenFlags(
   table: FlagTable,
   parsed: Readonly<Record<string, unknown>>,

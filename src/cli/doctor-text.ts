@@ -1,10 +1,10 @@
-/** The doctor's report as a table: what is fine in one line, what is not with what to do about it. */
+/** Formats the `doctor` report as a table, with a suggested fix below each failed check. */
 import { Chalk } from 'chalk';
 import type { DoctorReport, DoctorRow, DoctorState } from '../runtime/doctor/doctor-report.js';
 import { wantsColor } from './color.js';
 import { formatTable } from './table.js';
 
-/** Glyph and word, so that colour carries nothing alone. */
+/** State labels with a symbol and a word, so that they are readable without colour. */
 const WORD: Readonly<Record<DoctorState, string>> = {
   ok: 'ok',
   warning: '! warning',
@@ -47,7 +47,7 @@ export function formatDoctorReport(report: DoctorReport, stream: NodeJS.WriteStr
   ].join('\n');
 }
 
-/** Rows in a row with the same remedy share its line. */
+/** Returns the fix for row `i`. Consecutive rows with the same fix print it once. */
 function remedyOf(rows: readonly DoctorRow[], i: number): string[] {
   const remedy = rows[i]?.remedy;
   return remedy === undefined || rows[i + 1]?.remedy === remedy ? [] : [`    do: ${remedy}`];

@@ -1,6 +1,6 @@
 /**
- * What the user sees when a command fails: what failed, what to try, a code and the exit status. Decides the exit
- * status of everything that is thrown. Codes, not message texts, are what it looks at.
+ * Converts anything that a command throws into a message, suggestions, an error code and an exit status. Classification
+ * uses error codes, never message text.
  */
 
 import { AssertionError } from '../base/assert.js';
@@ -23,7 +23,7 @@ export interface Failure {
 
 const USAGE_STATUS = 2;
 
-/** undefined: the command ended on purpose (`exit`), nothing to print. */
+/** Classifies a thrown value. Returns undefined for a deliberate `exit`, which prints nothing. */
 export function findFailure(thrown: unknown): Failure | undefined {
   if (isOclifError(thrown) && thrown.code === 'EEXIT') return undefined;
   const stack = thrown instanceof Error ? thrown.stack : undefined;
@@ -48,7 +48,10 @@ export function findFailure(thrown: unknown): Failure | undefined {
   };
 }
 
-/** By what it carries: the help command comes with a copy of oclif of its own, and so with classes of its own. */
+/**
+ * Detects oclif errors by their `oclif` property. `instanceof` would fail because the help plugin has its own copy of
+ * oclif.
+ */
 export function isOclifError(thrown: unknown): thrown is Errors.CLIError & { readonly code?: string } {
   return thrown instanceof Error && 'oclif' in thrown;
 }
@@ -64,10 +67,10 @@ function usageFailure(error: Errors.CLIError, stack: string | undefined): Failur
   };
 }
 
-/** Text for people: the next step and the code come last, where the eye is. A token that somebody typed is not repeated. */
+/** Formats a failure as text, with tokens redacted. Suggestions and the code come last, where the user looks first. */
 export function formatFailure(failure: Failure, options: { readonly debug: boolean }): string {
   const code = `${failure.code} ${failure.exitStatus}`;
-  // What servers and files say may hold what a terminal obeys.
+  // Text from servers and files may contain terminal escape sequences.
   const lines = `Error: ${failure.message}`.split('\n').map(sanitize);
   if (failure.suggestions.length > 0) lines.push(`Try: ${failure.suggestions.join('   or   ')}`);
   const last = lines.pop() ?? '';
@@ -76,7 +79,7 @@ export function formatFailure(failure: Failure, options: { readonly debug: boole
   return `${escapeControls(withoutSecrets(lines.join('\n')))}\n`;
 }
 
-/** One object on one line. */
+/** Formats a failure as a single line of JSON. */
 export function formatFailureJson(failure: Failure): string {
   const { code, message, details, suggestions, exitStatus } = failure;
   const error = { code, message, details, try: suggestions, exit: exitStatus };

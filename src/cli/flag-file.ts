@@ -1,8 +1,8 @@
-/** Files that flags name, such as `--env-file FILE`. */
+/** Reads files that are passed as flag values, such as `--env-file FILE`. */
 import { MesoError, messageOf } from '../base/error.js';
 import { readText, readTextFile, readTextFileSync } from '../base/system/read-text.js';
 
-/** As the name of a file. */
+/** The file name that means stdin. */
 export const STDIN = '-';
 
 /** Throws BAD_INPUT, which names the flag and the file. */
@@ -14,10 +14,10 @@ export function readFlagFile(flag: string, path: string): string {
   }
 }
 
-/** As `readFlagFile`, of stdin too. */
+/** Like `readFlagFile`, but reads stdin if `path` is `-`. */
 export async function readFlagInput(flag: string, path: string): Promise<string> {
   try {
-    // Not as /dev/stdin: a socket cannot be opened again.
+    // Opening /dev/stdin would fail if stdin is a socket.
     return await (path === STDIN ? readText(process.stdin) : readTextFile(path));
   } catch (error) {
     throw badFile(flag, path, messageOf(error), error);

@@ -1,9 +1,9 @@
 /**
- * What `mesoctl help TOPIC` and the manual say beyond single commands, as data: help prints it, tools/gen-man.mjs makes pages
- * of it. Whatever has a better source (flags, commands) is not repeated here. Pure.
+ * Content of `mesoctl help TOPIC`, from which tools/gen-man.mjs also generates man pages. It does not repeat the
+ * metadata of flags and commands.
  */
 
-/** A piece of a topic: a paragraph, a list of terms with their meaning, or lines to type. */
+/** A section of a topic: a paragraph, a definition list or example commands. */
 export type HelpBlock =
   | { readonly text: string }
   | { readonly terms: readonly (readonly [term: string, meaning: string])[] }
@@ -48,7 +48,7 @@ export const EXIT_STATUSES: readonly (readonly [status: string, meaning: string]
 export interface EnvironmentVariable {
   readonly name: string;
   readonly meaning: string;
-  /** Flags and arguments: it concerns the commands that have one of them. */
+  /** The variable is documented for the commands that have one of these flags or arguments. */
   readonly flags: readonly string[];
 }
 

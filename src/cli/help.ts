@@ -1,6 +1,6 @@
 /**
- * Help: what it is, examples first, then usage and flags; without arguments at most 24 lines. Made of the manifest and
- * of help-topics.ts alone, so it loads no command.
+ * Renders help: summary, examples, usage, then flags. Root help fits in 24 lines. It uses only the manifest and
+ * help-topics.ts, so it loads no command.
  */
 
 import type { HelpExtras } from './base-command.js';
@@ -15,11 +15,11 @@ type Row = readonly [left: string, right: string];
 const VERBS_WIDTH = 56;
 const WIDTH = 100;
 const NAME_WIDTH = 8;
-/** Verbs in the order in which people need them; others follow by name. */
+/** Verbs in order of importance. The others follow alphabetically. */
 const VERBS = ['launch', 'run', 'deploy', 'list', 'show', 'logs', 'scale', 'watch', 'kill', 'start', 'join', 'pull'];
-/** Commands without a noun, likewise. */
+/** Top-level commands in order of importance. */
 const SINGLE_COMMANDS = ['top', 'ui', 'why', 'events', 'dev', 'simulate', 'emulate', 'doctor', 'completion'];
-/** Nouns of no thing in the cluster, and of what few people ask for: they share that last line, too. */
+/** Auxiliary and rarely used command groups, which share one line at the end of root help. */
 const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'offer',
   'image',
@@ -50,7 +50,9 @@ export class MesoctlHelp extends Help {
     ].join('\n');
   }
 
-  /** Topics of `help` come first; what is neither topic nor command is an error with the nearest command. */
+  /**
+   * Shows help for a topic or, failing that, a command. An unknown name is an error that suggests the closest command.
+   */
   override async showHelp(argv: string[]): Promise<void> {
     const words = argv.filter((word) => !word.startsWith('-'));
     const topic = HELP_TOPICS.find(({ name }) => words.length === 1 && name === words[0]);
@@ -111,13 +113,15 @@ export class MesoctlHelp extends Help {
     return ids.some((known) => known === id || known.startsWith(`${id}:`));
   }
 
-  /** What people see: neither hidden commands nor second names, and `help` itself only in its own help. */
+  /** Returns the commands to list, excluding hidden commands, aliases and `help`. */
   #commands(): Command.Loadable[] {
     const shown = this.sortedCommands.filter(({ id, aliases }) => id !== 'help' && !aliases.includes(id));
     return shown.sort((left, right) => rankOf(left) - rankOf(right));
   }
 
-  /** `task  launch list show  what runs on agents`, nouns in the order of package.json. */
+  /**
+   * Returns one row per command group, in package.json order, such as `task  launch list show  what runs on agents`.
+   */
   #nounRows(): Row[] {
     const described = Object.keys(this.config.pjson.oclif.topics ?? {});
     const commands = this.#commands().filter(({ id }) => id.includes(':'));
@@ -125,7 +129,7 @@ export class MesoctlHelp extends Help {
     const nouns = [...all].filter((noun) => !TOOL_NOUNS.has(noun));
     return nouns.flatMap((noun): Row[] => {
       const own = commands.filter(({ id }) => id.startsWith(`${noun}:`));
-      // Of `snapshot save` and `snapshot restore` once the common word.
+      // List `snapshot save` and `snapshot restore` once, as `snapshot`.
       const verbs = [...new Set(own.map(({ id }) => id.slice(noun.length + 1).split(':')[0] ?? ''))];
       const description = this.config.topics.find(({ name }) => name === noun)?.description ?? '';
       const [name, brief] = [`${noun.padEnd(11)} `, briefOfTopic(description)];
@@ -150,12 +154,12 @@ function singleRows(all: readonly Command.Loadable[]): Row[] {
   return words.map((row, i): Row => [row, i === words.length - 1 ? 'more, each with --help' : '']);
 }
 
-/** Descriptions are wrapped in the source as it suits the source. */
+/** Rewraps a description, ignoring the line breaks within its paragraphs. */
 function paragraphs(text: string): string[] {
   return text.split(/\n\s*\n/).flatMap((paragraph) => wrap(paragraph.replaceAll(/\s*\n\s*/g, ' '), WIDTH));
 }
 
-/** `NAME    one two three` */
+/** Formats a labelled, wrapped list: `NAME    one two three`. */
 function named(name: string, parts: readonly string[] = [], gap = ' '): string[] {
   const [first = '', ...more] = wrap(parts, WIDTH - NAME_WIDTH, gap);
   const indent = ' '.repeat(NAME_WIDTH);
@@ -174,7 +178,7 @@ function rankOf({ id }: Command.Loadable): number {
   return at < 0 ? order.length : at;
 }
 
-/** The note behind a command is a comment: the whole line can be pasted into a shell. */
+/** Turns the note after an example into a shell comment, so that the whole line can be pasted. */
 function exampleText(example: Command.Example): string {
   const text = typeof example === 'string' ? example : example.command;
   return text.replace(/ {2,}(?=\S)/, '$&# ');
@@ -220,7 +224,7 @@ function shownFlags(command: Command.Loadable): readonly Flag[] {
   return Object.values(command.flags).filter(({ hidden }) => hidden !== true);
 }
 
-/** Each once, as the first command that has it says it. */
+/** Returns the global flags of all commands, deduplicated and sorted by name. */
 function globalFlagsOf(commands: readonly Command.Loadable[]): readonly Flag[] {
   const globals = commands.flatMap(shownFlags).filter(({ helpGroup }) => helpGroup === 'GLOBAL');
   return [...new Map(globals.map((flag) => [flag.name, flag])).values()].sort((left, right) =>
@@ -243,7 +247,10 @@ function spaced(id: string): string {
   return id.replaceAll(':', ' ');
 }
 
-/** Two columns; a left text that is too wide for its column shares its line if it can, else it has its own. */
+/**
+ * Formats two columns. An oversized left cell shares its line with the right cell if both fit, and otherwise gets its
+ * own line.
+ */
 function columns(rows: readonly Row[]): string[] {
   const widest = Math.max(0, ...rows.map(([left]) => (left.length <= 44 ? left.length : 0)));
   return rows.flatMap(([left, right]) => {
@@ -258,13 +265,16 @@ function columns(rows: readonly Row[]): string[] {
   });
 }
 
-/** With room for what the noun is; its own help has all of them. */
+/**
+ * Joins verbs and truncates them to `width`, leaving space for the group's description. The group's own help lists them
+ * all.
+ */
 function inOneLine(verbs: readonly string[], width: number): string {
   const text = verbs.join(' ');
   return text.length <= width ? text : `${text.slice(0, text.lastIndexOf(' ', width - 4))} ...`;
 }
 
-/** `text` at its blanks, or `text` as parts that are not broken themselves. */
+/** Wraps a string at spaces, or an array between its elements. */
 function wrap(text: string | readonly string[], width: number, gap = ' '): string[] {
   const lines: string[] = [];
   let line = '';

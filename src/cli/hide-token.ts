@@ -1,15 +1,18 @@
 /**
- * Keeps a join token of the command line, and a password for ZooKeeper, out of the lists of processes, which every user of a machine and many
- * programs can read: a daemon runs on for longer than its token counts.
+ * Removes join tokens and ZooKeeper passwords from the process's command line. Every user and many programs can read
+ * the process list, and a daemon would expose its token there for the token's whole lifetime.
  */
 import { isSea } from 'node:sea';
 
-/** What stands for the token. */
+/** Placeholder for a redacted secret. */
 const HIDDEN = '...';
 
 const USER_OF_ZOOKEEPER = /^((?:--zk=)?["']?zk:\/\/).*@/s;
 
-/** The arguments with no token of `--token` and no password of `--zk` in them, or undefined if none had any. */
+/**
+ * Returns `args` with the `--token` value and the `--zk` credentials redacted, or undefined if there is nothing to
+ * redact.
+ */
 export function withoutToken(args: readonly string[]): string[] | undefined {
   const shown = args.map((arg, at) => {
     const [, flag] = /^(--token=)./s.exec(arg) ?? [];
@@ -19,9 +22,12 @@ export function withoutToken(args: readonly string[]): string[] | undefined {
   return shown.some((arg, at) => arg !== args[at]) ? shown : undefined;
 }
 
-/** Node writes the title over the arguments of the process, and cuts off what is longer than these. */
+/**
+ * Redacts the command line by setting `process.title`. Node overwrites the arguments with it, truncated to their
+ * original length.
+ */
 export function hideToken(): void {
-  // The one file of a release has its own name in the place of a script.
+  // A single executable has its own name in place of the script path.
   const shown = withoutToken([process.argv0, ...process.execArgv, ...process.argv.slice(isSea() ? 2 : 1)]);
   if (shown !== undefined) process.title = shown.join(' ');
 }

@@ -1,12 +1,12 @@
 /**
- * Ctrl-C and its relatives during a client command: the first asks to stop in order, each further one asks more urgently,
- * the last ends the process at once. What that means is the command's business; it says so to the user.
+ * Escalating signal handling for client commands. The first signal requests a graceful stop, each further signal is
+ * more urgent, and the last exits immediately. The command defines each stage and explains it to the user.
  */
 import { sharedController } from '../base/system/shared-signal.js';
 
 const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 
-/** What a shell reports for a program that wrote into a closed pipe. */
+/** Signal number of SIGPIPE, used for the exit status when stdout is closed. */
 export const SIGPIPE_NUMBER = 13;
 
 export interface Interrupt {
@@ -19,7 +19,7 @@ export class Interrupts {
   readonly #handlers: readonly (readonly [string, () => void])[];
   #received = 0;
 
-  /** `stages`: how many signals are taken before one ends the process. */
+  /** `stages` is the number of signals that are handled before the next one exits the process. */
   constructor(stages: number) {
     this.#stages = Array.from({ length: stages }, () => sharedController());
     this.#handlers = Object.entries(SIGNAL_NUMBERS).map(
@@ -28,7 +28,7 @@ export class Interrupts {
     for (const [name, handler] of this.#handlers) process.on(name, handler);
   }
 
-  /** Aborts with the signal of that stage (from 0); its reason is an `Interrupt`. */
+  /** Returns an AbortSignal for the zero-based stage. Its abort reason is an `Interrupt`. */
   stage(index: number): AbortSignal {
     const controller = this.#stages[index];
     return controller === undefined ? new AbortController().signal : controller.signal;
@@ -40,7 +40,7 @@ export class Interrupts {
     return signal?.aborted === true ? (signal.reason as Interrupt) : undefined;
   }
 
-  /** As if a signal had come, for instance because nobody reads our output any more. */
+  /** Triggers the next stage as if `signal` had arrived, for example when stdout is closed. */
   raise(signal: number): void {
     this.#stages.find((stage) => !stage.signal.aborted)?.abort({ signal } satisfies Interrupt);
   }

@@ -1,11 +1,11 @@
-/** What oclif would look for at every start and the build knows: which plugins there are, and their commands. */
+/** Gives oclif the plugins and commands that are known at build time, so that it skips discovery at startup. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commands as helpCommands } from '@oclif/plugin-help';
 import { readProductVersion } from '../daemon/http/version.js';
 import { type Command, type Interfaces, Plugin } from './oclif.js';
 
-/** Of a compiled module, by its path from dist/: what it exports. */
+/** Loads a compiled module by its path relative to dist/ and returns its exports. */
 export type Load = (path: string) => unknown;
 type Find = (id: string) => Command.Class;
 
@@ -31,7 +31,7 @@ class KnownPlugin extends Plugin {
   }
 }
 
-/** `root`: where package.json lies. */
+/** Returns oclif's load options. `root` is the directory of package.json. */
 export function knownConfig(root: string, load: Load): Interfaces.LoadOptions {
   const read = (name: string) => JSON.parse(readFileSync(join(root, name), 'utf8'));
   const pjson: Interfaces.PJSON = read('package.json');

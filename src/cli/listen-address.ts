@@ -1,17 +1,20 @@
-/** `--listen` of commands that serve on this machine. */
+/** Parses `--listen` for commands that run a local server. */
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
 import { type Address, type Endpoint, parseAddress } from '../net/address.js';
 import { isIpAddress, isLoopback } from '../net/ip.js';
 
 export interface ListenFlags {
-  /** `IP:PORT`; port 0: any. */
+  /** `IP:PORT`. Port 0 picks a free port. */
   readonly listen: string;
-  /** Others of the network may use it. */
+  /** Allows a non-loopback address. */
   readonly insecure: boolean;
 }
 
-/** `danger`: what it would mean that others reach it. Throws BAD_INPUT or ADDRESS_NOT_ALLOWED. */
+/**
+ * Returns the address to listen on. `danger` explains the risk of a non-loopback address in the error. Throws BAD_INPUT
+ * or ADDRESS_NOT_ALLOWED.
+ */
 export function endpointOf({ insecure, listen: text }: ListenFlags, danger: string): Endpoint {
   const [, host = '', zero] = /^(.+):(0+)$/.exec(text) ?? [];
   const address: Address | undefined = zero === undefined ? parsed(text) : { ...parsed(host), port: 0 };

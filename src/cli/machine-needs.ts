@@ -1,17 +1,24 @@
 /**
- * What a few commands need and a client has not: Linux and SQLite. They ask before they start anything: daemons use SQLite in threads and
- * processes of their own, where a library that cannot be loaded would look like a damaged disk.
+ * Checks for Linux and SQLite, which a few commands need and a client machine may lack. Commands check before starting
+ * anything, because daemons use SQLite in workers and subprocesses, where a load failure would look like disk
+ * corruption.
  */
 import { createRequire } from 'node:module';
 import { isSea } from 'node:sea';
 import { MesoError, messageOf } from '../base/error.js';
 
-/** better-sqlite3 is built for this Node-API since that version, and a Node without it ends with a segmentation fault. */
+/**
+ * From this major version, better-sqlite3 requires this Node-API version. An older Node crashes with a segmentation
+ * fault.
+ */
 const NEWER_SQLITE = { major: 13, nodeApi: 10, node: '22.14' } as const;
 const SYSTEMS: Readonly<Record<string, string>> = { darwin: 'macOS', win32: 'Windows' };
 const INSTALL_AGAIN = 'install mesoctl again';
 
-/** For what needs the supervisor: agents, and masters that are children. A master by itself runs elsewhere, too. Throws NOT_LINUX or SQLITE_MISSING. */
+/**
+ * Checks the requirements of commands that use the supervisor: agents, and masters run as child processes. A standalone
+ * master does not need Linux. Throws NOT_LINUX or SQLITE_MISSING.
+ */
 export async function needLinux(command: string): Promise<void> {
   const { platform } = process;
   if (platform !== 'linux')
@@ -22,7 +29,7 @@ export async function needLinux(command: string): Promise<void> {
   await needSqlite(command);
 }
 
-/** Throws SQLITE_MISSING. */
+/** Throws SQLITE_MISSING if SQLite cannot be loaded. */
 export async function needSqlite(command: string): Promise<void> {
   if (isNodeTooOld())
     throw missing(command, [`Node ${process.versions.node} is too old for it`, `Node ${NEWER_SQLITE.node} or newer`]);
@@ -35,7 +42,10 @@ export async function needSqlite(command: string): Promise<void> {
 
 type Explanation = readonly [reason: string, remedy: string];
 
-/** By the words of Node and of the C library's loader: they have one code for all that goes wrong with a library. */
+/**
+ * Returns the cause and fix of a SQLite load failure. It matches message text, because Node and the dynamic loader use
+ * one code for all such failures.
+ */
 export function explainSqlite(error: unknown, { isOneFile }: { readonly isOneFile: boolean }): Explanation {
   const message = messageOf(error);
   const { code = '' } = error as NodeJS.ErrnoException;
@@ -80,7 +90,7 @@ function isNodeTooOld(): boolean {
     const { version } = createRequire(import.meta.url)('better-sqlite3/package.json') as { readonly version: string };
     return Number.parseInt(version, 10) >= NEWER_SQLITE.major;
   } catch {
-    // That it is not there is told when it is loaded.
+    // A missing package is reported when it is loaded.
     return false;
   }
 }

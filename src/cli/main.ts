@@ -1,6 +1,6 @@
 /**
- * The entry point of the command line: runs one command, prints what failed in one form, sets the exit status. stdout is
- * data and stderr is talk, errors included, with `--json` as well.
+ * CLI entry point: runs one command, prints any failure in a uniform format, and sets the exit status. stdout carries
+ * data. Messages and errors go to stderr, even with `--json`.
  */
 import { setImmediate } from 'node:timers/promises';
 import { joinSortValue, moveLeadingFlags, plainDashes, wantsDebug, wantsJson } from './arguments.js';
@@ -15,13 +15,13 @@ export { knownConfig } from './known-config.js';
 const SIGPIPE_STATUS = 141;
 
 /**
- * `options`: for oclif, or the URL of a file in bin/, from where it finds everything itself (see known-config.ts).
- * Ends the process.
+ * Runs the command and exits the process. `options` is oclif's configuration (see known-config.ts), or the URL of a
+ * file in bin/ from which oclif discovers it.
  */
 export async function main(options: Interfaces.LoadOptions): Promise<never> {
   const argv = joinSortValue(translateUsualNames(moveLeadingFlags(plainDashes(process.argv.slice(2)))));
   endWithoutOutput(argv);
-  // Compiled code stays compiled code, whatever NODE_ENV says; only bin/dev.js runs the sources.
+  // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.js runs the sources.
   if (!import.meta.url.endsWith('.ts')) settings.enableAutoTranspile = false;
   try {
     await run([...argv], options);
@@ -29,7 +29,7 @@ export async function main(options: Interfaces.LoadOptions): Promise<never> {
     process.exitCode = report(error, argv);
   }
   await Promise.all([drained(process.stdout), drained(process.stderr)]);
-  // That the last words found no room is an event of the next turn.
+  // If the last write failed, its error is emitted in the next event loop iteration.
   await setImmediate();
   process.exit();
 }
@@ -45,13 +45,14 @@ function report(thrown: unknown, argv: readonly string[]): number {
 }
 
 /**
- * `mesoctl events | head -1` ends quietly, as any filter does; a full disk is told. oclif listens as well: it goes on writing for nobody,
- * and throws whatever is no closed pipe out of the event loop.
+ * Exits on stdout errors: silently for a closed pipe (`mesoctl events | head -1`), and with a message for others, such
+ * as a full disk. It replaces oclif's listener, which ignores a closed pipe and turns other errors into uncaught
+ * exceptions.
  */
 function endWithoutOutput(argv: readonly string[]): void {
   process.stdout.removeAllListeners('error');
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // A command that has something to end first listens itself.
+    // A command that must clean up first installs its own listener.
     if (process.stdout.listenerCount('error') > 1) return;
     process.exit(error.code === 'EPIPE' ? SIGPIPE_STATUS : report(lostOutput(error), argv));
   });

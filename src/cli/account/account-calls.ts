@@ -1,4 +1,4 @@
-/** Calls about accounts, tokens and nodes, and what their refusals mean to whoever typed the command. */
+/** Sends API calls about users, tokens and nodes, and turns their rejections into errors that the user can act on. */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
@@ -10,10 +10,13 @@ import { STRANGER } from '../context/choose-cluster.js';
 export type AccountClient = Pick<OperatorClient, 'callExtension' | 'master'>;
 export type AccountSession = Session<AccountClient>;
 
-/** Statuses by which a master says that it does not know the call. */
+/** HTTP statuses with which a master rejects a call type that it does not support. */
 const UNKNOWN_CALL: readonly unknown[] = [400, 404, 501];
 
-/** Rejects with REFUSED where the cluster is open, or older than accounts. `what`: "the list of users". */
+/**
+ * Sends `call` and returns `field` of the response. Rejects with REFUSED if the cluster is unsecured or its release has
+ * no accounts. `what` names the response in timeout errors, such as "the list of users".
+ */
 export async function askAccounts<Field extends keyof Response>(
   call: Call,
   field: Field,
@@ -39,14 +42,14 @@ function explain(error: unknown): unknown {
     return new MesoError(error.code, error.message, { cause: error, details, suggestions });
   }
   const reason = typeof details.reason === 'string' ? details.reason : undefined;
-  // A master that is older reads a call of no type it knows.
+  // A master of an older release reports the call type as unknown.
   const isOlder =
     UNKNOWN_CALL.includes(details.status) && /unknown|not (known|supported)|no such (call|path)/i.test(reason ?? '');
   if (isOlder)
     return new MesoError('REFUSED', `the masters are older than accounts: ${reason}`, { cause: error, details });
-  // Such an error says more than the master did: whom to log in to.
+  // An authentication error already says where to log in, which the master's reason does not.
   if (reason === undefined || STRANGER.has(error.code)) return error;
-  // In the words of the master, which say what to do.
+  // Use the master's message, because it says how to fix the problem.
   return new MesoError(error.code, reason, { cause: error, details, suggestions: error.suggestions });
 }
 
@@ -56,7 +59,7 @@ export async function askForToken(create_token: CreateToken, session: AccountSes
   throw new MesoError('PROTOCOL', 'the master answered CREATE_TOKEN without a token');
 }
 
-/** Where the command that is printed for somebody else goes. */
+/** Returns the master address for a suggested command, or a placeholder if it is unknown. */
 export function masterText({ master }: Pick<AccountClient, 'master'>): string {
   return master === undefined ? 'HOST:PORT' : formatAddress(master);
 }

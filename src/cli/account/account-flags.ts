@@ -1,4 +1,4 @@
-/** Flags of the commands that make and change users. */
+/** Flags of the commands that create and update users. */
 import { Args, Flags } from '../oclif.js';
 import { LEVEL_WORDS } from './account-records.js';
 

@@ -1,4 +1,4 @@
-/** Users, tokens and nodes of a secured cluster as commands show them: the facts for programs, and words for people. Pure. */
+/** Pure formatting of the users, tokens and nodes of a secured cluster as JSON records and as text. */
 import { formatAgeOf } from '../../base/text/format.js';
 import { timeRecord } from '../../views/facts/json.js';
 import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../wire/gen/mesoctl-security.js';
@@ -17,12 +17,12 @@ export function levelOf(word: LevelWord): Level {
   return LEVELS[word];
 }
 
-/** null: one of a later version. */
+/** Returns the CLI name of an access level, or null for a level that only a newer release defines. */
 export function levelWord(level: Level | undefined): string | null {
   return LEVEL_WORDS.find((word) => LEVELS[word] === level) ?? null;
 }
 
-/** `ann (operate)` */
+/** Formats the caller's name and access level, such as `ann (operate)`. */
 export function callerText({ level, principal = '' }: WhoAmI): string {
   const word = levelWord(level);
   return word === null ? principal : `${principal} (${word})`;
@@ -32,7 +32,7 @@ function roleWord(role: NodeRole | undefined): string | null {
   return role === undefined || role === 'UNKNOWN_ROLE' ? null : role.toLowerCase();
 }
 
-/** docs/schemas/user-list.json */
+/** Returns a user as specified by docs/schemas/user-list.json. */
 export function userRecord(user: User) {
   return {
     name: user.name,
@@ -45,7 +45,7 @@ export function userRecord(user: User) {
   };
 }
 
-/** docs/schemas/token-list.json */
+/** Returns a token as specified by docs/schemas/token-list.json. */
 export function tokenRecord(token: Token) {
   return {
     id: token.id,
@@ -61,7 +61,7 @@ export function tokenRecord(token: Token) {
   };
 }
 
-/** docs/schemas/whoami.json */
+/** Returns the caller's identity as specified by docs/schemas/whoami.json. */
 export function callerRecord(caller: WhoAmI) {
   return {
     name: caller.principal ?? null,
@@ -73,7 +73,7 @@ export function callerRecord(caller: WhoAmI) {
   };
 }
 
-/** Of docs/schemas/security-show.json */
+/** Returns a node as specified by docs/schemas/security-show.json. */
 export function nodeRecord(node: Node) {
   return {
     role: roleWord(node.role),
@@ -88,12 +88,12 @@ export function nodeRecord(node: Node) {
   };
 }
 
-/** `any` where nothing binds. */
+/** Joins the allowed names with commas, or returns `any` if there is no restriction. */
 export function namesText(names: readonly string[] | undefined): string {
   return names === undefined || names.length === 0 ? 'any' : names.join(',');
 }
 
-/** `in 89d`, `2h ago`, `never`; times are Unix seconds. */
+/** Formats a time relative to `now`: `in 89d`, `2h ago` or `never`. Both times are in Unix seconds. */
 export function endText(at: number | undefined, now: number): string {
   if (at === undefined || at <= 0) return 'never';
   return at > now ? `in ${formatAgeOf(2 * now - at, now)}` : `${formatAgeOf(at, now)} ago`;

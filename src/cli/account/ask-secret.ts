@@ -1,11 +1,14 @@
-/** Secrets that are typed or piped in, and never given as a flag, where every process of the machine could read them. */
+/** Reads secrets from a prompt or from stdin. Secrets are never flags, which every process on the machine can read. */
 import { MesoError } from '../../base/error.js';
 import type { Console } from '../console.js';
 
-/** Of a password; a master refuses others as well. */
+/** Minimum password length. The master enforces the same limit. */
 const SHORTEST = 12;
 
-/** Twice where somebody types, once where it is piped in. Throws BAD_INPUT. */
+/**
+ * Reads a new password: twice on a terminal, once from a pipe. Throws BAD_INPUT if it is too short or the two entries
+ * differ.
+ */
 export async function askPassword(user: string, console: Console): Promise<string> {
   const password = await askSecret(`New password of ${user}: `, console);
   if (password.length < SHORTEST)
@@ -15,9 +18,9 @@ export async function askPassword(user: string, console: Console): Promise<strin
   return password;
 }
 
-/** Shows the question where somebody sits there; else reads a line of stdin. Throws BAD_INPUT for nothing. */
+/** Prompts for a secret on a terminal, or otherwise reads one line of stdin. Throws BAD_INPUT if the input is empty. */
 export async function askSecret(question: string, console: Console): Promise<string> {
-  // The keys are hidden before the question invites to type.
+  // Turn off echo before printing the prompt.
   const answer = console.canAsk ? console.readSecret() : console.readLine();
   if (console.canAsk) console.writeTalk(question);
   const secret = await answer;

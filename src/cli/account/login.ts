@@ -1,8 +1,9 @@
 /**
- * `login`: makes the authority of a cluster known to this machine and keeps a token for it, both as files beside the settings, under the name of
- * a context.
+ * Implements `login`: stores a cluster's CA certificates and an access token next to the CLI configuration file, in
+ * files named after the context.
  *
- * Invariants: no secret is said before the master is known by its authority; nothing is written before the master has taken the token.
+ * Invariants: no secret is sent before the master is verified against a trusted CA, and nothing is written before the
+ * master has accepted the token.
  */
 
 import { existsSync } from 'node:fs';
@@ -27,21 +28,21 @@ import { saveLogin } from './saved-login.js';
 import { askAuthorities, fingerprintOf } from './unknown-master.js';
 
 export interface LoginOptions {
-  /** HOST:PORT,... ; undefined: those of the context. */
+  /** Comma-separated HOST:PORT addresses. Undefined selects the masters of the context. */
   readonly masters: string | undefined;
   readonly context: string | undefined;
-  /** Logs in by password. */
+  /** User name for a password login. */
   readonly user: string | undefined;
-  /** `-`: stdin. */
+  /** Path of a file with the token, or `-` for stdin. */
   readonly tokenFile: string | undefined;
-  /** A file of certificates, or the SHA-256 of one. */
+  /** Path of a CA bundle, or the SHA-256 fingerprint of a CA certificate. */
   readonly ca: string | undefined;
   readonly timeoutMs: number;
 }
 
 interface Target {
   readonly masters: readonly Address[];
-  /** undefined: it has no name yet. */
+  /** Context name. Undefined if the cluster has no context yet. */
   readonly context: string | undefined;
   readonly authorities: readonly string[] | undefined;
 }
@@ -79,7 +80,7 @@ function accessWith(authorities: readonly string[], token: string): Access {
   return { authorities, authorization: () => bearer(token) };
 }
 
-/** Masters that were named may be those of a context already. */
+/** Resolves the cluster to log in to, reusing an existing context that has one of the given masters. */
 async function findTarget(options: LoginOptions, env: NodeJS.ProcessEnv): Promise<Target> {
   const known = (ca: string | undefined, name: string) =>
     ca === undefined || options.ca !== undefined ? undefined : readKnown(ca, name, env);
@@ -101,13 +102,13 @@ async function findTarget(options: LoginOptions, env: NodeJS.ProcessEnv): Promis
   };
 }
 
-/** undefined: the file is gone, which a login mends. */
+/** Reads the saved CA certificates of a context. Returns undefined if the file is missing; the login recreates it. */
 function readKnown(ca: string, name: string, env: NodeJS.ProcessEnv): readonly string[] | undefined {
   const path = resolve(dirname(configPath(env)), ca);
   return existsSync(path) ? readAuthorities(path, `context ${name}, ca`) : undefined;
 }
 
-/** Throws TLS_UNKNOWN_CA where nobody can say whether it is the right one, or somebody says that it is not. */
+/** Returns the CA certificates to trust. Throws TLS_UNKNOWN_CA if the CA cannot be confirmed or the user rejects it. */
 async function findAuthorities(target: Target, { ca }: LoginOptions, console: Console): Promise<readonly string[]> {
   const [master] = target.masters;
   if (master === undefined) throw new MesoError('BAD_INPUT', 'no master is named');
@@ -116,13 +117,16 @@ async function findAuthorities(target: Target, { ca }: LoginOptions, console: Co
     .toUpperCase();
   const given = ca === undefined ? target.authorities : wanted === undefined ? readAuthorities(ca, '--ca') : undefined;
   const known = given ?? (wanted === undefined ? [] : [await findPinned(master, wanted)]);
-  // Masters whom we know tell of those that follow.
+  // A master that passes verification also returns the successors of the trusted CAs.
   const vouched = known.length === 0 ? [] : await askKnownMaster(master, known).catch(() => []);
   if (vouched.length > 0) return vouched;
   return ca === undefined ? askWhetherRight(master, console) : known;
 }
 
-/** The authority of that SHA-256, whoever sends it: also one that counts no more, and has vouched for the one of today. */
+/**
+ * Fetches the CA certificate with the given SHA-256 fingerprint over an unverified connection. It may be a retired CA
+ * that has cross-signed the current one.
+ */
 async function findPinned(master: Address, wanted: string): Promise<string> {
   const shown = await askAuthorities(master, { former: true });
   const found = shown.find((pem) => fingerprintOf(pem).replaceAll(':', '') === wanted);
@@ -135,7 +139,7 @@ async function askWhetherRight(master: Address, console: Console): Promise<reado
   const shown = await askAuthorities(master);
   const fingerprints = shown.map(fingerprintOf);
   const name = formatAddress(master);
-  // The newest is first, and until the end of a rotation every master has a certificate of the oldest.
+  // The newest CA comes first, but masters serve certificates from the oldest until a rotation finishes.
   const inUse = fingerprints.at(-1) ?? '';
   if (!console.canAsk)
     throw unknown(
@@ -157,7 +161,9 @@ function unknown(message: string, suggestions: readonly string[]): MesoError {
   return new MesoError('TLS_UNKNOWN_CA', message, { suggestions });
 }
 
-/** Throws BAD_INPUT for what is no access token. */
+/**
+ * Gets an access token from a password login, a file or a prompt. Throws BAD_INPUT if the input is not an access token.
+ */
 async function findToken(
   { timeoutMs, tokenFile, user }: LoginOptions,
   cluster: { readonly authorities: readonly string[]; readonly masters: readonly Address[] },
@@ -175,7 +181,7 @@ async function findToken(
     throw new MesoError('BAD_INPUT', 'there is no terminal to type a token', {
       suggestions: ['--token-file FILE', '--token-file - reads it from stdin'],
     });
-  // What is typed or pasted at a terminal is never shown there.
+  // A token that is entered on a terminal is never echoed.
   const text =
     tokenFile === undefined || (tokenFile === '-' && console.canAsk)
       ? await askSecret('Token (mct_...): ', console)
@@ -192,7 +198,9 @@ async function findToken(
   });
 }
 
-/** By the name of the cluster, else of the master, where no other cluster is called so here. Throws BAD_INPUT. */
+/**
+ * Picks an unused context name from the cluster name or the master's hostname. Throws BAD_INPUT if none is available.
+ */
 async function nameFor(
   client: OperatorClient,
   [master]: readonly Address[],

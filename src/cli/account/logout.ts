@@ -1,4 +1,4 @@
-/** `logout`: the token of a context counts no more, and its file is gone. */
+/** Implements `logout`: revokes the token of a context and deletes its file. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -7,7 +7,7 @@ import { type AccountSession, askAccounts } from './account-calls.js';
 import { forgetToken, sharersOf } from './saved-login.js';
 import { idOf } from './tokens.js';
 
-/** `authorization`: what the masters are shown. */
+/** Logs out of the session's context. `authorization` is the Authorization header that contains the token. */
 export async function logOut(
   { context, ...session }: AccountSession,
   authorization: string | undefined,
@@ -34,7 +34,7 @@ export async function logOut(
   );
   await forgetToken(context, { isShared: false }, env);
   await console.print(`Logged out of ${context.name}\n`);
-  // One that the master does not know any more is as good as deleted.
+  // A token that the master no longer recognizes needs no revocation.
   const isGone = problem === undefined || (problem instanceof MesoError && GONE.has(problem.code));
   if (!isGone)
     console.say(

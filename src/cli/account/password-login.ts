@@ -1,4 +1,6 @@
-/** Makes an access token for whoever has a password: the session that a password gives ends after hours, and is for browsers. */
+/**
+ * Exchanges a password for an access token. A password login alone gives a browser session, which expires after hours.
+ */
 import { MesoError } from '../../base/error.js';
 import { type HttpResponse, readBody } from '../../client/http-request.js';
 import { LeaderRoute } from '../../client/leader-route.js';
@@ -13,7 +15,9 @@ interface Cluster {
 const PATH = '/api/mesoctl/v1';
 const MAX_BYTES = 64 * 1024;
 
-/** Throws NOT_AUTHENTICATED for a wrong password, OVERLOADED after too many. */
+/**
+ * Returns a new access token. Throws NOT_AUTHENTICATED for a wrong password, and OVERLOADED after too many attempts.
+ */
 export async function tokenByPassword(
   credentials: { readonly user: string; readonly password: string },
   { authorities, masters }: Cluster,

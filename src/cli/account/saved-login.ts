@@ -1,4 +1,4 @@
-/** What a login leaves behind: certificates and a token as files of their own, which the settings name. */
+/** Stores the CA certificates and the token of a login in separate files, to which the CLI configuration refers. */
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
@@ -10,14 +10,17 @@ import { type Context, parseContext } from '../context/contexts.js';
 import { rewriteFile } from '../context/rewrite-file.js';
 
 export interface SavedLogin {
-  /** Of the context. */
+  /** Context name. */
   readonly name: string;
   readonly masters: readonly Address[];
   readonly authorities: readonly string[];
   readonly token: string;
 }
 
-/** Returns whether the context is new; then it is in use from now on. Throws NOT_ALLOWED or DISK where nothing can be written. */
+/**
+ * Writes the login and returns whether its context is new. A new context becomes the current one. Throws NOT_ALLOWED or
+ * DISK if a write fails.
+ */
 export async function saveLogin(
   { authorities, masters, name, token }: SavedLogin,
   env: NodeJS.ProcessEnv,
@@ -34,7 +37,7 @@ export async function saveLogin(
   return setLogin(name, { masters, files }, env);
 }
 
-/** Other contexts that name the same file of a token. */
+/** Returns the names of the other contexts that use the same token file. */
 export async function sharersOf({ name, tokenFile }: Context, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
   const pathOf = (file: string) => resolve(dirname(configPath(env)), file);
   const { entries } = await loadContexts(env);
@@ -49,7 +52,10 @@ export async function sharersOf({ name, tokenFile }: Context, env: NodeJS.Proces
   });
 }
 
-/** The authority stays known, so that the next login asks for a token alone. `isShared`: others need the file. */
+/**
+ * Removes the token from a context, and deletes its file unless `isShared` is set. The CA stays trusted, so the next
+ * login prompts only for a token.
+ */
 export async function forgetToken(
   { name, tokenFile }: Context,
   { isShared }: { readonly isShared: boolean },

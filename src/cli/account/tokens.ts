@@ -1,4 +1,7 @@
-/** `token create`, `list`, `delete`: what people and frameworks show, and what lets machines join. stdout has the secret alone. */
+/**
+ * Implements `token create`, `list` and `delete` for access tokens and join tokens. `create` prints only the secret to
+ * stdout.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -14,12 +17,12 @@ import { endText, tokenRecord } from './account-records.js';
 export interface CreateTokenOptions {
   readonly user: string | undefined;
   readonly join: 'agent' | 'master' | undefined;
-  /** A duration, or `never`. */
+  /** Token lifetime: a duration or `never`. */
   readonly ttl: string | undefined;
   readonly uses: number | undefined;
-  /** AgentID */
+  /** ID of the agent that the joining machine replaces. */
   readonly replace: string | undefined;
-  /** Old drivers can show it, too. */
+  /** Whether legacy scheduler drivers can also authenticate with the token. */
   readonly driver?: boolean | undefined;
   readonly json: boolean;
 }
@@ -65,7 +68,7 @@ function requestOf({ driver, join, replace, ttl, user, uses }: CreateTokenOption
   };
 }
 
-/** 0: it never ends. Throws BAD_INPUT. */
+/** Parses `--ttl` into seconds, where 0 means no expiry. Throws BAD_INPUT. */
 function ttlFrom(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (text === 'never') return 0;
@@ -81,7 +84,7 @@ export function driverText({ user = '' }: Token): string {
   return `Give the framework ${sanitize(user)} as its principal, and the token as its secret.`;
 }
 
-/** The command to paste. */
+/** Returns instructions for using the token, with a command to paste. */
 function whereTo({ join, user }: CreateTokenOptions, secret: string, master: string): string {
   if (join === 'agent') return `On the new machine:\n${sh`mesoctl agent join ${master} --token ${secret}`}`;
   if (join === 'master')
@@ -115,13 +118,13 @@ function tableOf(tokens: readonly Token[], now: number): string {
   return `${formatTable(['ID', 'FOR', 'ENDS', 'USES LEFT', 'CREATED', 'BY'], rows).join('\n')}\n`;
 }
 
-/** `ann`, `ann (browser)`, `join agent` */
+/** Describes what a token is for, such as `ann`, `ann (browser)` or `join agent`. */
 function purposeOf({ driver, join, session, user }: Token): string {
   if (join !== undefined) return `join ${join.toLowerCase()}`;
   return `${sanitize(user ?? '')}${session === true ? ' (browser)' : ''}${driver === true ? ' (driver)' : ''}`;
 }
 
-/** By ids, or by whole tokens: what was found in a log is what is at hand. */
+/** Deletes tokens by ID or by full secret, so that a token leaked in a log can be pasted as is. */
 export async function deleteTokens(references: readonly string[], session: AccountSession): Promise<void> {
   for (const reference of references) {
     const id = idOf(reference);
@@ -130,7 +133,7 @@ export async function deleteTokens(references: readonly string[], session: Accou
   }
 }
 
-/** Throws BAD_INPUT. Nothing of a secret is sent, or said again. */
+/** Extracts the ID from a token or token ID, so that the secret is never sent or printed. Throws BAD_INPUT. */
 export function idOf(reference: string): string {
   const id = /^(?:mc[tj]_)?([a-z0-9]{10})(?:\.|$)/.exec(reference.trim())?.[1];
   if (id !== undefined) return id;

@@ -1,6 +1,6 @@
 /**
- * The authorities of a cluster that this machine does not know yet: asked of a master before anybody knows that it is one. Nothing secret is
- * said on that connection; who trusts what comes of it decides by its SHA-256.
+ * Fetches the CA certificates of a cluster that this machine does not trust yet. The connection is unverified, so no
+ * secret is sent over it, and the caller must check the result by its SHA-256 fingerprint.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -17,8 +17,8 @@ const PATH = '/api/mesoctl/v1/ca';
 const PATIENCE_MS = 5_000;
 
 /**
- * PEM, newest first. `former`: also those that count no more, and by which whoever knows them finds a way to the newest. Throws REFUSED for a master that is
- * open, NO_MASTER where none answers.
+ * Returns the CA certificates as PEM, newest first. `former` includes retired CAs that still have a trust path to the
+ * newest. Throws REFUSED if the master is unsecured, and NO_MASTER if it does not respond.
  */
 export async function askAuthorities(address: Address, { former = false } = {}): Promise<readonly string[]> {
   const name = formatAddress(address);
@@ -46,7 +46,7 @@ export async function askAuthorities(address: Address, { former = false } = {}):
   throw new MesoError('PROTOCOL', `${name} speaks TLS, but is no master of a secured cluster`);
 }
 
-/** As OpenSSL writes it: `9F:2B:...`. Throws BAD_INPUT for what is no certificate. */
+/** Returns the SHA-256 fingerprint in OpenSSL format (`9F:2B:...`). Throws BAD_INPUT for an invalid certificate. */
 export function fingerprintOf(certificate: string): string {
   try {
     return new X509Certificate(certificate).fingerprint256;

@@ -1,4 +1,4 @@
-/** `user create`, `set`, `list`, `show`, `delete`: who may come to a secured cluster, and what they may there. */
+/** Implements `user create`, `set`, `list`, `show` and `delete`, which manage the accounts of a secured cluster. */
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -14,12 +14,12 @@ import { driverText } from './tokens.js';
 
 export interface UserSettings {
   readonly name: string;
-  /** undefined: as it is. */
+  /** Access level. Undefined leaves it unchanged. */
   readonly level: LevelWord | undefined;
-  /** '' : any. */
+  /** Comma-separated roles that the user may use. An empty string allows all roles. */
   readonly role: string | undefined;
   readonly runAs: string | undefined;
-  /** true: asked for; false: none any more. */
+  /** True prompts for a new password, and false removes the password. */
   readonly password: boolean | undefined;
   readonly json: boolean;
 }

@@ -1,4 +1,4 @@
-/** `whoami`: who the masters take the user for, and what that may. */
+/** Implements `whoami`: prints the authenticated identity and its permissions. */
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';

@@ -1,6 +1,7 @@
 /**
- * `agent drain`, `deactivate`, `reactivate`, `gone`: what an operator wants of one agent. A drain that kills tasks asks (level 1); what
- * takes the agent away for good asks for its name (level 2). The master judges and keeps it; a drain goes on without this command.
+ * Implements `agent drain`, `deactivate`, `reactivate` and `gone`. A drain that kills tasks needs a y/N confirmation;
+ * permanent removal requires typing the agent's name. The master validates and persists the change, so a drain
+ * continues after the command exits.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -25,16 +26,16 @@ export interface ChangeAgentOptions {
   readonly json: boolean;
   readonly yes: boolean;
   readonly noInput: boolean;
-  /** The name of the agent, typed already. */
+  /** Value of `--confirm`: the agent's name, which replaces the prompt. */
   readonly confirm: string | undefined;
 }
 
-/** docs/schemas/agent-drain.json */
+/** JSON output, specified by docs/schemas/agent-drain.json. */
 interface ChangeResult {
   readonly id: string;
   readonly hostname: string | null;
   readonly change: AgentChange['kind'];
-  /** Live ones on it, before. */
+  /** Number of live tasks on the agent before the change. */
   readonly tasks: number;
   readonly dry_run: boolean;
 }
@@ -62,7 +63,7 @@ export async function changeAgent(change: AgentChange, options: ChangeAgentOptio
   return 0;
 }
 
-/** The agent never comes back from it. */
+/** Whether the change removes the agent permanently. */
 function isFinal(change: AgentChange): boolean {
   return change.kind === 'gone' || (change.kind === 'drain' && change.markGone);
 }

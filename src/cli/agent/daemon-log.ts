@@ -1,6 +1,6 @@
 /**
- * `agent logs` and `master logs`: what a daemon logs, from the file that its `--external-log-file` names, over restarts of the daemon and
- * rotations of the file.
+ * Implements `agent logs` and `master logs`: reads the daemon's `--external-log-file`, across daemon restarts and log
+ * rotations.
  */
 
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
@@ -21,24 +21,24 @@ import { openOutput } from '../task/output.js';
 
 export interface DaemonLogOptions {
   readonly follow: boolean;
-  /** Only that many lines of what there is now; undefined: all. */
+  /** Number of existing lines to print from the end of the log. Undefined prints all. */
   readonly tail: number | undefined;
 }
 
 interface Daemon {
-  /** `the agent on node-17` */
+  /** Description for messages, such as `the agent on node-17`. */
   readonly name: string;
-  /** Where its log is to be looked for otherwise. */
+  /** Host on which the user can read the log directly. */
   readonly hostname: string;
   readonly kind: 'agent' | 'master';
-  /** From `offset` on; the size only where there is none. */
+  /** Reads the log from `offset`. Past the end of the file, it returns only the size. */
   readonly read: (offset: number, signal: AbortSignal) => Promise<FilePart>;
 }
 
 const NAME = 'log';
 const POLL_MS = 250;
 const RETRY = { firstMs: 250, maxMs: 5_000 };
-/** While a daemon is down, and while it starts. */
+/** Error codes that occur while a daemon is down or starting. */
 const AWAY: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['CONNECTION_LOST', 'NO_LEADER', 'NO_MASTER']);
 
 /** Returns the exit status. */
@@ -67,7 +67,7 @@ export async function showAgentLog(reference: string, options: DaemonLogOptions,
   }
 }
 
-/** Of the master that leads. Returns the exit status. */
+/** Prints the log of the leading master and returns the exit status. */
 export async function showMasterLog(options: DaemonLogOptions, session: Session): Promise<number> {
   const { client, timeoutMs } = session;
   const { master_info } = await withinTimeout(timeoutMs, 'the leader', (signal) => client.getInfo({ signal }));
@@ -78,7 +78,7 @@ export async function showMasterLog(options: DaemonLogOptions, session: Session)
       { type: 'READ_FILE', read_file: { path: '/master/log', offset } },
       { signal },
     );
-    // The next leader has another log.
+    // A new leader has a different log, in which the offset is meaningless.
     if (addressText(client) !== leader)
       throw new MesoError('NOT_LEADER', `${hostname} leads no more: the rest of its log is there`, {
         suggestions: ['mesoctl master logs -f'],
@@ -113,7 +113,7 @@ async function showLog(daemon: Daemon, { follow, tail }: DaemonLogOptions, { con
 
 interface CopyJob {
   readonly daemon: Daemon;
-  /** Go on at its end, and while the daemon is away. */
+  /** Whether to keep polling at the end of the file and while the daemon is unavailable. */
   readonly follow: boolean;
   readonly stopped: AbortSignal;
   readonly say: (line: string) => void;
@@ -144,7 +144,7 @@ async function copyLog(follower: LogFollower, { daemon, follow, stopped, say, wr
   }
 }
 
-/** The one file that is shown, as a directory that holds it. */
+/** Presents the daemon's log as a directory with a single file. */
 function sourceOf({ read }: Daemon, signal: AbortSignal): FileSource {
   return {
     list: async () => {

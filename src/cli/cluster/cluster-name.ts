@@ -1,9 +1,12 @@
-/** The name that stands in every question: nobody shall hit the wrong cluster. */
+/** Provides the cluster name for confirmation prompts, so that users notice when they target the wrong cluster. */
 import { hostAndPort } from '../../net/address.js';
 import { clusterNameFor } from '../../views/facts/cluster-name.js';
 import { type ClusterClient, type Session, withinTimeout } from './session.js';
 
-/** By which the user knows it, and its own; else the beginning of its id and the address of the master. */
+/**
+ * Returns a label made of the context name and the cluster name. Falls back to a cluster ID prefix and the master's
+ * address.
+ */
 export async function clusterNameOf({
   client,
   context,

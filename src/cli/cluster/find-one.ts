@@ -1,7 +1,7 @@
 /**
- * From what the user wrote (full id, its last part, its beginning or end, a name) to the one thing that is meant. The master
- * decides what fits (FIND). A name means what is alive, and with none alive the newest; several are otherwise an error with the
- * candidates, never "the first".
+ * Resolves a reference (a full ID, its last segment, a prefix, a suffix or a name) to one object. The master does the
+ * matching (FIND). A name selects the live object, or the newest if none is live. Any other ambiguity is an error that
+ * lists the candidates.
  */
 import { distance } from 'fastest-levenshtein';
 import { MesoError } from '../../base/error.js';
@@ -14,22 +14,25 @@ import type { ClusterClient } from './session.js';
 
 type Life = 'alive' | 'away' | 'over';
 
-/** A kind of thing that commands take by reference. */
+/** Describes a type of object that commands look up by ID or name. */
 export interface ReferenceKind {
   readonly kind: Kind;
   readonly one: string;
   readonly many: string;
-  /** The command that lists them. */
+  /** The command that lists objects of this type. */
   readonly list: string;
   /** Full id; undefined for a match of another kind. */
   idOf(match: Response_Match): string | undefined;
-  /** Names that people use for it, the full id aside. */
+  /** Returns the object's names other than its full ID. */
   namesOf(match: Response_Match): readonly (string | undefined)[];
-  /** Whether it still bears its name: one that is over does not, one that is away may. */
+  /**
+   * Returns whether the object is active (`alive`), unreachable (`away`) or terminated (`over`). Objects that share a
+   * name are preferred in that order.
+   */
   lifeOf(match: Response_Match): Life;
-  /** Unix seconds. */
+  /** Returns the timestamp that is used to pick the newest match, in Unix seconds. */
   sinceOf(match: Response_Match): number | undefined;
-  /** One candidate among several. */
+  /** Describes a candidate for an ambiguity error. */
   describe(match: Response_Match): string;
 }
 
@@ -40,7 +43,7 @@ export const TASK_REFERENCE: ReferenceKind = {
   list: 'mesoctl task list',
   idOf: ({ task }) => task?.task_id.value,
   namesOf: ({ task }) => [task?.name],
-  // An end that nobody has acknowledged keeps its task among the live ones.
+  // A terminal task stays in the live list until its status update is acknowledged.
   lifeOf: ({ task }) => {
     if (task === undefined || isOver(task)) return 'over';
     return task.place === 'UNREACHABLE' ? 'away' : 'alive';
@@ -71,7 +74,7 @@ export const FRAMEWORK_REFERENCE: ReferenceKind = {
   list: 'mesoctl framework list',
   idOf: ({ framework }) => framework?.framework_id.value,
   namesOf: ({ framework }) => [framework?.name, shortId(framework?.framework_id.value ?? '')],
-  // Nobody is connected to the framework of a detached task.
+  // A disconnected framework is still alive: the framework of a detached task has no connection.
   lifeOf: ({ framework }) => (framework?.state === 'COMPLETED' || framework?.state === 'REMOVING' ? 'over' : 'alive'),
   sinceOf: ({ framework }) => framework?.since,
   describe: ({ framework }) =>
@@ -92,21 +95,21 @@ export const ROLE_REFERENCE: ReferenceKind = {
 
 export interface FindOptions {
   readonly signal: AbortSignal;
-  /** Full id: tasks of this one only. */
+  /** Restricts task matches to the framework with this full ID. */
   readonly frameworkId?: string | undefined;
-  /** For what ends things: one that is away may be meant as well as one that is there. */
+  /** Set by destructive commands: unreachable objects rank equally with live ones, so a shared name is ambiguous. */
   readonly isCareful?: boolean | undefined;
 }
 
-/** Looked through for the one that is alive; as many as a master tells. */
+/** Maximum number of matches that are searched for a live one. This is the master's own limit. */
 const CANDIDATES = 100;
 const CANDIDATES_TOLD = 10;
-/** Names that begin alike are asked for, to find what a typing error meant. */
+/** Maximum number of names with a common prefix that are fetched for a "did you mean" suggestion. */
 const NEAR_LIMIT = 100;
 const MAX_DISTANCE = 2;
 const LETTERS_PER_MISTAKE = 3;
 
-/** With its detail. Rejects with NOT_FOUND or AMBIGUOUS. */
+/** Returns the one matching object with its details. Rejects with NOT_FOUND or AMBIGUOUS. */
 export async function findOne(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
@@ -125,7 +128,7 @@ export async function findOne(
   if (total === 0) throw notFound(of, reference, { near: await findNear(client, of, reference, signal), awaited });
   const isWhole = total === matches.length || matches.at(-1)?.task?.place === 'COMPLETED';
   const isNamed = matches.every((match) => of.idOf(match) === reference || of.namesOf(match).includes(reference));
-  // A part of an id is a guess, whoever is alive.
+  // A partial ID stays ambiguous even if only one match is alive.
   const bearer = isWhole && isNamed ? findBearer(of, matches, isCareful) : undefined;
   const found = bearer === undefined ? undefined : await findAgain(client, of, bearer, signal);
   if (found === undefined) throw ambiguous(of, reference, total, matches.slice(0, CANDIDATES_TOLD));
@@ -133,8 +136,8 @@ export async function findOne(
 }
 
 /**
- * Of several that are called so, the only one that is alive, else the only one that is away, else the newest. undefined: several
- * may be meant. Pure.
+ * Picks among objects with the same name: the only live one, otherwise the only unreachable one, otherwise the newest.
+ * Returns undefined if the choice is ambiguous.
  */
 function findBearer(
   of: ReferenceKind,
@@ -147,7 +150,7 @@ function findBearer(
   return [...matches].sort((a, b) => (of.sinceOf(b) ?? 0) - (of.sinceOf(a) ?? 0))[0];
 }
 
-/** Alone, because only a single match comes with its detail. */
+/** Fetches a match again by its full ID, because FIND includes details only for a unique match. */
 async function findAgain(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
@@ -177,9 +180,9 @@ function candidateOf(of: ReferenceKind, match: Response_Match): object {
 }
 
 interface Nothing {
-  /** The nearest name there is. */
+  /** The most similar existing name. */
   readonly near: string | undefined;
-  /** Agents that have not returned to a new leader: what they run is not known yet. */
+  /** Number of agents that have not reregistered with a new leader. Their tasks are still unknown. */
   readonly awaited: number;
 }
 
@@ -197,7 +200,7 @@ function notFound(of: ReferenceKind, reference: string, { near, awaited }: Nothi
   });
 }
 
-/** The name or id nearest to what was written, among those that begin like it; undefined: nothing is near. */
+/** Returns the most similar name or ID that shares a prefix with `reference`, or undefined if none is close. */
 async function findNear(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
@@ -219,7 +222,7 @@ async function findNear(
   return undefined;
 }
 
-/** Pure. */
+/** Returns the name with the smallest edit distance to `reference`, or undefined if none is close. */
 export function nearest(reference: string, names: readonly (string | undefined)[]): string | undefined {
   const allowed = Math.min(MAX_DISTANCE, Math.ceil(reference.length / LETTERS_PER_MISTAKE));
   let best: { readonly name: string; readonly steps: number } | undefined;

@@ -1,10 +1,10 @@
-/** One picture of the cluster, through the same model that `top` follows: a fact is one number everywhere. */
+/** Loads a cluster snapshot into the model that `top` uses, so that all views report the same numbers. */
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import type { Kind } from '../../wire/gen/mesoctl-api.js';
 import { type Session, withinTimeout } from './session.js';
 
-/** `kinds`: none for everything. Rejects where no master answers, and with TIMEOUT. */
+/** Loads the given `kinds`, or everything if the list is empty. Rejects if no master responds, or with TIMEOUT. */
 export async function loadModel(
   { client, timeoutMs, nowMs }: Session,
   kinds: readonly Kind[],
@@ -12,7 +12,7 @@ export async function loadModel(
 ): Promise<ClusterModel> {
   const model = createClusterModel();
   await withinTimeout(timeoutMs, what, async (signal) => {
-    // A connection that is lost meanwhile begins again by itself, until the deadline.
+    // The client reconnects automatically until the deadline.
     for await (const event of client.watch({ kinds: [...kinds], snapshot_only: true }, signal))
       if (event.type !== 'DISCONNECTED') model.apply(event, nowMs());
     signal.throwIfAborted();

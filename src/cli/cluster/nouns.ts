@@ -1,4 +1,4 @@
-/** The things of a cluster as commands speak of them: words, ids, and which part of the stream their rows are made of. */
+/** Describes each type of cluster object for commands: its labels, its ID and the stream data that its rows need. */
 import { AGENT_JSON } from '../../views/facts/agent.js';
 import { FRAMEWORK_JSON } from '../../views/facts/framework.js';
 import type { JsonField } from '../../views/facts/json.js';
@@ -12,9 +12,9 @@ export interface Noun<N extends TableName> {
   readonly table: N;
   readonly one: string;
   readonly many: string;
-  /** What the stream must carry, so that rows are whole. */
+  /** Object kinds that the stream must include to build complete rows. */
   readonly kinds: readonly Kind[];
-  /** Full, as `-o name` prints it and every command takes it. */
+  /** Returns the full ID, which `-o name` prints and every command accepts. */
   idOf(row: RowOf[N]): string;
   readonly json: readonly JsonField<RowOf[N]>[];
 }

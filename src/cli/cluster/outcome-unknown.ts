@@ -1,7 +1,9 @@
-/** What is said of a change whose answer never came. */
+/** The error for a change request that received no response. */
 import { MesoError } from '../../base/error.js';
 
-/** The leader went while `what` was on its way; `look` is the command that shows what became of it. */
+/**
+ * Reports that the leader was lost while `what` was in flight. `look` is a command that shows whether it took effect.
+ */
 export function outcomeUnknown(what: string, cause: MesoError, look: string): MesoError {
   return new MesoError(
     'OUTCOME_UNKNOWN',

@@ -1,6 +1,6 @@
 /**
- * Sends an operator call that changes the cluster, or asks what it would be answered with (CHECK). The call is well formed and what it names
- * was looked up before: whatever a master has against it is a matter of state. Never sends twice.
+ * Sends an operator call that modifies the cluster, or validates it as a dry run (CHECK). The call is well formed and
+ * its references are resolved, so any rejection is caused by cluster state. The call is never retried.
  */
 import { MesoError } from '../../base/error.js';
 import type * as master from '../../wire/gen/master.js';
@@ -8,13 +8,13 @@ import { outcomeUnknown } from './outcome-unknown.js';
 import { type Session, withinTimeout } from './session.js';
 
 export interface SendOptions {
-  /** Judge it, do nothing. */
+  /** Validates the call without applying it. */
   readonly dryRun: boolean;
-  /** The command that shows what came of it. */
+  /** A command that shows the outcome, suggested in errors. */
   readonly look: string;
 }
 
-/** Rejects with REFUSED and the master's words in `details.reason`, or with OUTCOME_UNKNOWN. */
+/** Rejects with REFUSED and the master's message in `details.reason`, or with OUTCOME_UNKNOWN. */
 export async function sendChange(
   call: master.Call,
   { dryRun, look }: SendOptions,

@@ -1,4 +1,4 @@
-/** A command's connection to the cluster, with the one deadline that all its answers have. */
+/** A command's connection to the cluster, and the timeout for its requests. */
 import { setMaxListeners } from 'node:events';
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -17,7 +17,7 @@ export interface SessionFlags extends ClusterFlags {
   readonly quiet?: boolean | undefined;
 }
 
-/** What commands ask of a master. */
+/** The operator client methods that commands use. */
 export type ClusterClient = Pick<
   OperatorClient,
   | 'accessToAgent'
@@ -36,19 +36,21 @@ export type ClusterClient = Pick<
 export interface Session<Client = ClusterClient> {
   readonly client: Client;
   readonly console: Console;
-  /** By which the user named the cluster. */
+  /** The context that selected the cluster, if any. */
   readonly context?: Context | undefined;
-  /** What masters are shown; undefined: nothing. */
+  /** Trusted CAs and credentials for the masters. Undefined if there are none. */
   readonly access?: Access | undefined;
   readonly timeoutMs: number;
-  /** Unix milliseconds. */
+  /** Returns the current time in Unix milliseconds. */
   readonly nowMs: () => number;
 }
 
-/** With what it takes to start, an address where nobody answers is noticed within two seconds. */
+/** Chosen so that an unreachable address is reported within two seconds, including process startup. */
 const UNREACHABLE_TIMEOUT_MS = 1_200;
 
-/** Throws BAD_INPUT before anything is sent. */
+/**
+ * Calls `run` with a session and closes the client afterwards. Invalid flags throw BAD_INPUT before anything is sent.
+ */
 export async function withSession<T>(
   flags: SessionFlags,
   run: (session: Session<OperatorClient>) => Promise<T>,
@@ -73,7 +75,10 @@ export async function withSession<T>(
   }
 }
 
-/** Runs `ask`; its signal aborts with TIMEOUT when the deadline passes. `what`: "the list of tasks". */
+/**
+ * Runs `ask` with a signal that aborts with TIMEOUT at the deadline. `what` names the response in the error, such as
+ * "the list of tasks".
+ */
 export async function withinTimeout<T>(
   timeoutMs: number,
   what: string,

@@ -1,7 +1,7 @@
 /**
- * Candidates as the script of a shell reads them: a first line that says what to do with them, then one a line. Names of the
- * cluster are other people's text: what holds control or direction characters is left out, not cleaned, because the cleaned
- * name would be the name of nothing. Pure.
+ * Formats completion candidates for the shell scripts: a directive line, then one candidate per line. Names from the
+ * cluster are untrusted. Those with control or bidirectional characters are omitted, because a sanitized name would
+ * match no object.
  */
 
 import { type BashLine, quoteForBash } from './bash-line.js';
@@ -10,7 +10,10 @@ import type { Candidate } from './complete.js';
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];
 
-/** First line of an answer: candidates follow; the same, and no blank behind one; names of files. */
+/**
+ * First line of the output: `words` precedes candidates, `open` also suppresses the trailing space, and `files`
+ * requests file name completion.
+ */
 type Directive = 'words' | 'open' | 'files';
 
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
@@ -21,7 +24,7 @@ export interface Answerable {
   readonly files: boolean;
 }
 
-/** For zsh and fish: `value TAB description`. */
+/** Formats candidates for zsh and fish as `value TAB description`. */
 export function formatAnswer({ candidates, files }: Answerable): string {
   if (files) return 'files\n';
   const shown = printable(candidates);
@@ -32,8 +35,8 @@ export function formatAnswer({ candidates, files }: Answerable): string {
 }
 
 /**
- * For bash. It inserts what it is given, so words come quoted and without what is already there. When it only lists
- * (`isListing`), they come as people read them, with descriptions.
+ * Formats candidates for bash. Bash inserts them verbatim, so they are quoted and lack the prefix that bash keeps. When
+ * bash only lists them (`isListing`), they are unquoted and have descriptions.
  */
 export function formatBashAnswer(
   { candidates, files }: Answerable,
@@ -51,7 +54,7 @@ export function formatBashAnswer(
   );
 }
 
-/** `value  description`, so wide that bash puts one on a line. */
+/** Formats candidates as `value  description`, padded so that bash prints one per line. */
 function listed(candidates: readonly Candidate[], columns: number): string[] {
   const widest = Math.max(...candidates.map(({ value }) => value.length));
   return candidates.map(({ value, description }) => {
@@ -67,7 +70,7 @@ function printable(candidates: readonly Candidate[]): readonly Candidate[] {
     .map(({ value, description }) => ({ value, description: description.replace(/[\p{C}\p{Zl}\p{Zp}]+/gu, ' ') }));
 }
 
-/** `--output=` and `a,` go on. */
+/** Suppresses the trailing space if all candidates are incomplete, such as `--output=` or `a,`. */
 function directiveOf(candidates: readonly Candidate[]): Directive {
   return candidates.length > 0 && candidates.every(({ value }) => /[=,/]$/.test(value)) ? 'open' : 'words';
 }

@@ -1,7 +1,9 @@
 /**
- * A command line as bash hands it to completion, and words as it must be given them back. bash replaces only the part of a word
- * behind the last character of COMP_WORDBREAKS, and quotes nothing by itself. Nothing is expanded: `$x` and `$(x)` are text. Pure.
- * Source: the chapters "Programmable Completion" and "Quoting" of the manual of bash, word breaks as readline finds them.
+ * Parses the command line that bash passes to completion, and quotes candidates for it. Bash replaces only the part of
+ * a word after the last COMP_WORDBREAKS character and does no quoting. Nothing is expanded: `$x` and `$(x)` are literal
+ * text.
+ *
+ * Source: "Programmable Completion" and "Quoting" in the bash manual, and readline's word breaking.
  */
 
 type Quote = '' | '"' | "'";
@@ -17,7 +19,7 @@ export interface BashLine {
   readonly quote: Quote;
 }
 
-/** `line`: from the program's name to the cursor. `breaks`: COMP_WORDBREAKS. */
+/** Splits `line`, which runs from the program name to the cursor, into words. `breaks` is COMP_WORDBREAKS. */
 export function readBashLine(line: string, breaks: string): BashLine {
   const words: string[] = [];
   let word = '';
@@ -55,10 +57,10 @@ export function readBashLine(line: string, breaks: string): BashLine {
   return { words, current: word, kept: word.slice(0, keptLength), quote };
 }
 
-/** `value` as it must be typed inside `quote`; undefined: it cannot be. */
+/** Escapes `value` for use inside `quote`. Returns undefined if that is impossible. */
 export function quoteForBash(value: string, quote: Quote): string | undefined {
   if (quote === '') return value.replace(/[^\p{L}\p{N}_.,:@%+=/-]/gu, '\\$&');
-  // bash does not close a quote behind the same character.
+  // Bash does not add the closing quote after the same quote character.
   if (value.includes(quote)) return undefined;
   if (quote === "'") return value;
   // An exclamation mark expands even in double quotes, and a backslash before it would stay.

@@ -1,7 +1,7 @@
 /**
- * What may stand at the cursor, from the words before it and the commands' metadata: the next word of a command, a flag, a
- * value of one, or a thing of the cluster, which the caller looks up. Values have a kind by the name that help gives them:
- * TASK, AGENT, FILE. Pure.
+ * Computes completions from the preceding words and the command metadata: a subcommand, a flag, a flag value, or a
+ * query for cluster objects that the caller runs. A value's placeholder in help (TASK, AGENT, FILE) determines its
+ * type. This module is pure.
  */
 import { LEADING_FLAGS } from '../arguments.js';
 import { briefOfSummary, briefOfTopic } from '../brief.js';
@@ -31,11 +31,11 @@ export type LiveKind =
   | 'SANDBOX_PATHS';
 
 export interface Completion {
-  /** All that fit, in order of usefulness; each begins with what was typed. */
+  /** Candidates that start with the typed text, most useful first. */
   readonly candidates: readonly Candidate[];
-  /** What the cluster is to be asked for: names that begin with `reference`; `head` goes before each of them. */
+  /** A query to the cluster for names that start with `reference`. `head` is prepended to each result. */
   readonly live?: LiveWish | undefined;
-  /** Names of files are the answer. */
+  /** Whether the shell should complete file names. */
   readonly files: boolean;
   /** The values of `--master` and `--context` on the line. */
   readonly master?: string | undefined;
@@ -46,7 +46,7 @@ export interface LiveWish {
   readonly kind: LiveKind;
   readonly reference: string;
   readonly head: string;
-  /** Whose sandbox it is. */
+  /** The task whose sandbox paths are completed. */
   readonly task?: string | undefined;
 }
 
@@ -70,7 +70,7 @@ interface ArgMetadata {
   readonly options?: readonly string[] | undefined;
 }
 
-/** The part of oclif's manifest that counts here. */
+/** The fields of a command in oclif's manifest that completion uses. */
 export interface CommandMetadata {
   readonly id: string;
   readonly summary?: string | undefined;
@@ -85,7 +85,7 @@ export interface CommandMetadata {
 
 export interface CommandTree {
   readonly commands: readonly CommandMetadata[];
-  /** What the nouns mean. */
+  /** Descriptions of the command groups, by name. */
   readonly topics: Readonly<Record<string, { readonly description?: string | undefined }>>;
 }
 
@@ -108,9 +108,9 @@ const LIVE_KINDS: Readonly<Record<string, LiveKind>> = {
 };
 const FILE_KINDS = new Set(['FILE', 'PATH', 'DIR']);
 
-/** `words`: what stands between the program's name and the word at the cursor, `current`: that word up to the cursor. */
+/** Completes `current`, the word up to the cursor. `words` are the words between the program name and `current`. */
 export function complete(tree: CommandTree, words: readonly string[], current: string): Completion {
-  // What follows belongs to the task.
+  // Arguments after `--` belong to the task.
   if (words.includes('--')) return { ...NOTHING, files: true };
   const line = readLine(tree, translateCommand(words));
   const answer = completeWord(tree, line, current);
@@ -118,13 +118,13 @@ export function complete(tree: CommandTree, words: readonly string[], current: s
 }
 
 interface Line {
-  /** Words of the command, as far as they are known to be of it. */
+  /** The words of the command name so far. */
   readonly path: readonly string[];
   readonly command: CommandMetadata | undefined;
-  /** What follows the command without being a flag or its value. */
+  /** Positional arguments after the command name. */
   readonly args: readonly string[];
   readonly given: ReadonlySet<string>;
-  /** The flag whose value the next word is. */
+  /** The flag that takes the next word as its value. */
   readonly open: FlagMetadata | undefined;
   readonly cluster: Pick<Completion, 'context' | 'master'>;
 }
@@ -191,7 +191,7 @@ function hasMore(tree: CommandTree, path: readonly string[]): boolean {
   return tree.commands.some((command) => command.id === id || command.id.startsWith(`${id}:`));
 }
 
-/** Nouns and single commands, or the verbs of a noun. */
+/** Returns the subcommands of `path`, or the top-level groups and commands if `path` is empty. */
 function nextWords(tree: CommandTree, path: readonly string[]): readonly Candidate[] {
   const depth = path.length;
   const found = new Map<string, Candidate>();
@@ -216,7 +216,10 @@ function helpCandidates(tree: CommandTree, path: readonly string[]): readonly Ca
 
 // Flags.
 
-/** Before the command only those of all commands are known: the first command that has one says what it is. */
+/**
+ * Finds a flag by its typed name. Before the command name only global flags apply, with the metadata of the first
+ * command that declares them.
+ */
 function findFlag(command: CommandMetadata | undefined, tree: CommandTree, written: string): FlagMetadata | undefined {
   if (!written.startsWith('--')) {
     const flags = command === undefined ? leadingFlags(tree) : Object.values(command.flags);
@@ -246,7 +249,7 @@ function flagCandidates(tree: CommandTree, { command, given }: Line, current: st
     .sort((left, right) => (left.name < right.name ? -1 : 1));
   const candidates = flags.flatMap(({ name, allowNo, summary = '' }): Candidate[] => {
     const plain = { value: `--${name}`, description: summary };
-    // The opposites only when asked for: they would double the list.
+    // Offer negated flags only after `--n`, because they would double the list.
     return allowNo === true && current.startsWith('--n')
       ? [plain, { value: `--no-${name}`, description: `not: ${summary}` }]
       : [plain];
@@ -254,7 +257,7 @@ function flagCandidates(tree: CommandTree, { command, given }: Line, current: st
   return [...candidates, { value: '--help', description: 'show help' }];
 }
 
-/** `-ojson` */
+/** Returns the value attached to a short flag, as in `-ojson`. */
 function attachedValue(word: string): string | undefined {
   return !word.startsWith('--') && word.length > 2 ? word.slice(2) : undefined;
 }
@@ -270,20 +273,20 @@ function completeArgument(command: CommandMetadata, args: readonly string[], cur
   // A path that follows a task is in its sandbox.
   if (arg.name === 'path' && known[0]?.name === 'task')
     return { ...NOTHING, live: { kind: 'SANDBOX_PATHS', reference: current, head: '', task: args[0] } };
-  // An `id` is of the kind that the word before it says: `why task ID`.
-  // The value of a flag that is called USER is one of the agent's machine.
+  // The preceding word gives the type of an `id`, as in `why task ID`. A `user` argument is a cluster account, whereas
+  // the flag placeholder USER is a Unix user on the agent.
   const kind = arg.name === 'id' ? (args.at(-1) ?? '') : arg.name === 'user' ? 'account' : arg.name;
   const answer = completeValue(kind.toUpperCase(), arg.options, { head: '', typed: current });
   return { ...answer, candidates: answer.candidates.filter(({ value }) => !args.includes(value)) };
 }
 
 interface Typed {
-  /** What stands before the value in the same word. */
+  /** The text that precedes the value in the same word. */
   readonly head: string;
   readonly typed: string;
 }
 
-/** Of lists the names of columns and fields; else what the name of the value says. */
+/** Completes column and field names for list flags, and other values according to their placeholder. */
 function completeFlagValue(
   flag: FlagMetadata,
   command: CommandMetadata | undefined,
@@ -308,7 +311,7 @@ function completeFlagValue(
   return completeValue(name, name === 'COLUMN,...' ? columns : flag.options, { head, typed });
 }
 
-/** `name` as help writes it: TASK, TASKS, `ROLE,...`, `a|b`. */
+/** Completes a value by its placeholder in help, such as TASK, TASKS, `ROLE,...` or `a|b`. */
 function completeValue(name: string, options: readonly string[] | undefined, { head, typed }: Typed): Completion {
   const isList = name.endsWith(',...');
   const listHead = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : '';

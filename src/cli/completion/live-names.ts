@@ -1,6 +1,6 @@
 /**
- * Names of what is in the cluster, for completion: asked from the leader, kept for five seconds so that a series of keys asks
- * once. Never throws and never talks: without a master, or when the time is over, there are none.
+ * Fetches object names from the leader for shell completion, and caches them for five seconds so that repeated key
+ * presses cost one request. It never throws or prints: an unreachable master or a timeout gives no candidates.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -13,16 +13,16 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type { Candidate, LiveKind } from './complete.js';
 
 const KEPT_MS = 5000;
-/** What FIND gives at most. */
+/** Maximum number of matches that FIND returns. */
 const LIMIT = 100;
 
-/** One thing by all its names, the one that is offered first in front. */
+/** All names of one object, in order of preference. */
 interface Known {
   readonly names: readonly string[];
   readonly description: string;
 }
 
-/** What the master said to `reference`; whole where nothing was left off. */
+/** The cached response for `reference`. `isWhole` is true if it was not truncated. */
 interface Kept {
   readonly atUnixMs: number;
   readonly reference: string;
@@ -33,19 +33,18 @@ interface Kept {
 
 export interface LiveQuestion {
   readonly kind: Exclude<LiveKind, 'CONTEXTS'>;
-  /** What the names begin with. */
+  /** The name prefix to complete. */
   readonly reference: string;
-  /** HOST:PORT,... */
+  /** Comma-separated HOST:PORT addresses. */
   readonly masters: string;
   readonly access?: Access | undefined;
-  /** Whose sandbox it is, of paths. */
+  /** The task whose sandbox paths are completed. */
   readonly task?: string | undefined;
 }
 
 export interface LiveSurroundings {
   readonly env: Readonly<Record<string, string | undefined>>;
   nowUnixMs(): number;
-  /** How long the answer is waited for. */
   readonly timeoutMs: number;
 }
 
@@ -63,15 +62,18 @@ export async function liveNames(question: LiveQuestion, around: LiveSurroundings
   }
 }
 
-/** A whole answer to less than what is typed now holds the answer to it. */
+/** Whether the cache entry covers the query. A complete response for a shorter prefix does. */
 function answers(kept: Kept, { reference, task }: LiveQuestion): boolean {
   if (kept.task !== task) return false;
-  // Of a sandbox, one directory is known.
+  // A cache entry for a sandbox covers only one directory.
   const isNear = task === undefined || !reference.slice(kept.reference.length).includes('/');
   return kept.reference === reference || (kept.isWhole && isNear && reference.startsWith(kept.reference));
 }
 
-/** Each thing by the first of its names that fits, each name once. A task called `-y` would be read as the flag. */
+/**
+ * Returns the first matching name of each object, without duplicates. Skips names such as `-y` that would be parsed as
+ * flags.
+ */
 function candidatesOf(known: readonly Known[], reference: string): readonly Candidate[] {
   const found = new Map<string, Candidate>();
   for (const { names, description } of known) {
@@ -87,7 +89,7 @@ async function ask(
 ): Promise<{ readonly known: readonly Known[]; readonly isWhole: boolean }> {
   const { OperatorClient } = await import('../../client/operator-client.js');
   const client = new OperatorClient({ access, masters });
-  // Loading the client on a busy machine is not the cluster's time.
+  // Start the timeout after the import, which can be slow on a busy machine.
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     if (kind === 'SANDBOX_PATHS') {
@@ -120,7 +122,7 @@ type Findable = Exclude<
   'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'USERS' | 'TOKENS' | 'NODES'
 >;
 
-/** Of secured clusters; undefined: it is of another kind. */
+/** Returns the users, tokens or nodes of a secured cluster, or undefined for any other `kind`. */
 async function accountNames(
   client: Pick<OperatorClient, 'callExtension'>,
   kind: LiveQuestion['kind'],
@@ -147,7 +149,7 @@ async function accountNames(
   }
 }
 
-/** Any master knows them all. */
+/** Extracts the masters' names from the member list, which any master can provide. */
 function mastersOf({ members }: SeenMembers): readonly Known[] {
   return (members.members ?? []).map(({ name, leader, role, raft_address }) => ({
     names: [name],
@@ -155,7 +157,7 @@ function mastersOf({ members }: SeenMembers): readonly Known[] {
   }));
 }
 
-/** A match holds what the thing belongs to as well. */
+/** Extracts the object of the requested `kind`. A match also contains related objects, such as a task's agent. */
 function knownOf(
   kind: LiveQuestion['kind'],
   { task, agent, framework, offer, role }: extension.Response_Match,
@@ -182,7 +184,7 @@ function joined(...parts: readonly string[]): string {
   return parts.filter((part) => part !== '').join('  ');
 }
 
-/** One file per cluster and kind, written over again: the directory does not grow with what is typed. */
+/** Returns the cache file for a cluster and kind. It is overwritten by each query, so the cache does not grow. */
 function cachePath({ masters, kind }: LiveQuestion, env: LiveSurroundings['env']): string {
   const { XDG_CACHE_HOME: given = '' } = env;
   const base = isAbsolute(given) ? given : join(homedir(), '.cache');
@@ -207,6 +209,6 @@ function writeKept(path: string, kept: Kept): void {
     writeFileSync(fresh, JSON.stringify(kept), { mode: 0o600 });
     renameSync(fresh, path);
   } catch {
-    // A home that cannot be written to costs a question per key, nothing else.
+    // Without a writable cache, completion still works but sends a request per key press.
   }
 }

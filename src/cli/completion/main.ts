@@ -1,7 +1,7 @@
 /**
- * `mesoctl __complete`, which the scripts of the shells call at each TAB: prints candidates, or none. It answers within 300 ms:
- * it loads neither the command framework nor, unless the cluster is to be asked, the client, and the cluster has 200 ms of
- * these. Says nothing on stderr.
+ * Entry point of `mesoctl __complete`, which the shell scripts run on each TAB to print candidates. It must respond
+ * within 300 ms, of which the cluster gets 200 ms, so it never loads oclif and loads the client only for cluster
+ * queries. It writes nothing to stderr.
  */
 import { readFileSync } from 'node:fs';
 import { isRejection } from '../../base/rejection.js';
@@ -11,13 +11,16 @@ import { type Answerable, formatAnswer, formatBashAnswer } from './answer.js';
 import { readBashLine } from './bash-line.js';
 import { type Candidate, type CommandTree, type Completion, complete, type LiveWish } from './complete.js';
 
-/** How long the cluster is waited for; MESOCTL_COMPLETION_TIMEOUT says otherwise. */
+/** Default timeout for cluster queries. MESOCTL_COMPLETION_TIMEOUT overrides it. */
 const ANSWER_MS = 200;
-/** COMP_TYPE of bash when it lists and inserts nothing: TAB a second time. */
+/** Value of COMP_TYPE when bash lists candidates without inserting one, on the second TAB. */
 const BASH_LISTS = '63';
 const DEFAULT_COLUMNS = 80;
 
-/** `argv`: `bash COMP_TYPE COLUMNS COMP_WORDBREAKS LINE`, or `zsh|fish WORD... CURRENT`. Ends the process. */
+/**
+ * Prints the completions and exits. `argv` is `bash COMP_TYPE COLUMNS COMP_WORDBREAKS LINE` or `zsh|fish WORD...
+ * CURRENT`.
+ */
 export async function completeMain(argv: readonly string[]): Promise<never> {
   try {
     process.stdout.write(await answerTo(argv));
@@ -68,7 +71,7 @@ async function liveCandidates(
   return names.map(({ value, description }) => ({ value: `${head}${value}`, description }));
 }
 
-/** The manifest of the commands, and the nouns of package.json. */
+/** Reads the commands from oclif's manifest and the topics from package.json. */
 function readTree(): CommandTree {
   const read = (name: string) => JSON.parse(readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8'));
   return { commands: Object.values(read('oclif.manifest.json').commands), topics: read('package.json').oclif.topics };

@@ -1,10 +1,10 @@
-/** What a sandbox has in the directory of a path that is being typed. Throws what keeps it from us. */
+/** Completes paths in a task's sandbox. Access errors propagate to the caller. */
 import { openAgent } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { sandboxOf } from '../../views/facts/task-detail.js';
 import { readDirectory } from '../sandbox/sandbox-entry.js';
 
-/** Directories end with a slash, so that one can go on. */
+/** Lists the directory of the `typed` path. Subdirectories end with a slash, so that completion can continue. */
 export async function pathsIn(
   client: Pick<OperatorClient, 'accessToAgent' | 'find'>,
   task: string,

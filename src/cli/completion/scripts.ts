@@ -1,6 +1,6 @@
 /**
- * The script of each shell: it hands the line to `mesoctl __complete` and the answer to the shell. Nothing of an answer is ever
- * evaluated. Works in a fresh shell, without bash-completion and without a compinit of the user's.
+ * Completion scripts for each shell. They pass the command line to `mesoctl __complete` and never evaluate its output.
+ * They need neither bash-completion nor an earlier compinit.
  */
 import type { Shell } from './answer.js';
 

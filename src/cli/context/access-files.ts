@@ -1,4 +1,4 @@
-/** Reads the files by which somebody is let into a cluster: certificates of its authorities, and a token. */
+/** Reads the files needed to access a secured cluster: the CA certificates and the token. */
 import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -10,22 +10,22 @@ import { pastedToken } from '../../security/tokens/pasted.js';
 import type { Context } from './contexts.js';
 
 export interface AccessFiles {
-  /** Of the environment, which wins; '' where unset. */
+  /** Value of MESOCTL_CA_FILE, which overrides the context. Empty if unset; the same applies to `tokenFile`. */
   readonly caFile: string;
   readonly tokenFile: string;
   readonly context: Context | undefined;
-  /** What names in a context are relative to. */
+  /** Path of the configuration file. Paths in a context are relative to its directory. */
   readonly configFile: string;
-  /** Certificates of the authorities, where no file has any. */
+  /** CA certificates to use if no CA file is configured. */
   readonly known?: Access['authorities'] | undefined;
 }
 
 const ACCESS_TOKEN = /^mct_[\w-]+\.[\w-]+$/;
-/** Of the environment, which is said to be wrong by these names. */
+/** Names of the environment variables, for error messages. */
 const CA = 'MESOCTL_CA_FILE';
 const TOKEN = 'MESOCTL_TOKEN_FILE';
 
-/** Throws BAD_INPUT with what to do. */
+/** Loads the CA certificates and the token. Throws BAD_INPUT with a suggested fix. */
 export function accessByFiles(files: AccessFiles): Access {
   const { caFile, configFile, context, known, tokenFile } = files;
   const ca = caFile === '' ? context?.ca && resolve(dirname(configFile), context.ca) : caFile;
@@ -46,9 +46,12 @@ function tokenPathOf({ configFile, context, tokenFile }: AccessFiles): string | 
   return tokenFile === '' ? context?.tokenFile && resolve(dirname(configFile), context.tokenFile) : tokenFile;
 }
 
-/** Every user of this machine may read the token. It counts all the same: scripts write such files. */
+/**
+ * Returns a warning if the token file is world-readable. The token is still used, because scripts often create such
+ * files.
+ */
 export function warningOfToken(files: AccessFiles): string | undefined {
-  // Who may read a file there is not in its mode, which always says: all.
+  // On Windows the file mode always appears world-readable.
   if (process.platform === 'win32') return undefined;
   const path = tokenPathOf(files);
   const found = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
@@ -56,7 +59,7 @@ export function warningOfToken(files: AccessFiles): string | undefined {
   return `Everybody on this machine may read the token in ${path}. To end that: chmod 600 ${shellWord(path ?? '')}`;
 }
 
-/** Throws BAD_INPUT. `origin`: what named the file. */
+/** Reads PEM certificates. `origin` is the setting that named the file, for BAD_INPUT errors. */
 export function readAuthorities(path: string, origin: string, suggestions: readonly string[] = []): readonly string[] {
   const authorities = certificatesIn(readNamed(path, origin, suggestions));
   if (authorities.length > 0) return authorities;
@@ -70,7 +73,10 @@ function readToken(path: string, origin: string, suggestions: readonly string[])
   return token;
 }
 
-/** undefined: it may be one. Never says what it is instead, which may be another secret. */
+/**
+ * Returns why `text` is not an access token, or undefined if it is well formed. Never quotes the text, which may be
+ * another secret.
+ */
 export function problemOfToken(text: string): string | undefined {
   if (text.startsWith('mcj_')) return 'holds a token that lets machines join, not people';
   return ACCESS_TOKEN.test(text) ? undefined : 'holds no access token (mct_...)';
@@ -88,7 +94,7 @@ function readNamed(path: string, origin: string, suggestions: readonly string[])
   }
 }
 
-/** The value as the file has it now: who logs in again need not start a long command anew. */
+/** Caches `read()` until the file is modified, so that a long-running command picks up a new login. */
 function rereading(path: string, read: () => string): () => string {
   let value = read();
   let version = versionOf(path);

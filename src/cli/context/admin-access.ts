@@ -1,4 +1,7 @@
-/** Asks the master of this machine for a ticket, by its socket: what `sudo mesoctl` on a master comes with, before there are accounts and after. */
+/**
+ * Gets a ticket from the local master's admin socket. This authenticates `sudo mesoctl` on a master, with or without
+ * accounts.
+ */
 import { basename, dirname } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -12,20 +15,23 @@ import { askOver } from './ask-over.js';
 import type { ChosenCluster } from './choose-cluster.js';
 import type { ReachedCluster } from './reach-cluster.js';
 
-/** docs/security.md#the-admin-socket */
+/** Response of the admin socket. See docs/security.md#the-admin-socket */
 interface AdminTicket {
   readonly ticket: string;
   readonly expiresAt: number;
   readonly authorities: readonly string[];
   readonly master: Address;
-  /** How else it is called. */
+  /** Other addresses of the master. */
   readonly names: readonly string[];
 }
 
 const PATIENCE_MS = 3_000;
 const NOT_FOR_US: readonly unknown[] = ['EACCES', 'EPERM'];
 
-/** `cluster`: one that was named by its masters, or by nobody. Unless it is that of this machine, it is reached as it would be without one. */
+/**
+ * Authenticates through the admin socket if `cluster` refers to the local master, and otherwise returns it without
+ * credentials. `cluster` was selected by address or by default.
+ */
 export async function accessByMaster(cluster: ChosenCluster, socket: AdminSocket): Promise<ReachedCluster> {
   let first: AdminTicket | undefined = await askFor(socket).catch((error: unknown) => {
     if (socket.isNamed) throw error;
@@ -40,7 +46,10 @@ export async function accessByMaster(cluster: ChosenCluster, socket: AdminSocket
   return { ...cluster, masters: [first.master], access };
 }
 
-/** Whoever names this machine means its master, wherever that listens. */
+/**
+ * Whether the selection refers to the local master. A loopback address with its port matches, whichever address it
+ * listens on.
+ */
 function isMeant({ masters, source }: ChosenCluster, { master, names }: AdminTicket): boolean {
   if (source === 'default') return true;
   return masters.some(
@@ -50,7 +59,7 @@ function isMeant({ masters, source }: ChosenCluster, { master, names }: AdminTic
   );
 }
 
-/** Throws NOT_ALLOWED for whoever may not open it, else NO_MASTER. */
+/** Requests a ticket. Throws NOT_ALLOWED if access to the socket is denied, and NO_MASTER for other failures. */
 async function askFor({ path }: AdminSocket): Promise<AdminTicket> {
   try {
     const { status, text } = await askOver(dialIn(dirname(path), basename(path)), {

@@ -1,15 +1,17 @@
-/** The socket of a master on this machine, by which whoever may open it is an admin of its cluster. */
+/** Locates the local master's admin socket. Any user that can open it is a cluster administrator. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ADMIN_SOCKET, defaultWorkDir } from '../../daemon/config/work-dir.js';
 
 export interface AdminSocket {
   readonly path: string;
-  /** Somebody named it: whatever keeps us from it is an error. */
+  /** Whether MESOCTL_ADMIN_SOCKET named the socket. If so, a failure to use it is an error. */
   readonly isNamed: boolean;
 }
 
-/** undefined: no secured master has its work directory where this user's would. */
+/**
+ * Returns the configured socket or the one in this user's default master work directory, or undefined if there is none.
+ */
 export function findAdminSocket(env: NodeJS.ProcessEnv): AdminSocket | undefined {
   const { MESOCTL_ADMIN_SOCKET: named = '' } = env;
   if (named !== '') return { path: named, isNamed: true };

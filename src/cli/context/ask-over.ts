@@ -1,4 +1,7 @@
-/** One question over a connection that was dialled for it, and ends with it: to masters that no client can know yet. */
+/**
+ * Sends one HTTP request over a dedicated socket and closes it. Used for masters for which no client can be configured
+ * yet.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { readBody } from '../../client/http-request.js';
@@ -8,16 +11,16 @@ import { requestOver } from '../../net/dial.js';
 export interface Question {
   readonly method: 'GET' | 'POST';
   readonly path: string;
-  /** The header. */
+  /** Value of the Host header. */
   readonly host: string;
-  /** For messages. */
+  /** Address to show in error messages. */
   readonly address: Address;
   readonly timeoutMs: number;
 }
 
 const MAX_BYTES = 256 * 1024;
 
-/** Rejects with what the connection says. */
+/** Returns the response status and body. Rejects with the socket's error or on timeout. */
 export async function askOver(
   socket: Duplex,
   { address, host, method, path, timeoutMs }: Question,

@@ -1,8 +1,7 @@
 /**
- * Changes the file of the command line's own settings. People write in it as well: a change keeps their comments, and
- * keys that this version does not know.
+ * Edits the CLI configuration file. Users also edit it by hand, so comments and unknown keys are preserved.
  *
- * Invariants: the file is whole at any moment; of two commands that change it at once neither loses what the other wrote.
+ * Invariants: updates are atomic, and concurrent commands never lose each other's changes.
  */
 import { mkdir, realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -11,12 +10,12 @@ import { type Document, parseDocument } from '../yaml.js';
 import { readConfig } from './read-config.js';
 import { rewriteFile } from './rewrite-file.js';
 
-/** Lets `change` work on the file as it is now and writes what came of it. Throws BAD_INPUT, NOT_ALLOWED, DISK or OVERLOADED. */
+/** Applies `change` to the current document and saves it. Throws BAD_INPUT, NOT_ALLOWED, DISK or OVERLOADED. */
 export async function changeConfig<T>(path: string, change: (document: Document) => T): Promise<T> {
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     let result!: T;
-    // A link stays one.
+    // Write to the target of a symbolic link, so that the link is preserved.
     await rewriteFile(await realpath(path).catch(() => path), () => {
       const document = readConfig(path) ?? parseDocument('');
       result = change(document);
@@ -28,7 +27,7 @@ export async function changeConfig<T>(path: string, change: (document: Document)
   }
 }
 
-/** For files of the same directory, too. */
+/** Converts a failed write to any file in the configuration directory into a `MesoError`. */
 export function writeError(path: string, error: unknown): MesoError {
   if (error instanceof MesoError) return error;
   const { code = '' } = error as NodeJS.ErrnoException;

@@ -1,4 +1,4 @@
-/** `context add`, `use` and `remove`: changes of the file that say what they did and what comes next. */
+/** Implements `context add`, `use` and `remove`, which edit the configuration file and suggest a next step. */
 import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -11,16 +11,16 @@ import { type Context, type Contexts, checkContextName, parseContext, readContex
 
 export interface AddOptions {
   readonly name: string;
-  /** As `--master` takes them; undefined: those that it has. */
+  /** Addresses in `--master` syntax. Undefined keeps the existing masters. */
   readonly masters: string | undefined;
-  /** Change one that is there. */
+  /** Allows updating an existing context. */
   readonly force: boolean;
-  /** Make it the current one. */
+  /** Makes this the current context. */
   readonly use: boolean;
-  /** undefined: as it is. */
+  /** Whether the context is read-only. Undefined leaves the setting unchanged. */
   readonly readonly: boolean | undefined;
   readonly askName: boolean | undefined;
-  /** `none`: no colour. */
+  /** Colour of the context. `none` removes it. */
   readonly color: string | undefined;
 }
 
@@ -52,13 +52,13 @@ export async function addContext(options: AddOptions, env: NodeJS.ProcessEnv, co
 }
 
 export interface LoginChange {
-  /** undefined: those that it has. */
+  /** Undefined keeps the existing masters. */
   readonly masters?: readonly Address[] | undefined;
-  /** By the names of their fields; undefined: none any more. */
+  /** File paths by configuration field. An undefined value removes the field. */
   readonly files: Readonly<Partial<Record<'ca' | 'token_file', string | undefined>>>;
 }
 
-/** Returns whether the context is new; then it is the current one. */
+/** Updates the login fields of a context and returns whether it is new. A new context becomes the current one. */
 export function setLogin(name: string, { files, masters }: LoginChange, env: NodeJS.ProcessEnv): Promise<boolean> {
   const path = configPath(env);
   return changeConfig(path, (document) => {
@@ -72,7 +72,7 @@ export function setLogin(name: string, { files, masters }: LoginChange, env: Nod
   });
 }
 
-/** undefined: none, so that commands are about this machine again. */
+/** Sets the current context. An undefined `name` clears it, so that commands target the local master. */
 export async function switchContext(name: string | undefined, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const path = configPath(env);
   const context = await changeConfig(path, (document) => {
@@ -103,7 +103,7 @@ export async function removeContext(name: string, env: NodeJS.ProcessEnv, consol
     if (current === name) document.delete('current');
     return { context: parseContext(name, entries.get(name)), wasCurrent: current === name };
   });
-  // What it was, for whoever wants it back.
+  // Print the masters so that the user can recreate the context.
   const was = isRejection(context) ? '' : `: ${mastersText(context)}`;
   await console.print(`Removed ${name}${was}\n`);
   if (wasCurrent) console.say('It was in use: commands are about the master of this machine now.');
@@ -113,7 +113,7 @@ export function mastersText({ masters }: Pick<Context, 'masters'>): string {
   return masters.map(formatAddress).join(',');
 }
 
-/** What is typed or exported wins over the file, which people forget. */
+/** Warns if an environment variable overrides the current context. */
 export function warnOfEnvironment(env: NodeJS.ProcessEnv, console: Pick<Console, 'say'>): void {
   for (const name of ['MESOCTL_MASTER', 'MESOCTL_CONTEXT'])
     if ((env[name] ?? '') !== '') console.say(`${name}=${env[name]} is set here and wins. To end that: unset ${name}`);
@@ -128,7 +128,7 @@ function checked<T>(value: T | Rejection, path: string): T {
   return value;
 }
 
-/** The fields of a context in the file, made if need be. */
+/** Returns the YAML map of a context, creating it if necessary. */
 function fieldsOf(document: Document, name: string): YAMLMap {
   let contexts = document.get('contexts');
   if (!isMap(contexts)) {
@@ -144,7 +144,7 @@ function fieldsOf(document: Document, name: string): YAMLMap {
   return fields;
 }
 
-/** `value` false: it goes. `given` undefined: nobody said anything of it. */
+/** Sets a field, or deletes it if `value` is false. Does nothing if the option (`given`) is undefined. */
 function setField(fields: YAMLMap, name: string, value: unknown, given: unknown): void {
   if (given === undefined) return;
   if (value === false) fields.delete(name);

@@ -1,6 +1,6 @@
 /**
- * Which cluster a command is about: what was typed, then the environment, then the current context, then this machine. Two names of the same
- * rank are refused: a command must never go to another cluster than the one that somebody has in mind.
+ * Selects the target cluster. The precedence is flags, environment, current context, local master. Two selectors of
+ * equal precedence are an error, because a command must never reach an unintended cluster.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { unquoted } from '../../base/text/unquoted.js';
 import { type Address, DEFAULT_MASTERS, parseAddresses } from '../../net/address.js';
 import type { Context, Contexts } from './contexts.js';
 
-/** Of a secured master in the default work directory of root. */
+/** Security directory of a secured master in root's default work directory. */
 const SECRETS_OF_ROOT = '/var/lib/mesoctl/master/security';
 
 export interface ClusterFlags {
@@ -22,17 +22,17 @@ export interface ClusterFlags {
   readonly context?: string | undefined;
 }
 
-/** What named the cluster; `current`: the file. */
+/** The setting that selected the cluster. `current` is the current context of the configuration file. */
 export type ClusterSource = '--master' | '--context' | 'MESOCTL_MASTER' | 'MESOCTL_CONTEXT' | 'current' | 'default';
 
 export interface ChosenCluster {
   readonly masters: readonly Address[];
   readonly source: ClusterSource;
-  /** undefined: the masters themselves were named, or nothing was. */
+  /** Undefined if the cluster was selected by address or by default. */
   readonly context: Context | undefined;
 }
 
-/** Throws BAD_INPUT, and NOT_FOUND for a context that there is not. */
+/** Throws BAD_INPUT for invalid or conflicting selectors, and NOT_FOUND for an unknown context. */
 export async function chooseCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ChosenCluster> {
   const { context, master } = flags;
   if (master !== undefined && context !== undefined)
@@ -53,7 +53,9 @@ export async function chooseCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv)
   return { masters: mastersFrom(undefined, env), source: 'default', context: undefined };
 }
 
-/** Flag, then MESOCTL_MASTER, then this machine. Throws BAD_INPUT. */
+/**
+ * Parses master addresses from the flag, falling back to MESOCTL_MASTER and then the local master. Throws BAD_INPUT.
+ */
 export function mastersFrom(flag: string | undefined, env: NodeJS.ProcessEnv): readonly Address[] {
   const fromEnvironment = env.MESOCTL_MASTER === '' ? undefined : env.MESOCTL_MASTER;
   const addresses = parseAddresses(unquoted((flag ?? fromEnvironment ?? DEFAULT_MASTERS).trim()));
@@ -61,7 +63,9 @@ export function mastersFrom(flag: string | undefined, env: NodeJS.ProcessEnv): r
   throw new MesoError('BAD_INPUT', `${flag === undefined ? 'MESOCTL_MASTER' : '--master'}: ${addresses.message}`);
 }
 
-/** `XDG_CONFIG_HOME` counts only where it is absolute, as its specification has it. */
+/**
+ * Returns the path of the configuration file. A relative `XDG_CONFIG_HOME` is ignored, as its specification requires.
+ */
 export function configPath(env: NodeJS.ProcessEnv): string {
   const { XDG_CONFIG_HOME: given = '' } = env;
   const base = isAbsolute(given) ? given : join(homedir(), '.config');
@@ -79,7 +83,7 @@ export async function loadContexts(env: NodeJS.ProcessEnv): Promise<Contexts> {
   return contexts;
 }
 
-/** What keeps a file from us, whoever reads it tells. */
+/** Whether the file may exist. Returns true on access errors, so that the following read reports them. */
 function isThere(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -88,7 +92,7 @@ function isThere(path: string): boolean {
   }
 }
 
-/** Throws NOT_FOUND, and BAD_INPUT for one that cannot be used. */
+/** Selects the cluster of a context. Throws NOT_FOUND if the context is unknown, and BAD_INPUT if it is invalid. */
 async function inContext(
   name: string,
   source: ClusterSource,
@@ -112,10 +116,13 @@ export function noContext(name: string, known: readonly string[]): MesoError {
   });
 }
 
-/** Codes of masters that want to know who somebody is. */
+/** Error codes that mean the user must log in. */
 export const STRANGER: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'TLS_REQUIRED']);
 
-/** That nobody answers is said of the context, which may be the wrong one; that nobody is known there, of the login. */
+/**
+ * Adds the context name and a suggested fix to connection and authentication errors, since the wrong context may be
+ * selected.
+ */
 export function withContext(error: unknown, { context, source }: ChosenCluster): unknown {
   if (!(error instanceof MesoError)) return error;
   if (source === 'default' && (error.code === 'NO_MASTER' || STRANGER.has(error.code)) && isGuardedHere())
@@ -138,7 +145,7 @@ export function withContext(error: unknown, { context, source }: ChosenCluster):
   });
 }
 
-/** Root has a master here that takes nobody else without a login. */
+/** Whether root has a secured master on this machine, to which the current non-root user must log in. */
 function isGuardedHere(): boolean {
   return process.geteuid?.() !== 0 && existsSync(SECRETS_OF_ROOT);
 }

@@ -1,6 +1,6 @@
 /**
- * Contexts: clusters by a name, as the settings have them. What nobody here knows is left to other versions; what is nearly one of our
- * words is an error, because a guard that is misspelt would guard nothing. Pure.
+ * Parses contexts, the named clusters in the configuration file. Unknown keys are ignored for compatibility with other
+ * versions. A key that resembles a known one is an error, because a misspelt safety setting would silently do nothing.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -10,23 +10,23 @@ import { BAR_COLORS, type BarColor } from '../../views/tui/ui.js';
 export interface Context {
   readonly name: string;
   readonly masters: readonly Address[];
-  /** File with the authorities of a secured cluster, relative to the settings; undefined: it is open. */
+  /** Path of the CA bundle, relative to the configuration file. Undefined for an unsecured cluster. */
   readonly ca: string | undefined;
-  /** File with the token of a login; undefined: nobody is logged in. Without `ca` it goes nowhere. */
+  /** Path of the token file. Undefined if not logged in. The token is never sent without `ca`. */
   readonly tokenFile: string | undefined;
   /** Commands that change the cluster are refused. */
   readonly readonly: boolean;
-  /** Questions take the name of the context where others take y, and a single kill asks as well. */
+  /** If set, confirmation prompts require the context name instead of y, and killing a single task prompts too. */
   readonly confirm: 'name' | undefined;
-  /** Of the first line of `top`. */
+  /** Colour of the header line in `top`. */
   readonly color: BarColor | undefined;
 }
 
-/** All that the file says of contexts. */
+/** The context settings of the configuration file. */
 export interface Contexts {
-  /** What commands use where nothing else is said. */
+  /** Name of the default context. */
   readonly current: string | undefined;
-  /** By name, as written. */
+  /** Unvalidated context definitions by name. */
   readonly entries: ReadonlyMap<string, unknown>;
 }
 
@@ -39,7 +39,10 @@ export function checkContextName(name: string): Rejection | undefined {
   return reject('invalid', `"${name}" is no name for a context: a letter, then letters, digits and . _ @ -`);
 }
 
-/** `content`: the file as plain values, maps as Map; undefined or null: there is none. */
+/**
+ * Extracts the contexts from parsed YAML whose mappings are `Map`s. `content` is undefined or null for a missing or
+ * empty file.
+ */
 export function readContexts(content: unknown): Contexts | Rejection {
   if (content === undefined || content === null) return { current: undefined, entries: new Map() };
   if (!(content instanceof Map)) return reject('invalid', 'it holds no "contexts:"');
@@ -74,7 +77,7 @@ export function parseContext(name: string, value: unknown): Context | Rejection 
   return { name, masters, ca, tokenFile, readonly, confirm, color };
 }
 
-/** People write yes and on, which older YAML took for true. */
+/** Parses a boolean, including the yes/no and on/off of YAML 1.1. */
 function parseSwitch(value: unknown): boolean | Rejection {
   const word = String(value ?? false).toLowerCase();
   if (['true', 'yes', 'on'].includes(word)) return true;
@@ -92,14 +95,14 @@ function parseFile(value: unknown): string | undefined | Rejection {
   return typeof value === 'string' && value !== '' ? value : reject('invalid', 'write the name of a file');
 }
 
-/** A list, or one text as `--master` takes it. */
+/** Parses a list of addresses, or one string in `--master` syntax. */
 function parseMasters(value: unknown): readonly Address[] | Rejection {
   const parts: readonly unknown[] = Array.isArray(value) ? value : [value ?? ''];
   if (!parts.every((part) => typeof part === 'string')) return reject('invalid', 'write [HOST:PORT, HOST:PORT]');
   return parseAddresses(parts.join(','));
 }
 
-/** `read_only`, `Masters`, `context` */
+/** Rejects keys that resemble a known key, such as `read_only`, `Masters` or `context`. */
 function misspelt(fields: ReadonlyMap<unknown, unknown>, known: readonly string[]): Rejection | undefined {
   for (const field of fields.keys()) {
     const word = String(field);

@@ -1,11 +1,11 @@
-/** Which context knows a master by its authority: that of a login there. */
+/** Finds the context that stores the CA for a given master from an earlier login. */
 import { isRejection } from '../../base/rejection.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { loadContexts } from './choose-cluster.js';
 import { type Context, parseContext } from './contexts.js';
 import { allMastersOf } from './stored-masters.js';
 
-/** The one in use, else the first of the file. */
+/** Returns the current context if it matches, and otherwise the first match in the file. */
 export async function findLogin(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<Context | undefined> {
   const { current, entries } = await loadContexts(env);
   const wanted = new Set(masters.map(formatAddress));

@@ -1,14 +1,17 @@
-/** What a context forbids: commands that change the cluster, where it is read-only. */
+/** Refuses commands that modify the cluster when the context is read-only. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type ClusterFlags, chooseCluster } from './choose-cluster.js';
 import type { Context } from './contexts.js';
 
-/** A command that changes the cluster: always, or unless a flag is given with which it only looks. */
+/** Declares that a command modifies the cluster: always, or unless the named flag makes it read-only. */
 export type Changes = true | `unless --${string}`;
 
-/** Throws REFUSED before anything is asked or sent. Of a cluster that is none the command tells itself, if it has nothing more important to say. */
+/**
+ * Throws REFUSED for a read-only context, before any prompt or request. Cluster selection errors are left to the
+ * command, which may have a more important error to report.
+ */
 export async function refuseReadonly(
   changes: Changes,
   flags: ClusterFlags & Readonly<Record<string, unknown>>,

@@ -1,4 +1,4 @@
-/** `context list`: the clusters that have a name here, also those that something is wrong with. */
+/** Implements `context list`, which includes invalid contexts. */
 import { isRejection } from '../../base/rejection.js';
 import { formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
@@ -11,7 +11,7 @@ import { type Context, parseContext } from './contexts.js';
 interface Row {
   readonly name: string;
   readonly isCurrent: boolean;
-  /** undefined: it cannot be used. */
+  /** Undefined if the context is invalid. */
   readonly context: Context | undefined;
   readonly problem: string | undefined;
 }
@@ -44,7 +44,7 @@ function tableOf(rows: readonly Row[]): readonly string[] {
   return formatTable(['CONTEXT', 'CURRENT', 'MASTERS', 'READONLY', 'CONFIRM', 'COLOR'], cells);
 }
 
-/** docs/schemas/context-list.json */
+/** Returns a context as specified by docs/schemas/context-list.json. */
 function recordOf({ context, isCurrent, name, problem }: Row): object {
   return {
     name,

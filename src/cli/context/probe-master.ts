@@ -1,4 +1,4 @@
-/** What one master says to whoever asks it alone, a master of Apache Mesos as well: that it is there, whether it leads, how its clock goes. */
+/** Probes a single mesoctl or Apache Mesos master for reachability, leadership and clock skew. */
 import type { Agent } from 'node:http';
 import { messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -11,19 +11,19 @@ import { keptConnections } from '../../net/dial.js';
 export interface MasterProbe {
   readonly address: Address;
   readonly state: 'LEADER' | 'FOLLOWER' | 'NO_LEADER' | 'REFUSES' | 'NO_ANSWER';
-  /** Where it says that the leader is. */
+  /** The leader's address, as this master reports it. */
   readonly leader?: Address | undefined;
   readonly version?: string | undefined;
-  /** Its clock minus ours, in whole seconds. */
+  /** The master's clock minus the local clock, in whole seconds. */
   readonly clockSkewS?: number | undefined;
   readonly roundTripMs?: number | undefined;
-  /** Why it is not asked further. */
+  /** Why the probe failed. */
   readonly reason?: string | undefined;
 }
 
 const PATIENCE_MS = 3_000;
 const MAX_BYTES = 1 << 20;
-/** Small, in every master, and answered by the leader alone. */
+/** An endpoint with a small response that every master has and only the leader serves. */
 const LEADERS_PATH = '/weights';
 
 export async function probeMaster(address: Address, known?: Access): Promise<MasterProbe> {
@@ -102,7 +102,10 @@ function refuses(address: Address, { body, status }: Answer): MasterProbe {
   };
 }
 
-/** The header has whole seconds: half of one is added, and what is less than two is none. */
+/**
+ * Estimates clock skew in seconds from the Date header. The header is truncated to seconds, so half a second is added
+ * and a skew below two seconds is reported as 0.
+ */
 function skewOf({ elapsedMs, headers, startedUnixMs }: Answer): number | undefined {
   const theirsMs = Date.parse(headers.date ?? '');
   if (Number.isNaN(theirsMs)) return undefined;

@@ -1,9 +1,9 @@
 /**
- * By what a command is let into its cluster: the files that the environment or its context names, else what the master of this machine says of
- * whoever may open its socket, else nothing. Everything that makes a client of a cluster begins here.
+ * Resolves a command's credentials: files named by the environment or the context, then the local master's admin
+ * socket, then none. Every cluster client of the CLI is configured through this module.
  *
- * Invariants: for an open cluster nobody is asked, and nothing more is loaded; a token goes only to masters that are known by their
- * authority.
+ * Invariants: an unsecured cluster needs no extra request or module, and a token is sent only to masters that are
+ * verified against a trusted CA.
  */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -14,18 +14,21 @@ import { type ChosenCluster, type ClusterFlags, chooseCluster, configPath } from
 import type { Context } from './contexts.js';
 
 export interface ReachedCluster extends ChosenCluster {
-  /** undefined: it is open, as far as we know. */
+  /** Trusted CAs and credentials. Undefined if the cluster is assumed to be unsecured. */
   readonly access: Access | undefined;
-  /** To be said once. */
+  /** A warning that the caller prints once. */
   readonly warning?: string | undefined;
 }
 
-/** Throws as `chooseCluster`, and BAD_INPUT for files that cannot be used. */
+/**
+ * Selects the cluster and loads its credentials. Throws the errors of `chooseCluster`, and BAD_INPUT for unusable
+ * files.
+ */
 export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ReachedCluster> {
   const cluster = await withLearnedMasters(await chooseCluster(flags, env), env);
   const { MESOCTL_ADMIN_SOCKET: socket = '', MESOCTL_CA_FILE: caFile = '', MESOCTL_TOKEN_FILE: tokenFile = '' } = env;
   const hasFiles = caFile !== '' || tokenFile !== '';
-  // The environment wins over the file, here as elsewhere.
+  // MESOCTL_ADMIN_SOCKET overrides the current context, like the other environment variables.
   if (socket !== '' && !hasFiles && cluster.source === 'current')
     return bySocket({ ...cluster, source: 'default' }, env);
   const context = cluster.context ?? (await loggedInAt(cluster.masters, env));
@@ -34,14 +37,14 @@ export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv):
   const { accessByFiles, warningOfToken } = await import('./access-files.js');
   const files = { caFile, tokenFile, context, configFile: configPath(env) };
   if (caFile === '' && context?.ca === undefined) {
-    // A token of somebody else, beside a master that says by which authority it is known.
+    // There is a token but no CA file, so get the CA from the local master's admin socket.
     const own = await bySocket(cluster, env);
     const access = accessByFiles({ ...files, known: own.access?.authorities });
     return { ...own, access, warning: warningOfToken(files) };
   }
   const access = accessByFiles(files);
   if (access.authorization !== undefined) return { ...cluster, access, warning: warningOfToken(files) };
-  // Nobody is logged in, and whoever owns a master of it need not be.
+  // There is no token, but the owner of a local master can use its admin socket instead.
   const byMaster = await bySocket(cluster, env);
   return byMaster.access === undefined ? { ...cluster, access } : byMaster;
 }
@@ -92,8 +95,8 @@ async function bySocket(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise
 const OF_SECURED = /(^|[\s{,'"])(ca|token_file)['"]?\s*:/m;
 
 /**
- * The context of a login at one of these masters, for whoever names the masters themselves: the one in use, else the first. A file that is broken
- * keeps nobody from a cluster that it is not asked about.
+ * Finds a saved login for masters that were selected by address, preferring the current context. Configuration errors
+ * are ignored, because the command did not select a context.
  */
 async function loggedInAt(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<Context | undefined> {
   const path = configPath(env);

@@ -1,10 +1,13 @@
-/** Reads the file of the command line's own settings as YAML. */
+/** Reads the CLI configuration file as YAML. */
 import { MesoError, messageOf } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import type { Document } from '../yaml.js';
 import { parseYaml } from '../yaml-text.js';
 
-/** undefined: there is none. Throws BAD_INPUT for what cannot be read, with its line. */
+/**
+ * Returns undefined if the file does not exist. Throws BAD_INPUT if it is unreadable, with the line number for a syntax
+ * error.
+ */
 export function readConfig(path: string): Document | undefined {
   const text = readIfThere(path);
   return text === undefined ? undefined : parseYaml(text, path, { merge: true }).document;

@@ -1,6 +1,6 @@
 /**
- * A cluster may get a new authority, for which the old one vouches: a login keeps it as soon as a master shows it. Those that count no more go
- * within a day.
+ * Keeps the CA file of a login current during CA rotation. A new, cross-signed CA is saved as soon as a master presents
+ * it. Retired CAs are removed within a day.
  */
 import { stat, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -18,19 +18,19 @@ const LOOK_EVERY_MS = 24 * 3_600_000;
 const PATIENCE_MS = 1_000;
 const MAX_BYTES = 256 * 1024;
 
-/** To be called when a command is done. Never rejects: the next one tries again. */
+/** Refreshes the saved CAs after a command has finished. Never rejects: the next command retries. */
 export async function renewAuthorities(
   { access, context }: ReachedCluster,
   master: Address | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
-  // What somebody else keeps is not ours to write.
+  // Only rewrite a CA file that `login` created.
   if (context === undefined || context.ca !== `${context.name}.pem` || master === undefined) return;
   const path = join(dirname(configPath(env)), context.ca);
   try {
     const { mtimeMs, uid } = await stat(path);
     const known = access?.authorities ?? [];
-    // Windows has no such numbers.
+    // Windows has no uids.
     const isOurs = uid === (process.getuid?.() ?? uid);
     if (!isOurs || (!isOutdated(known) && Date.now() - mtimeMs < LOOK_EVERY_MS)) return;
     const authorities = await askKnownMaster(master, known);
@@ -38,11 +38,11 @@ export async function renewAuthorities(
       await writeDurably(path, authorities.join(''));
     else await utimes(path, new Date(), new Date());
   } catch {
-    // A master that none of them vouches for is refused before it says anything.
+    // Keep the saved CAs. A master that they do not verify fails the TLS handshake.
   }
 }
 
-/** All authorities of a cluster, as a master says that those we know vouch for. Rejects for any other. */
+/** Fetches all CA certificates of a cluster. Rejects if `authorities` do not verify the master. */
 export async function askKnownMaster(address: Address, authorities: readonly string[]): Promise<readonly string[]> {
   const response = await sendRequest({
     access: accessTo('master', { authorities }),

@@ -1,9 +1,10 @@
 /**
- * Replaces a file that other commands may replace at the same moment, with nothing but files: Node has no lock of the system.
+ * Atomically replaces a file that other commands may be updating. It uses lock files because Node has no file locking
+ * API.
  *
- * Who wants to write puts a claim beside the file, an empty file whose name is never used again, and goes on if there is no other one then.
- * The claim gets the new text and is renamed to the file. One that stays is removed by those who wait: if its maker was only slow, its
- * rename fails and it begins again. So no guess about who is alive can lose a change.
+ * A writer creates a claim, an empty file with a unique name next to the target, and proceeds if there is no other
+ * claim. It writes the new content to the claim and renames it over the target. Waiting writers delete stale claims. If
+ * the owner was only slow, its rename fails and it retries, so a wrong guess about staleness cannot lose an update.
  */
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -14,7 +15,10 @@ import { syncDirectory } from '../../base/system/durable-file.js';
 import { systemRandom } from '../../base/system/random.js';
 
 export interface Patience {
-  /** With one claim of another command, which takes milliseconds. Doubles with each that is removed: the disk may be slow for all. */
+  /**
+   * Time after which another command's claim is stale; a claim normally lasts milliseconds. It doubles after each
+   * removal, in case the disk is slow for all writers.
+   */
   readonly claimMs: number;
   readonly totalMs: number;
 }
@@ -24,15 +28,16 @@ const LONGEST_PAUSE_MS = 40;
 const CLAIM = /^\.(.+)\.[0-9a-f]{16}\.claim$/s;
 
 /**
- * The file gets what `makeText` returns, which may read it, and is called again if somebody came in between. It is for its owner alone, whole
- * at any moment, and on the disk when this resolves. Throws OVERLOADED, what `makeText` throws, or an error of the system.
+ * Atomically and durably replaces the file with the result of `makeText`, with mode 0600. `makeText` may read the file,
+ * and is called again after a concurrent change. Throws OVERLOADED on timeout, and propagates errors of `makeText` and
+ * the file system.
  */
 export async function rewriteFile(path: string, makeText: () => string, patience = PATIENCE): Promise<void> {
   const others = new OtherClaims(path, patience.claimMs);
   const deadlineMs = performance.now() + patience.totalMs;
   do {
     if ((await others.areGone()) && (await tryOnce(path, makeText))) return;
-    // By chance, so that two who have met do not meet again.
+    // Jitter keeps two writers from colliding again.
     await sleep(systemRandom.next() * LONGEST_PAUSE_MS);
   } while (performance.now() < deadlineMs);
   throw new MesoError('OVERLOADED', `${path} is being changed by others for ${patience.totalMs / 1000}s`, {
@@ -50,7 +55,7 @@ class OtherClaims {
     this.#patienceMs = patienceMs;
   }
 
-  /** Removes those that have stayed too long. */
+  /** Deletes stale claims and returns whether none remain. */
   async areGone(): Promise<boolean> {
     const claims = await claimsOf(this.#path);
     const nowMs = performance.now();
@@ -67,7 +72,7 @@ async function claimsOf(path: string): Promise<readonly string[]> {
   return names.filter((name) => CLAIM.exec(name)?.[1] === basename(path)).map((name) => join(dirname(path), name));
 }
 
-/** false: somebody came in between, and nothing has changed. */
+/** Attempts one update. Returns false, having changed nothing, if another writer interfered. */
 async function tryOnce(path: string, makeText: () => string): Promise<boolean> {
   const claim = join(dirname(path), `.${basename(path)}.${randomBytes(8).toString('hex')}.claim`);
   const file = await open(claim, 'wx', 0o600);
@@ -78,7 +83,7 @@ async function tryOnce(path: string, makeText: () => string): Promise<boolean> {
     await keepOwner(path, file);
     await file.datasync();
     await file.close();
-    // An editor knows nothing of claims.
+    // Text editors ignore claims, so check that the file is unchanged.
     if ((await versionOf(path)) !== before || !(await renameIfThere(claim, path))) return false;
     await syncDirectory(dirname(path));
     return true;
@@ -93,7 +98,7 @@ async function versionOf(path: string): Promise<string> {
   return found === undefined ? '' : `${found.ino}/${found.size}/${found.mtimeNs}`;
 }
 
-/** Root may have come by `sudo`. */
+/** Preserves the file's owner when running as root, for example under `sudo`. */
 async function keepOwner(path: string, file: FileHandle): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const before = await stat(path).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** `context show`: which cluster a command typed here is about, and what says so. */
+/** Implements `context show`: prints the selected cluster and the source of each setting. */
 import { formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
 import { formatDocument, type OutputForm } from '../output-form.js';
@@ -14,7 +14,7 @@ export interface ShowOptions {
 interface Setting {
   readonly name: 'context' | 'masters' | 'ca' | 'token_file' | 'readonly' | 'confirm' | 'color';
   readonly text: string;
-  /** For `--json`. */
+  /** The value for `--json` output. */
   readonly value: unknown;
   readonly origin: string;
 }
@@ -34,7 +34,7 @@ export async function showContext(
     return console.print(await formatDocument(form, { ...Object.fromEntries(values), origin: origins }));
   }
   if (form === 'name') return console.print(`${cluster.context?.name ?? mastersText(cluster)}\n`);
-  // Of open clusters nobody has to read what only others have.
+  // Hide unset security settings, which are irrelevant to unsecured clusters.
   const shown = settings.filter(({ name, value }) => value !== null || !OF_SECURED.has(name));
   const rows = shown.map((setting) => [setting.name, setting.text, ...(origin ? [setting.origin] : [])]);
   const heads = ['SETTING', 'VALUE', ...(origin ? ['ORIGIN'] : [])];
@@ -45,7 +45,7 @@ export async function showContext(
     console.say(`The current context, ${current}, is not used. To end that: unset MESOCTL_MASTER`);
 }
 
-/** docs/schemas/context-show.json */
+/** Returns the settings that docs/schemas/context-show.json specifies. */
 function settingsOf({ context, masters, source }: ChosenCluster, path: string): readonly Setting[] {
   const chosenBy = source === 'current' ? `current in ${path}` : source;
   const inFile = context === undefined ? 'default' : `contexts.${context.name} in ${path}`;

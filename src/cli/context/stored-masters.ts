@@ -10,7 +10,7 @@ import type { Context } from './contexts.js';
 export type NamedMasters = Pick<Context, 'masters' | 'name'>;
 
 export interface StoredMasters {
-  /** HOST:PORT of each. */
+  /** Addresses of the discovered masters, as HOST:PORT. */
   readonly learned: readonly string[];
   /** When a command is to request the list again, in Unix milliseconds. */
   readonly refreshAtMs: number;

@@ -1,4 +1,7 @@
-/** `context test`: asks each master by itself, also the leader that none of the addresses is, and says what to do where one does not answer. */
+/**
+ * Implements `context test`: probes each master, including a leader that is not configured, and suggests fixes for
+ * unreachable ones.
+ */
 import { type Address, formatAddress } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Console } from '../console.js';
@@ -7,10 +10,10 @@ import { formatTable } from '../table.js';
 import { type MasterProbe, probeMaster } from './probe-master.js';
 import type { ReachedCluster } from './reach-cluster.js';
 
-/** As of NO_MASTER. */
+/** The same exit status as for NO_MASTER. */
 const NO_LEADER_STATUS = 5;
 
-/** Returns the exit status: 0 where the leader answers. */
+/** Prints the probe results and returns the exit status, which is 0 if the leader responds. */
 export async function testContext(cluster: ReachedCluster, form: OutputForm, console: Console): Promise<number> {
   const named = await Promise.all(cluster.masters.map((master) => probeMaster(master, cluster.access)));
   const probes = [...named, ...(await probeUnnamedLeader(named, cluster))];
@@ -26,7 +29,7 @@ export async function testContext(cluster: ReachedCluster, form: OutputForm, con
   return leads ? 0 : NO_LEADER_STATUS;
 }
 
-/** Where a follower sends us must be reachable from here as well. */
+/** Probes the address to which followers redirect, because it must be reachable too. */
 async function probeUnnamedLeader(
   probes: readonly MasterProbe[],
   { access }: ReachedCluster,
@@ -68,7 +71,7 @@ function noLeaderText(probes: readonly MasterProbe[]): string {
   return 'No leader can be reached: nothing can be changed. Running tasks go on. Try: mesoctl master list';
 }
 
-/** docs/schemas/context-test.json */
+/** Returns a probe result as specified by docs/schemas/context-test.json. */
 function recordOf({ address, clockSkewS, leader, reason, roundTripMs, state, version }: MasterProbe): object {
   return {
     address: formatAddress(address),

@@ -1,4 +1,4 @@
-/** What `--fault` asks for: `leader@10s,agent@20s,rescind@5s`. Pure. */
+/** Parses the fault injection schedule of `--fault`, such as `leader@10s,agent@20s,rescind@5s`. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -8,13 +8,13 @@ export type FaultKind = (typeof KINDS)[number];
 
 export interface PlannedFault {
   readonly kind: FaultKind;
-  /** From the start of the command, or from when the cluster stands. */
+  /** Delay from the start of the user's command or, without one, from when the cluster is ready. */
   readonly atMs: number;
-  /** As it was written. */
+  /** The original text, for messages. */
   readonly text: string;
 }
 
-/** In the order of their times. Throws BAD_INPUT. */
+/** Returns the faults sorted by time. Throws BAD_INPUT. */
 export function parseFaults(text: string): readonly PlannedFault[] {
   return text
     .split(',')

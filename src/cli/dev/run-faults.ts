@@ -1,4 +1,4 @@
-/** Lets happen to a cluster what was planned for it, and says what happened when. */
+/** Injects scheduled faults into a development cluster and logs each with its time. */
 import { messageOf } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
 import { pause } from '../../client/back-off.js';
@@ -6,11 +6,11 @@ import type { DevFaults } from '../../daemon/dev/dev-faults.js';
 import type { PlannedFault } from './fault-plan.js';
 
 export interface FaultRun {
-  /** What has not begun never does, and is named; what has is waited for by the cluster. */
+  /** Cancels and reports the faults that have not started. The cluster waits for those in progress. */
   stop(): void;
 }
 
-/** Long enough for the master to give the agent up, and for a scheduler to do something about it. */
+/** Downtime of a killed agent: long enough for the master to mark it unreachable and for a scheduler to react. */
 const AGENT_AWAY_MS = 10_000;
 
 export function runFaults(plan: readonly PlannedFault[], faults: DevFaults, say: (line: string) => void): FaultRun {

@@ -10,19 +10,19 @@ import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from '../launch/task-resource
 
 const SIGINT = 2;
 const SIGKILL = 9;
-/** As shells say it. */
+/** Conventional shell exit statuses. */
 const NOT_EXECUTABLE = 126;
 const NOT_FOUND = 127;
 
 export interface LocalCommand {
   readonly words: readonly string[];
-  /** Besides our own. */
+  /** Environment variables to add to the inherited ones. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Of whoever started us: ours is that of agents. */
+  /** The original umask. This process has switched to the agents' umask. */
   readonly umask: number;
 }
 
-/** It is no task: what only a task can have would be forgotten silently. Throws BAD_INPUT. */
+/** Validates `--local`. Throws BAD_INPUT for task-only flags, which would otherwise be silently ignored. */
 export function checkLocal(input: TaskRequestInput | undefined): void {
   if (input === undefined)
     throw new MesoError('BAD_INPUT', '--local: nothing to run: write -- and then the command', {
@@ -56,7 +56,7 @@ export function checkLocal(input: TaskRequestInput | undefined): void {
     throw new MesoError('BAD_INPUT', `${given.join(', ')}: only for tasks, and with --local the command is none`);
 }
 
-/** Returns its exit status. A first interrupt is passed on, a second one kills it. */
+/** Runs the command and returns its exit status. The first signal is forwarded, and the second kills the command. */
 export async function runLocal(
   { umask, variables, words: [program = '', ...args] }: LocalCommand,
   master: { readonly ip: string; readonly port: number },
@@ -73,7 +73,7 @@ export async function runLocal(
   const command = withUmask(umask, () => runAttached(program, args, environment));
   const passOn = () => {
     const signal = interrupts.first?.signal ?? SIGINT;
-    // A terminal tells everybody in front of it of Ctrl-C.
+    // A terminal already delivers Ctrl-C to the whole foreground process group.
     if (signal !== SIGINT || !process.stdin.isTTY) command.signal(signal);
   };
   const kill = () => command.signal(SIGKILL);

@@ -1,4 +1,4 @@
-/** The flags of `mesoctl emulate`; emulation-plan.ts says what they come to. */
+/** Flags of `mesoctl emulate`. emulation-plan.ts interprets them. */
 import { Flags } from '../oclif.js';
 
 const count = (summary: string, helpGroup: string, min: number, max: number) =>

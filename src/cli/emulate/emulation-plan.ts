@@ -1,4 +1,4 @@
-/** What the flags of `mesoctl emulate` come to. Throws BAD_INPUT with the flag that is wrong. */
+/** Converts the flags of `mesoctl emulate` into a plan. Throws BAD_INPUT that names the invalid flag. */
 import { MesoError } from '../../base/error.js';
 import type { Random } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
@@ -39,7 +39,7 @@ export interface EmulateFlags {
   readonly csv?: string | undefined;
   readonly chart?: string | undefined;
   readonly master?: string | undefined;
-  /** Before `--`, where none belong. */
+  /** Positional arguments before `--`. Any such argument is an error. */
   readonly words: readonly string[];
   readonly masterArgs: readonly string[];
 }
@@ -47,7 +47,7 @@ export interface EmulateFlags {
 export interface EmulationPlan
   extends Pick<EmulationOptions, 'churnMs' | 'durationMs' | 'frameworks' | 'kills' | 'probes' | 'workload'> {
   readonly agents: Omit<EmulationOptions['agents'], 'logLevel' | 'random'>;
-  /** How many to start; undefined: none. */
+  /** Number of masters to start. Undefined when using an existing cluster. */
   readonly masters: number | undefined;
   readonly isSecured: boolean;
 }
@@ -70,19 +70,19 @@ const NOT_OF_LADDERS = [
   'csv',
   'chart',
 ] as const;
-/** Files of a process that are no connections. */
+/** File descriptors reserved for uses other than connections. */
 const OTHER_FILES = 1_000;
-/** To one port, from the ports that Linux has for that; it is slow to find one among the last. */
+/** Maximum number of connections to one port. Linux allocates ephemeral ports slowly when few remain. */
 const MAX_CONNECTIONS = 12_000;
 
-/** `openFiles`: how many this process may have. */
+/** Validates the flags and plans one run. `openFiles` is the process's file descriptor limit. */
 export function planEmulation(flags: EmulateFlags, openFiles: number, random: Random): EmulationPlan {
   refuseMixtures(flags);
   const { agents: count = 1_000, format = 'protobuf', frameworks = FRAMEWORKS } = flags;
   const masters = flags.master === undefined ? (flags.masters ?? 1) : undefined;
   const agent = resourcesOf('agent-resources', flags['agent-resources'] ?? 'cpus:8;mem:32768');
   const workload = workloadOf(flags, agent, random);
-  // Among several masters an agent has a second connection, on which it hears of a new leader.
+  // With several masters, each agent has a second connection to watch for leader changes.
   const each = (masters ?? flags.master?.split(',').length) === 1 ? 1 : 2;
   const room = Math.min(
     MAX_CONNECTIONS,
@@ -118,7 +118,10 @@ export function planEmulation(flags: EmulateFlags, openFiles: number, random: Ra
   };
 }
 
-/** One for each size. Its duration is that of the rest: by default as long as from one ping of an agent to the next. */
+/**
+ * Returns one plan per cluster size of `--ladder`. Its duration is that of the idle phase, by default one agent ping
+ * interval.
+ */
 export function planLadder(flags: EmulateFlags, openFiles: number, random: Random): readonly EmulationPlan[] {
   const other = NOT_OF_LADDERS.find((flag) => flags[flag] !== undefined);
   if (other !== undefined) throw new MesoError('BAD_INPUT', `--ladder and --${other} exclude each other`);
@@ -177,7 +180,7 @@ function killsOf(flags: EmulateFlags): Kills | undefined {
   throw new MesoError('BAD_INPUT', '--kills does not say when', { suggestions: ['--kill-leader 10secs'] });
 }
 
-/** In the paper tasks take 30 s, and probes 10. */
+/** Plans probe tasks with a third of the mean task length. The Mesos paper uses 30 s tasks and 10 s probes. */
 function probesOf({ probes: count }: EmulateFlags, { meanLengthMs }: WorkloadOptions): EmulationPlan['probes'] {
   if (count === undefined) return undefined;
   if (meanLengthMs !== undefined) return { count, lengthMs: Math.round(meanLengthMs / 3) };

@@ -1,4 +1,4 @@
-/** What an emulation has shown: for programs and for people. Pure. */
+/** Formats the results of an emulation as JSON and as text. */
 import { formatBytes, formatCount, formatCounted, formatPercent, formatRate } from '../../base/text/format.js';
 import { Durations, type Outstanding, type Quantiles } from '../../daemon/emulator/durations.js';
 import type { EmulationResult, Failover, Moment } from '../../daemon/emulator/emulation.js';
@@ -9,9 +9,9 @@ import { pauseSpans, pausesRecord, rounded, seconds, span } from './figures.js';
 
 export type EmulationRecord = ReturnType<typeof emulationRecord>;
 
-/** Of one core; above it the emulator has been the limit at times. */
+/** Fraction of one core above which the emulator itself may have been the bottleneck. */
 const BUSY = 0.85;
-/** Of the room on the agents; above it launches wait for tasks to end. */
+/** Fraction of agent capacity above which launches wait for tasks to finish. */
 const FULL = 0.95;
 
 function quantilesRecord({ longestMs, p50Ms, p99Ms }: Quantiles) {
@@ -46,7 +46,7 @@ function phaseRecord(from: Moment, to: Moment, pauses: Pauses) {
   };
 }
 
-/** docs/schemas/emulate.json */
+/** Returns the results as specified by docs/schemas/emulate.json. */
 export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
   const { changes, elections, failovers, moments, pauses, probes, startingMs, tasks } = result;
   const [start, joined, end] = moments;
@@ -98,7 +98,7 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
   };
 }
 
-/** `3 masters, 1,000 agents, 10 frameworks` */
+/** Describes the cluster, such as `3 masters, 1,000 agents, 10 frameworks`. */
 export function emulationTitle(record: EmulationRecord): string {
   const { agents, agents_per_connection: sharing, frameworks, masters, secured } = record;
   return [
@@ -137,7 +137,10 @@ function quantilesText({ max, p50, p99 }: EmulationRecord['launch_seconds']): st
   return `p50 ${span(p50)}, p99 ${span(p99)}, longest ${span(max)}`;
 }
 
-/** Only where the quantiles above it would flatter: some are on their way at any end. */
+/**
+ * Reports pending operations only if the oldest exceeds the measured maximum, so that the quantiles understate latency.
+ * Some operations are in flight at the end of every run.
+ */
 function outstandingRows(
   name: string,
   { count, max_seconds: oldest }: ReturnType<typeof outstandingRecord>,

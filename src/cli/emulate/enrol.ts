@@ -1,4 +1,4 @@
-/** What an admin does in a new secured cluster before anybody can use it: accounts with their tokens, and a token for agents. */
+/** Sets up a new secured cluster for emulation: creates accounts, their tokens and an agent join token. */
 import { present } from '../../base/assert.js';
 import { bearer } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
@@ -10,7 +10,7 @@ import { accessByMaster } from '../context/admin-access.js';
 const PRINCIPAL = 'emulated-frameworks';
 const LEADER_MS = 120_000;
 
-/** `adminSocket`: of one of the masters. */
+/** Creates the credentials through `adminSocket`, the admin socket of one of the masters. */
 export async function enrol(masters: string, adminSocket: string, signal: AbortSignal): Promise<Credentials> {
   const anyMaster = { masters: [], source: 'default', context: undefined } as const;
   const { access } = await accessByMaster(anyMaster, { path: adminSocket, isNamed: true });

@@ -1,4 +1,4 @@
-/** How the reports of `mesoctl emulate` write their figures; null is one that was not measured. */
+/** Number formatting for the reports of `mesoctl emulate`. Null means not measured. */
 import { formatCount } from '../../base/text/format.js';
 import type { Pauses } from '../../daemon/emulator/pauses.js';
 
@@ -14,12 +14,12 @@ export function pausesRecord({ collectorMs, eventLoopMs, hasGap = false }: Pause
   return { collector: seconds(collectorMs), event_loop: seconds(eventLoopMs), has_gap: hasGap };
 }
 
-/** Of the event loop and of the collector. */
+/** Formats the longest event loop pause and the longest garbage collection pause. */
 export function pauseSpans({ collector, event_loop, has_gap }: ReturnType<typeof pausesRecord>): readonly string[] {
   return [event_loop, collector].map((one) => (has_gap && one !== null ? `>=${span(one)}` : span(one)));
 }
 
-/** Of seconds: `38ms`, `2.4s`, `104s`. */
+/** Formats a duration given in seconds, such as `38ms`, `2.4s` or `104s`. */
 export function span(given: number | null): string {
   if (given === null) return '-';
   if (given < 1) return `${Math.round(given * 1000)}ms`;

@@ -1,4 +1,7 @@
-/** What a ladder has shown: the table by which masters are sized, and what one more of each kind costs. Pure. */
+/**
+ * Formats the results of a scale sweep (`--ladder`): a sizing table for masters, and the marginal cost of each kind of
+ * object.
+ */
 import { formatBytes, formatCount, formatCounted, formatPercent } from '../../base/text/format.js';
 import type { Kind, RungResult } from '../../daemon/emulator/rung.js';
 import { formatTable } from '../table.js';
@@ -7,7 +10,7 @@ import { pauseSpans, pausesRecord, rounded, seconds, span } from './figures.js';
 
 export type RungRecord = ReturnType<typeof rungRecord>;
 
-/** docs/schemas/emulate-ladder.json */
+/** JSON output, specified by docs/schemas/emulate-ladder.json. */
 export interface LadderRecord {
   readonly masters: number;
   readonly secured: boolean;
@@ -17,16 +20,16 @@ export interface LadderRecord {
 }
 
 const KINDS: readonly Kind[] = ['agent', 'task', 'update', 'framework', 'role'];
-/** By so much what goes on anyway differs from one span to the next. */
+/** Relative variation of the background load between measurement intervals. */
 const NOISE = 0.25;
 
 export function rungRecord(plan: EmulationPlan, { costs, heapBytes, memoryBytes, pauses }: RungResult) {
   const { agent, rest, task, update } = costs;
   const oneMore = (kind: Kind) => {
     const cost = costs[kind];
-    // What goes on anyway, which is mostly pings; while agents join, it has not begun.
+    // Scale factor for subtracting the idle load, mostly pings. Pings have not started while agents join.
     const rests = kind === 'agent' ? 0 : cost.ms / rest.ms;
-    // Nothing is added for free: what does not stand out from the rest was not measured.
+    // No operation is free, so a cost within the background noise is reported as not measured.
     const each = (all: number, anyway = 0) =>
       all - anyway > NOISE * anyway ? rounded((all - anyway) / cost.count) : null;
     return {

@@ -1,4 +1,7 @@
-/** `mesoctl emulate`: finds or starts the masters, runs the emulation until it is over or interrupted, and prints what came of it. */
+/**
+ * Implements `mesoctl emulate`: connects to or starts the masters, runs until finished or interrupted, and prints the
+ * results.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { seededRandom } from '../../base/random.js';
@@ -37,12 +40,12 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
   };
   const end = () => ending.abort();
   const removeHandlers = onTerminationSignal(end);
-  // The terminal of a long run may go away.
+  // The terminal may disconnect during a long run.
   process.on('SIGHUP', end);
   try {
     return await (options.ladder === undefined ? runOne : runLadder)(options, stage);
   } catch (error) {
-    // Before there was anything to tell.
+    // The run was interrupted before it had any results.
     if (ending.signal.aborted && error === ending.signal.reason && !(error instanceof MesoError)) return 130;
     throw error;
   } finally {
@@ -90,7 +93,7 @@ async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
   }
 }
 
-/** Tasks of real frameworks would go to agents that do not run them. */
+/** Refuses a cluster that has agents, because real tasks could land on emulated agents that never run them. */
 async function checkEmpty(given: string): Promise<Masters> {
   const masters = parseAddresses(given);
   if (isRejection(masters)) throw new MesoError('BAD_INPUT', `--master: ${masters.message}`);

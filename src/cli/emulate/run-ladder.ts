@@ -1,4 +1,7 @@
-/** `mesoctl emulate --ladder`: one size after the other, each on masters of its own, until one fails. What was measured by then is printed. */
+/**
+ * Implements `mesoctl emulate --ladder`: measures each cluster size on fresh masters, stops at the first failure, and
+ * prints the results so far.
+ */
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createLogger } from '../../base/system/logger.js';

@@ -1,10 +1,12 @@
-/** A run as one small SVG: memory, running tasks and launches over its time, with a mark at each kill of the leader. Pure. */
+/**
+ * Renders a run as an SVG chart of memory, running tasks and launch rate over time, with a mark at each leader kill.
+ */
 import { formatCount } from '../../base/text/format.js';
 import type { Moment } from '../../daemon/emulator/emulation.js';
 
 interface Panel {
   readonly title: string;
-  /** Each with a value for every moment. */
+  /** Data series, each with one value per sample. */
   readonly lines: readonly (readonly number[])[];
 }
 
@@ -12,15 +14,15 @@ const WIDTH = 720;
 const LEFT = 64;
 const RIGHT = WIDTH - 20;
 const TOP = 34;
-/** Of a panel: its title, and its lines. */
+/** Heights of a panel's title and plot area, in pixels. */
 const HEAD = 28;
 const PLOT = 96;
 const FOOT = 42;
-/** Told apart with any colour vision (Okabe and Ito). */
+/** The colour-blind-safe palette of Okabe and Ito. */
 const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000'];
 const GRID = '#ddd';
 
-/** `title` has no markup. */
+/** Returns the SVG document. `title` is not escaped and must not contain markup. */
 export function seriesChart(title: string, moments: readonly Moment[]): string {
   const panels = panelsOf(moments);
   const bottom = TOP + panels.length * (HEAD + PLOT);
@@ -81,7 +83,7 @@ function text(x: number, y: number, words: string, anchor: 'start' | 'middle' | 
   return `<text x="${x}" y="${y}" text-anchor="${anchor}">${words}</text>`;
 }
 
-/** To 1, 2, 5, 10, 20 and so on. */
+/** Rounds up to 1, 2, 5, 10, 20 and so on. */
 function roundUp(value: number): number {
   const power = 10 ** Math.max(0, Math.floor(Math.log10(value)));
   return power * ([1, 2, 5].find((digit) => digit * power >= value) ?? 10);

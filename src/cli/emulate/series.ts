@@ -1,4 +1,4 @@
-/** The run second by second, in the files that were asked for: all of it as CSV, and at the end a chart. */
+/** Records the per-second samples of a run in the requested CSV file, and draws the chart at the end. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Moment } from '../../daemon/emulator/emulation.js';
@@ -9,7 +9,7 @@ interface SeriesFiles {
   readonly chart?: string | undefined;
 }
 
-/** Of a chart, however long the run is. */
+/** Maximum number of chart points. Longer runs are downsampled. */
 const MOST_POINTS = 480;
 const HEADS = [
   'seconds',
@@ -22,15 +22,15 @@ const HEADS = [
   'kills',
 ];
 
-/** All of its methods throw BAD_INPUT. */
+/** Writes the CSV and chart files. All methods throw BAD_INPUT if a write fails. */
 export class Series {
   readonly #files: SeriesFiles;
-  /** Every `#step`th moment. */
+  /** Samples for the chart: one in every `#step`. */
   #points: Moment[] = [];
   #step = 1;
   #count = 0;
 
-  /** Makes the files at once: a wrong name is not found out after an hour. */
+  /** Creates the files immediately, so that a bad path fails before a long run. */
   constructor(files: SeriesFiles, masters: number) {
     this.#files = files;
     const ofEach = Array.from({ length: masters }, (_, at) => `m${at + 1}_memory_bytes`);

@@ -1,4 +1,4 @@
-/** What one emulation and a ladder of them have in common: their flags, their surroundings, and the masters that they start. */
+/** Setup shared by a single emulation and a scale sweep: options, dependencies and master startup. */
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { Random } from '../../base/random.js';
@@ -21,13 +21,15 @@ export interface Stage {
   readonly progress: Progress;
   readonly logLevel: LogLevel;
   readonly random: Random;
-  /** How many this process may have. */
+  /** The process's file descriptor limit. */
   readonly openFiles: number;
-  /** Aborted by a signal, or with the MesoError of what has failed. */
+  /** Stops the run. It is aborted on a signal, or with a MesoError on failure. */
   readonly ending: AbortController;
 }
 
-/** Settings of this machine's own master are not those of these. */
+/**
+ * The only environment variables that emulation masters inherit, so that settings for a real local master do not apply.
+ */
 const INHERITED = ['NODE_OPTIONS', 'PATH', 'HOME', 'TZ'];
 
 export async function startMasters(options: EmulateOptions, ending: AbortController): Promise<OwnMasters> {

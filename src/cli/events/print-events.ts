@@ -1,6 +1,6 @@
 /**
- * `events`: what happens in the cluster as it happens, a line each in the words of `top`'s log; as JSON the events of the
- * wire, one object a line. Begins with what comes after the connection; nothing is replayed.
+ * Implements `events`: streams cluster events, one per line, worded as in the log of `top` or as wire-format JSON.
+ * Events from before the connection are not replayed.
  */
 import { MesoError } from '../../base/error.js';
 import { formatClock, formatTime } from '../../base/text/format.js';
@@ -19,14 +19,17 @@ export type EventKind = EventRow['kind'];
 
 export interface EventOptions {
   readonly form: 'table' | 'wide' | 'json';
-  /** Empty: all. */
+  /** Kinds of events to print. An empty list selects all. */
   readonly kinds: readonly EventKind[];
   readonly filter: string;
-  /** Ends after that many; 0: never. */
+  /** Number of events after which the command exits, or 0 for no limit. */
   readonly limit: number;
 }
 
-/** What the stream must carry to tell of a kind; names of frameworks and agents stand in the words about tasks and offers. */
+/**
+ * Stream subscriptions for each event kind: `told` is the source of its events, and `named` supplies the framework and
+ * agent names in their text.
+ */
 const STREAM_KINDS: Readonly<Record<EventKind, { readonly told: readonly Kind[]; readonly named: readonly Kind[] }>> = {
   agent: { told: ['AGENTS'], named: [] },
   framework: { told: ['FRAMEWORKS'], named: [] },
@@ -36,7 +39,7 @@ const STREAM_KINDS: Readonly<Record<EventKind, { readonly told: readonly Kind[];
   master: { told: ['AGENTS'], named: [] },
 };
 
-/** Parts of the protocol that are no news; SUBSCRIBED is: what happened before it, since the loss, is not told. */
+/** Protocol events that are not printed. SUBSCRIBED is printed, because it marks a gap after a lost connection. */
 const UNTOLD: ReadonlySet<Event['type']> = new Set<Event['type']>(['SNAPSHOT', 'SNAPSHOT_END', 'HEARTBEAT']);
 
 /** Returns the exit status. */
@@ -82,12 +85,15 @@ function kindsOf({ kinds, form }: EventOptions): readonly Kind[] {
   return [...new Set(all)];
 }
 
-/** Lines for one event, told against the model as it was before it. */
+/** Formats one event as lines, given the model before the event is applied. */
 type Teller = (event: Event, model: WordingModel) => readonly string[];
 
 const tellWire: Teller = (event) => (UNTOLD.has(event.type) ? [] : [encodeJson(Event, event)]);
 
-/** Pure. Details (offers, and changes that no word is made for) are for who names their kind. */
+/**
+ * Returns a formatter for text output. Detail events (offers and changes without their own message) appear only if
+ * their kind was requested.
+ */
 export function wordTeller({ kinds, form, filter }: EventOptions, isColored: boolean): Teller {
   const fits = wordFilter(filter);
   const isWanted = ({ kind, weight, text }: EventLine) =>
@@ -101,7 +107,7 @@ export function wordTeller({ kinds, form, filter }: EventOptions, isColored: boo
       });
 }
 
-/** Words that must all be there, `!word` that must not. Pure. */
+/** Returns a case-insensitive predicate: every word of `filter` must occur in the text, and no `!word` may. */
 export function wordFilter(filter: string): (text: string) => boolean {
   const words = filter
     .toLowerCase()

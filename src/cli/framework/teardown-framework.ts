@@ -1,4 +1,4 @@
-/** `framework teardown`: ends a framework and everything it runs. Many would feel it, so it asks (level 1). */
+/** Implements `framework teardown`: removes a framework and kills its tasks, after a y/N confirmation. */
 
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
@@ -18,11 +18,11 @@ export interface TeardownOptions extends ConfirmOptions {
   readonly json: boolean;
 }
 
-/** docs/schemas/framework-teardown.json */
+/** JSON output, specified by docs/schemas/framework-teardown.json. */
 interface TeardownResult {
   readonly id: string;
   readonly name: string | null;
-  /** Live tasks that end with it. */
+  /** Number of live tasks that the teardown kills. */
   readonly tasks: number;
   readonly dry_run: boolean;
 }
@@ -93,7 +93,7 @@ function resultOf({ framework_id, name, usage }: Framework, { dryRun }: Teardown
   return { id: framework_id.value, name: name ?? null, tasks: usage?.tasks ?? 0, dry_run: dryRun };
 }
 
-/** The first of them; live ones come first. */
+/** Describes the live tasks in a FIND response, which lists live tasks first and may be truncated. */
 function liveTasks({ matches = [] }: Response_Find): readonly string[] {
   return matches
     .filter(({ task }) => task !== undefined && !isTerminal(task.state) && task.place !== 'COMPLETED')

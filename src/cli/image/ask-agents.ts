@@ -1,4 +1,4 @@
-/** Asks agents about their images, side by side: those that are named, or all that can be reached. */
+/** Sends image calls concurrently to the named agents, or to all reachable agents. */
 import { MesoError, messageOf } from '../../base/error.js';
 import { openAgent } from '../../client/agent-place.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
@@ -13,11 +13,11 @@ export interface AgentAnswer {
   readonly response: extension.Response;
 }
 
-/** Asked at the same time. */
+/** Maximum number of agents that are queried concurrently. */
 const MAX_ASKED = 32;
 const AWAY: readonly Agent['state'][] = ['UNREACHABLE', 'DISCONNECTED', 'RECOVERED'];
 
-/** `references`: empty for all. Throws NOT_FOUND or AMBIGUOUS. */
+/** Resolves agent references, or returns all reachable agents for an empty list. Throws NOT_FOUND or AMBIGUOUS. */
 export async function findAgents(references: readonly string[], session: Session): Promise<readonly Agent[]> {
   if (references.length === 0) {
     const model = await loadModel(session, ['AGENTS'], 'the list of agents');
@@ -36,7 +36,10 @@ export async function findAgents(references: readonly string[], session: Session
   return [...found.values()];
 }
 
-/** In the order of `agents`. What fails is told of each; if all fail, the first failure is thrown. */
+/**
+ * Returns the successful responses in the order of `agents` and prints each failure. Throws the first failure if all
+ * calls fail.
+ */
 export async function askAgents(
   agents: readonly Agent[],
   call: extension.Call,
@@ -85,7 +88,7 @@ export function nameOfAgent({ agent_id, hostname }: Agent): string {
   return hostname === undefined || hostname === '' ? agent_id.value : hostname;
 }
 
-/** In the words of the agent, where it answered. */
+/** Prefixes an error with the agent's name, using the agent's own message if it sent one. */
 function asFailure(agent: Agent, error: unknown): MesoError {
   const name = nameOfAgent(agent);
   if (!(error instanceof MesoError)) return new MesoError('INTERNAL', `${name}: ${messageOf(error)}`, { cause: error });

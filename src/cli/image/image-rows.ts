@@ -1,4 +1,4 @@
-/** Images of agents as rows, and as records for programs (docs/schemas/image-list.json). Pure. */
+/** Formats the images of agents as table rows and as JSON records (docs/schemas/image-list.json). */
 import { formatAgeOf, formatBytes } from '../../base/text/format.js';
 import { type Column, foreign } from '../../views/facts/field.js';
 import { timeRecord } from '../../views/facts/json.js';
@@ -36,7 +36,7 @@ export const IMAGE_COLUMNS: readonly Column<ImageRow>[] = [
   column('digest', 'DIGEST', 6, ({ image }) => image.digest.replace(SHORT_DIGEST, '$1'), { width: 12 }),
 ];
 
-/** Each image of an agent once, by its names. */
+/** Returns one row per agent and image, sorted by image name within each agent. */
 export function imageRows(answers: readonly AgentAnswer[]): readonly ImageRow[] {
   return answers.flatMap(({ agent, response: { images = [] } }) =>
     [...images]
@@ -65,7 +65,7 @@ export function imageRecords(rows: readonly ImageRow[]): readonly ImageRecord[] 
   }));
 }
 
-/** One whose names now mean another has none. */
+/** Returns the image's names, or its digest if all its tags have moved to other images. */
 export function nameOfImage({ digest, names = [] }: extension.Image): string {
   return names.length === 0 ? digest : names.join(', ');
 }

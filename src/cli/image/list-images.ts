@@ -1,4 +1,4 @@
-/** `image list`: what agents have stored, and what uses it. */
+/** Implements `image list`: prints the images that agents store and the containers that use them. */
 import { plainContext } from '../../views/facts/field.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';

@@ -1,4 +1,4 @@
-/** `image prune`: removes what no container uses. */
+/** Implements `image prune`: deletes images that no container uses. */
 import { formatCounted } from '../../base/text/format.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 import { askAgents, findAgents } from './ask-agents.js';

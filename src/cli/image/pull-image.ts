@@ -1,4 +1,4 @@
-/** `image pull`: brings an image to agents before a task needs it. */
+/** Implements `image pull`: downloads an image to agents before a task needs it. */
 import { MesoError, messageOf } from '../../base/error.js';
 import { formatBytes, formatCounted, formatPercent } from '../../base/text/format.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
@@ -45,7 +45,7 @@ export async function pullImage(name: string, flags: PullFlags, session: Session
   }
 }
 
-/** Of one agent, which stands for the others. */
+/** Shows the download progress of the first agent, as a sample of all. */
 async function tellProgress(
   cluster: Session['client'],
   [agent]: readonly Agent[],

@@ -1,4 +1,7 @@
-/** Apps, groups, pods and jobs in answers of Marathon and Metronome, of any version, without what only tells how they are. Pure. */
+/**
+ * Extracts app, group, pod and job definitions from the API responses of any Marathon or Metronome version, dropping
+ * status fields.
+ */
 import { MesoError } from '../../base/error.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 import { appShape } from '../../services/spec/app-shape.js';
@@ -11,7 +14,7 @@ import { isEmpty } from '../../services/spec/warnings.js';
 export type Json = Readonly<Record<string, unknown>>;
 
 export type Found =
-  /** `ignored`: keys that nothing here knows. */
+  /** An app or pod. `ignored` lists the keys that mesoctl does not recognize. */
   | {
       readonly kind: 'app' | 'pod';
       readonly id: string;
@@ -31,7 +34,10 @@ const TOLD_OF_JOBS = new Set(['activeRuns', 'history', 'historySummary']);
 const KNOWN = { app: new Set(Object.keys(appShape(lenient).app)), pod: new Set(Object.keys(podShape(lenient))) };
 const MAX_DEPTH = 50;
 
-/** Throws BAD_INPUT for what is no such answer. `name`: where it comes from. */
+/**
+ * Returns all definitions in `document`. Throws BAD_INPUT, naming the source `name`, if it is not a recognized
+ * response.
+ */
 export function findDefinitions(document: unknown, name: string): readonly Found[] {
   const found: Found[] = [];
   read(document, { base: '/', enforceRole: false, depth: 0, name, found });
@@ -40,7 +46,7 @@ export function findDefinitions(document: unknown, name: string): readonly Found
 
 interface Surroundings {
   readonly base: string;
-  /** Of the group at the top. */
+  /** Inherited from the top-level group. */
   readonly enforceRole: boolean;
   readonly depth: number;
   readonly name: string;
@@ -87,7 +93,10 @@ function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: Surroundi
   return { kind, id, json: { ...kept, id }, enforceRole, ignored };
 }
 
-/** Until 1.4 Marathon writes some things twice, by their old and their new key, and service ports of containers a third time. */
+/**
+ * Removes legacy duplicates. Up to 1.4, Marathon reports some fields under both their old and new keys, and container
+ * service ports a third time.
+ */
 function withoutOldTwins(app: Json): Json {
   const { container, fetch, ipAddress, networks, portDefinitions, ports, uris, ...others } = app;
   const docker = isObject(container) && isObject(container.docker) ? container.docker : {};
@@ -102,7 +111,7 @@ function withoutOldTwins(app: Json): Json {
   );
 }
 
-/** Nor what is not set. */
+/** Omits `keys`, and fields that are null or undefined. */
 function without(fields: Json, keys: ReadonlySet<string>): Json {
   return Object.fromEntries(
     Object.entries(fields).filter(([key, value]) => !keys.has(key) && value !== undefined && value !== null),

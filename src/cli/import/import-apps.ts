@@ -1,4 +1,7 @@
-/** `app import`: takes over what a Marathon or a Metronome has. What is here already is changed only by --force, and never deleted. */
+/**
+ * Implements `app import`: copies definitions from Marathon or Metronome. Existing definitions are changed only with
+ * --force, and never deleted.
+ */
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
@@ -17,7 +20,7 @@ export interface ImportFlags extends ServicesSessionFlags {
   readonly 'password-file'?: string | undefined;
 }
 
-/** Something stays behind. */
+/** Exit status when some definitions are not imported. */
 const INCOMPLETE = 6;
 
 /** Returns the exit status. */
@@ -46,7 +49,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);
     console.say(sumOf(items, due, flags));
     const defaultUser = present.defaults.user ?? present.defaultUser;
-    // Marathon's default is whoever started it.
+    // By default, Marathon runs tasks as the user that started Marathon.
     if (defaultUser !== 'root' && due.some(namesNoUser))
       console.say(
         `What names no user runs as ${defaultUser} here, and may have run as root there. Try: mesoctl app set APP --user root`,
@@ -55,7 +58,10 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
   });
 }
 
-/** Groups first: apps wait for what their groups need. Apps are one deployment, so each starts after those that it needs. */
+/**
+ * Submits groups first, because apps wait for their groups' dependencies. All apps form one deployment, so each starts
+ * after its dependencies.
+ */
 async function send(
   due: readonly ImportItem[],
   { services }: ServicesSession,

@@ -1,4 +1,7 @@
-/** What becomes of each definition of another scheduler here: taken over, left as it is, or not possible and why. Pure. */
+/**
+ * Decides whether each Marathon or Metronome definition is imported, left unchanged or unsupported, and why. This
+ * module is pure.
+ */
 
 import { isSame } from '../../services/core/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
@@ -20,7 +23,7 @@ export interface Present {
   readonly apps: readonly AppReport[];
   readonly groups: readonly GroupNote[];
   readonly jobs: readonly JobReport[];
-  /** Of what names none. */
+  /** The Unix user for definitions that specify none. */
   readonly defaultUser: string;
   readonly defaults?: AccountDefaults | undefined;
   readonly nowMs: number;
@@ -28,9 +31,9 @@ export interface Present {
 
 export type Fate =
   | 'new'
-  /** It is here, and the same. */
+  /** An identical definition already exists. */
   | 'same'
-  /** It is here, and another: only --force changes it. */
+  /** A different definition with this ID exists. Only --force overwrites it. */
   | 'differs'
   | 'impossible';
 
@@ -38,11 +41,11 @@ export interface ImportItem {
   readonly kind: Found['kind'];
   readonly id: string;
   readonly fate: Fate;
-  /** What changes, or what is against it. */
+  /** Description of the change, or the reason why the import is impossible. */
   readonly text: string;
-  /** What it needs here, and what of it is left out. */
+  /** Notes on requirements and on omitted fields. */
   readonly notes: readonly string[];
-  /** To be sent. */
+  /** The definition to submit. */
   readonly json: Json;
 }
 

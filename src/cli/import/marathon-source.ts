@@ -1,11 +1,11 @@
-/** What a running Marathon or Metronome has, or what one of them once answered, saved in a file. Nothing but GET is sent. */
+/** Reads definitions from a running Marathon or Metronome, using only GET requests, or from a saved response. */
 import { MesoError, messageOf } from '../../base/error.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
 
 export interface MarathonSource {
-  /** For people, without a password. */
+  /** Display name of the source, without any password. */
   readonly name: string;
-  /** Answers as they came: of groups, apps or jobs. */
+  /** Unmodified API responses with groups, apps or jobs. */
   readonly documents: readonly unknown[];
   /** What could not be read, although the import can continue. */
   readonly warnings: readonly string[];
@@ -17,12 +17,12 @@ export interface SourceOptions {
 }
 
 const MAX_BYTES = 256 * 2 ** 20;
-/** Groups with all that is in them; jobs with their schedules. */
+/** Endpoints for the whole group tree and for jobs with their schedules. */
 const PATHS = ['/v2/groups', '/v1/jobs?embed=schedules'] as const;
 /** Marathon answers an unknown path with status 500 and this message. */
 const UNKNOWN_PATH = 'URI not found';
 
-/** `source`: an address with http:// or https://, or a file; `-` is stdin. */
+/** Reads `source`, which is an http:// or https:// URL, a file, or `-` for stdin. */
 export async function readSource(source: string, options: SourceOptions): Promise<MarathonSource> {
   if (/^https?:\/\//i.test(source)) return askServer(source, options);
   if (options.passwordFile !== undefined)

@@ -1,6 +1,6 @@
 /**
- * The event stream into a model, for as long as the user watches. The first picture has the command's deadline; after it a
- * lost master is talk on stderr, and the stream goes on by itself.
+ * Applies the event stream to a cluster model until stopped. The initial snapshot is subject to the command's timeout.
+ * After that, a lost connection is reported on stderr and the stream reconnects.
  */
 import { timerDelay } from '../../base/timer-delay.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
@@ -11,17 +11,17 @@ import type { Console } from '../console.js';
 
 export interface FollowOptions {
   readonly kinds: readonly Kind[];
-  /** For the error when it does not come: "the list of tasks". */
+  /** Names the data in the timeout error, such as "the list of tasks". */
   readonly what: string;
-  /** Ends the following, not as an error. */
+  /** Stops watching without an error. */
   readonly signal: AbortSignal;
-  /** Before the model takes it in: what changes can be told against what was. */
+  /** Called before the event is applied, so that it can be compared with the previous state. */
   beforeEvent?(event: Event, model: ClusterModel, isLive: boolean): void;
-  /** After the model has taken it in. `isLive`: after the first picture, so it is a change. */
+  /** Called after the event is applied. `isLive` is true once the initial snapshot is complete. */
   onEvent(event: Event, model: ClusterModel, isLive: boolean): Promise<void> | void;
-  /** The first picture is whole: what comes now happens now. */
+  /** Called when the initial snapshot is complete. All later events are live changes. */
   onLive?(): void;
-  /** The stream is lost; it tries again. */
+  /** Called when the connection is lost, before reconnecting. */
   onLost(reason: string, retryInMs: number): void;
 }
 
@@ -43,7 +43,7 @@ export async function follow(
       }
       options.beforeEvent?.(event, model, isLive);
       model.apply(event, nowMs());
-      // Things that become problems by age alone; the stream says something each second.
+      // Some objects become problems through age alone. The stream sends an event at least once a second.
       model.tick(nowMs());
       await options.onEvent(event, model, isLive);
       if (event.type !== 'SNAPSHOT_END') continue;
@@ -57,12 +57,15 @@ export async function follow(
   }
 }
 
-/** To whoever sits before a screen on which nothing may happen for long; `what`: "changes". */
+/**
+ * Shows an interactive user that the command is waiting for `what`, such as "changes", since output may take a long
+ * time.
+ */
 export function sayListening(console: Pick<Console, 'isLively' | 'canAsk' | 'say'>, what: string): void {
   if (console.isLively || console.canAsk) console.say(`mesoctl: listening for ${what}; Ctrl-C ends it`);
 }
 
-/** `mesoctl: lost the master (...), trying again in 3s` */
+/** Formats a reconnection notice, such as `mesoctl: lost the master (...); trying again in 3s`. */
 export function lostText(reason: string, retryInMs: number): string {
   return `mesoctl: ${reason.replace(/\.$/, '')}; trying again in ${Math.max(1, Math.round(retryInMs / 1000))}s`;
 }

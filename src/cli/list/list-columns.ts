@@ -4,9 +4,9 @@ import type { TableName } from '../../views/facts/rows.js';
 
 /** Part of a command's `helpExtras`. */
 export interface ListColumns {
-  /** What can be shown. */
+  /** Names of the columns that can be displayed. */
   readonly columns: readonly string[];
-  /** What can be sorted and filtered by, shown or not. */
+  /** Names of the fields for sorting and filtering, whether displayed or not. */
   readonly fields: readonly string[];
 }
 

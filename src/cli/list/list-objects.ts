@@ -1,4 +1,4 @@
-/** `NOUN list`: from flags to what is printed. */
+/** Entry point of the `NOUN list` commands: validates the flags, then prints or watches the list. */
 import type { TableName } from '../../views/facts/rows.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import type { Noun } from '../cluster/nouns.js';
@@ -13,7 +13,7 @@ export async function listObjects<N extends TableName>(
   flags: ListFlags & SessionFlags & { readonly watch: boolean },
 ): Promise<number> {
   const options = listOptionsOf(flags, noun.table);
-  // A filter is judged before anybody is asked.
+  // Validate the filter before contacting the cluster.
   openView(createClusterModel(), noun, options).close();
   return withSession(flags, async (session) => {
     if (flags.watch) {

@@ -1,4 +1,4 @@
-/** What a list is asked for, checked before anything is sent. Pure. */
+/** Parses and validates the flags of list commands before any request is sent. */
 import { MesoError } from '../../base/error.js';
 import { splitList } from '../../base/text/split-list.js';
 import { type Column, findField } from '../../views/facts/field.js';
@@ -20,13 +20,13 @@ export interface ListFlags {
 export interface ListOptions<R> {
   readonly form: OutputForm;
   readonly columns: readonly Column<R>[];
-  /** Columns were chosen by name, or all are wanted: none is dropped and nothing is cut. */
+  /** True with `--columns` or `-o wide`: no column is dropped or truncated. */
   readonly isUncut: boolean;
   readonly hasHeader: boolean;
-  /** undefined: problems first, then newest. */
+  /** Sort order. Undefined sorts problems first, then newest first. */
   readonly order: Order | undefined;
   readonly filter: string;
-  /** undefined: not said. 0: all. */
+  /** Maximum number of rows. 0 means unlimited, and undefined selects the default. */
   readonly limit: number | undefined;
 }
 
@@ -45,7 +45,7 @@ export function listOptionsOf<N extends TableName>(flags: ListFlags, table: N): 
   };
 }
 
-/** Those that are named, else those of the form. Throws BAD_INPUT for a name that there is not. */
+/** Returns the named columns, or the defaults for the output format. Throws BAD_INPUT for an unknown name. */
 export function chooseColumns<R>(
   names: string | undefined,
   form: OutputForm,
@@ -63,7 +63,7 @@ export function chooseColumns<R>(
   });
 }
 
-/** Anything that the model can compare, shown or not. */
+/** Parses `--sort`, which accepts any comparable field, whether displayed or not. */
 function orderOf(sort: string | undefined, table: TableName): Order | undefined {
   if (sort === undefined) return undefined;
   const descending = sort.startsWith('-');

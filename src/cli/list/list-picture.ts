@@ -1,4 +1,4 @@
-/** A list as it is painted over on a terminal: one line of what it is and how fresh, the header, as many rows as fit. Pure. */
+/** Renders frames of a live list for a terminal: a status line, the header and as many rows as fit. */
 import { formatAge, formatClock, formatCount } from '../../base/text/format.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import type { ClusterModel, SortedView } from '../../views/model/cluster-model.js';
@@ -27,14 +27,14 @@ export class ListPicture<N extends TableName> {
     this.#color = color;
   }
 
-  /** The first picture is whole; from now on there is something to show. */
+  /** Starts displaying `model`. Call it when the initial snapshot is complete. */
   show(model: ClusterModel): void {
     if (this.#model !== undefined) return;
     this.#model = model;
     this.#view = openView(model, this.#noun, this.#options);
   }
 
-  /** At most `rows` lines of at most `columns` cells, colours aside. */
+  /** Returns at most `rows` lines of at most `columns` cells, not counting colour codes. */
   frame(size: PictureSize, nowMs: number): readonly string[] {
     const model = this.#model;
     const view = this.#view;

@@ -1,6 +1,7 @@
 /**
- * Rows of the model as lines of a table: two spaces between columns, one record a line, `-` for an empty cell so that awk
- * keeps its fields. On a terminal the least important columns go, then the flexible one is cut; in a pipe nothing is. Pure.
+ * Formats model rows as a table with one record per line and two spaces between columns. Empty cells are `-`, so that
+ * awk sees every field. To fit a terminal, the least important columns are dropped and then the flexible one is
+ * truncated. Piped output is never truncated.
  */
 import type { Column, RowContext } from '../../views/facts/field.js';
 import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../views/facts/fit.js';
@@ -10,14 +11,14 @@ import { colorText } from '../severity-color.js';
 
 export interface TableOptions<R> {
   readonly columns: readonly Column<R>[];
-  /** Cells of a line; undefined: nothing is cut. */
+  /** Available width in terminal cells. Undefined disables truncation. */
   readonly available: number | undefined;
   readonly color: boolean;
 }
 
 const GAP = ' '.repeat(COLUMN_GAP);
 
-/** Widths are those of the first rows; a later row that is wider moves its own cells only. */
+/** A table whose column widths come from the initial rows. A wider row that arrives later shifts only its own cells. */
 export class ListTable<R extends { readonly severity: Severity }> {
   readonly #columns: readonly FittedColumn<R>[];
   readonly #options: TableOptions<R>;

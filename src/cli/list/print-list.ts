@@ -1,4 +1,4 @@
-/** `NOUN list`: one picture of the cluster in the form that was asked for. */
+/** Prints one snapshot for `NOUN list` in the requested output format. */
 import { recordOf } from '../../views/facts/json.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import { loadModel } from '../cluster/load-model.js';
@@ -9,9 +9,9 @@ import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
 import { awaitedText, columnsFor, contextOf, emptyText, footerOf, openView } from './rows.js';
 
-/** Rows on a terminal, unless told otherwise. */
+/** Default row limit on a terminal. */
 export const TERMINAL_LIMIT = 200;
-/** Lines that are written at once. */
+/** Number of lines per write. */
 const LINES_AT_ONCE = 1_000;
 
 export async function printList<N extends TableName>(

@@ -1,6 +1,6 @@
 /**
- * `--watch` on a terminal: the list painted over as it changes, by the painter of `top`, at most four times a second, ages
- * once a second. q and Ctrl-C end it, Ctrl-Z lends the terminal to the shell.
+ * Implements `--watch` on a terminal with the renderer of `top`. Changes are redrawn at most four times a second, and
+ * ages once a second. q and Ctrl-C quit, and Ctrl-Z suspends.
  */
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import { Painter } from '../../views/tui/painter.js';
@@ -52,7 +52,7 @@ export async function repaintList<N extends TableName>(
   }
 }
 
-/** Frames to the terminal, at their pace; keys to what they do. */
+/** Throttles redraws and handles key presses. */
 class Repainter {
   readonly #terminal: Terminal;
   readonly #painter: Painter;
@@ -79,7 +79,7 @@ class Repainter {
     };
   }
 
-  /** A change: with the others of the next moment. */
+  /** Schedules a redraw, coalescing changes that arrive close together. */
   repaintSoon(): void {
     this.#cancelNext ??= systemSchedule.after(CHANGE_MS, () => {
       this.#cancelNext = undefined;

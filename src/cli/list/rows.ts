@@ -1,4 +1,4 @@
-/** What the forms of a list have in common: which rows, in which words. Pure. */
+/** Row selection and messages that all output formats of a list share. */
 import { MesoError } from '../../base/error.js';
 import { formatCount, shortIdWriter } from '../../base/text/format.js';
 import { type Column, plainContext, type RowContext } from '../../views/facts/field.js';
@@ -9,12 +9,12 @@ import { findUnfinishedPart } from '../../views/model/filter.js';
 import type { Noun } from '../cluster/nouns.js';
 import type { ListOptions } from './list-options.js';
 
-/** Next to the host name. */
+/** Priority of the version column, close to that of the hostname. */
 const RELEASE_PRIORITY = 3;
 
 /**
- * Throws BAD_INPUT for a filter that cannot be understood, or that a part of is missing: `framework=$NAME` without a NAME
- * must not mean everything.
+ * Opens a sorted, filtered view. Throws BAD_INPUT for an invalid or incomplete filter: `framework=$NAME` with an empty
+ * NAME must not match everything.
  */
 export function openView<N extends TableName>(
   model: ClusterModel,
@@ -29,7 +29,10 @@ export function openView<N extends TableName>(
   throw new MesoError('BAD_INPUT', `--filter: ${complaint}`, { details: { filter } });
 }
 
-/** Ids short, longer where they come from several masters, whole with `-o wide`. */
+/**
+ * Returns the row formatting context. IDs are shortened, less so if several masters issued them, and complete with `-o
+ * wide`.
+ */
 export function contextOf<N extends TableName>(
   { idOf }: Noun<N>,
   rows: readonly RowOf[N][],
@@ -44,7 +47,10 @@ function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<stri
   for (const row of rows) yield idOf(row);
 }
 
-/** Of agents also their release, as long as one of `rows` runs another than the leader: that is how an upgrade is followed. */
+/**
+ * Returns the columns to print. Agent lists gain a version column while any row differs from the leader's version, to
+ * show upgrade progress.
+ */
 export function columnsFor<N extends TableName>(
   { table }: Noun<N>,
   rows: () => readonly RowOf[N][],
@@ -57,17 +63,20 @@ export function columnsFor<N extends TableName>(
     ({ agent }) => agent.mesoctl_version !== undefined && agent.mesoctl_version !== cluster.info?.version,
   );
   if (!isMixed) return columns;
-  // Builds differ at the end: it is not cut, and on a narrow terminal amounts go before it.
+  // Build versions differ at the end, so never truncate this column. Narrow terminals drop resource columns first.
   const { maxWidth: _cut, isWide: _wide, ...whole } = version;
   return [...columns, { ...whole, priority: RELEASE_PRIORITY }];
 }
 
-/** `No tasks.`, `No task fits "web".` */
+/** Returns the message for an empty list, with the filter if there is one. */
 export function emptyText<N extends TableName>({ one, many }: Noun<N>, filter: string): string {
   return filter === '' ? `No ${many}.` : `No ${one} fits "${filter}".`;
 }
 
-/** After a change of leader: what agents have is known once they are back. undefined: all are, or say so themselves in the list. */
+/**
+ * Warns that the list is incomplete until all agents have reregistered after a failover. Returns undefined if they
+ * have, or if the list itself shows their state.
+ */
 export function awaitedText<N extends TableName>({ kinds, table }: Noun<N>, { agents }: Totals): string | undefined {
   const awaited = agents.get('RECOVERED') ?? 0;
   if (awaited === 0 || table === 'agents' || !kinds.includes('AGENTS')) return undefined;
@@ -75,13 +84,13 @@ export function awaitedText<N extends TableName>({ kinds, table }: Noun<N>, { ag
   return `${who} not returned to the new leader yet: what is there is not listed.`;
 }
 
-/** What was left out and how to see it; undefined: nothing was. */
+/** Returns a footer about omitted rows, or undefined if all rows are shown. */
 export function footerOf(shown: number, total: number, order: Order): string | undefined {
   if (shown >= total) return undefined;
   return `${formatCount(shown)} of ${formatCount(total)}, ${orderText(order)}; --limit 0 for all`;
 }
 
-/** `problems first`, `by mem, descending` */
+/** Describes a sort order, such as `problems first` or `by mem, descending`. */
 export function orderText({ column, descending }: Order): string {
   return column === 'problem' ? 'problems first' : `by ${column}${descending ? ', descending' : ''}`;
 }

@@ -1,9 +1,9 @@
-/** Which rows of a table an event of the stream can have changed. Pure. */
+/** Determines which rows of a table a stream event may have changed. */
 import type { TableName } from '../../views/facts/rows.js';
 import type { Event } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
-/** Keys of rows, as the model makes them; 'all' where the event names none. */
+/** Returns the model keys of the affected rows, or 'all' at the end of a snapshot. */
 export function touchedKeys(table: TableName, event: Event): readonly string[] | 'all' {
   if (event.type === 'SNAPSHOT_END') return 'all';
   switch (table) {

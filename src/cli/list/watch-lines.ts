@@ -1,8 +1,8 @@
 /**
- * `--watch` into a pipe, and as JSON: what there is, then a line for each change, `+` for what came, `~` for what changed,
- * `-` for what went. From the event stream, no polling. Only a change that the form shows makes a line.
+ * Implements `--watch` for pipes and JSON: prints the current rows, then one line per change (`+` added, `~` changed,
+ * `-` removed). It follows the event stream without polling, and skips changes that the output format does not show.
  *
- * Invariant: the lines, read in order, always add up to the list as it is.
+ * Invariant: applying the lines in order always yields the current list.
  */
 import { plainContext, type RowContext } from '../../views/facts/field.js';
 import { recordOf } from '../../views/facts/json.js';
@@ -28,20 +28,23 @@ export class ChangeLines<N extends TableName> {
   readonly #yaml: ((document: unknown) => string) | undefined;
   #view: SortedView<RowOf[N]> | undefined;
   #table: ListTable<RowOf[N]> | undefined;
-  /** Of the view, when all rows were looked at. */
+  /** The view's version at the last full scan. */
   #version = -1;
   #lookedAt = 0;
-  /** Ids are written as the last whole picture needs it. */
+  /** Row formatting context. ID shortening is based on the last full scan. */
   #context = plainContext(0);
 
-  /** `yaml`: needed for that form. */
+  /** `yaml` is the serializer, which is required for YAML output. */
   constructor(noun: Noun<N>, options: ListOptions<RowOf[N]>, yaml?: (document: unknown) => string) {
     this.#noun = noun;
     this.#options = options;
     this.#yaml = yaml;
   }
 
-  /** Lines for an event that the model has taken in; none before the first picture is whole. */
+  /**
+   * Returns the lines for an event that was applied to the model. There are none until the initial snapshot is
+   * complete.
+   */
   take(event: Event, model: ClusterModel, now: number): readonly string[] {
     if (this.#view === undefined && event.type !== 'SNAPSHOT_END') return [];
     const view = this.#view ?? this.#open(model);
@@ -60,10 +63,13 @@ export class ChangeLines<N extends TableName> {
     return lines;
   }
 
-  /** Rows also change with time, and with the names of what they belong to: then all are looked at, at most once a second. */
+  /**
+   * Returns the rows to compare. Rows also change with time and with the names of related objects, which triggers a
+   * full scan at most once a second.
+   */
   #keysOf(event: Event, view: SortedView<RowOf[N]>, now: number): readonly string[] | 'all' {
     const keys = touchedKeys(this.#noun.table, event);
-    // Half a snapshot is no picture.
+    // Wait until the snapshot is complete.
     if (event.type === 'SUBSCRIBED' || event.type === 'SNAPSHOT') return [];
     const isDue = view.version !== this.#version && now >= this.#lookedAt + LOOK_EVERY_SECONDS;
     if (keys !== 'all' && (keys.length > 0 || !isDue)) return keys;
@@ -87,7 +93,7 @@ export class ChangeLines<N extends TableName> {
     for (const row of rows) this.#update(row.key, row, context, lines);
   }
 
-  /** The header, once. */
+  /** Creates the table and returns its header, on the first call only. */
   #begin(rows: readonly RowOf[N][], context: RowContext, model: ClusterModel): string[] {
     const { form, hasHeader } = this.#options;
     if (this.#table !== undefined || (form !== 'table' && form !== 'wide')) return [];
@@ -109,7 +115,7 @@ export class ChangeLines<N extends TableName> {
     lines.push(this.#lineOf(change, shown, text));
   }
 
-  /** What the form shows of a row; two rows of the same text are the same to the reader. */
+  /** Renders a row in the output format. A row whose text stays the same is considered unchanged. */
   #textOf(row: RowOf[N], context: RowContext): string {
     const { form } = this.#options;
     if (form === 'name') return this.#noun.idOf(row);

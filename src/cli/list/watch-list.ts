@@ -1,4 +1,4 @@
-/** `--watch`: a picture that is painted over on a terminal, a line for each change anywhere else. */
+/** Implements `--watch`: a live table on a terminal, and otherwise one line per change. */
 import { MesoError } from '../../base/error.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import type { Noun } from '../cluster/nouns.js';
@@ -8,7 +8,7 @@ import { follow, lostText, sayListening } from './follow.js';
 import type { ListOptions } from './list-options.js';
 import { ChangeLines } from './watch-lines.js';
 
-/** Resolves with the exit status when the user has seen enough. */
+/** Watches until the user quits, and returns the exit status. */
 export async function watchList<N extends TableName>(
   noun: Noun<N>,
   options: ListOptions<RowOf[N]>,

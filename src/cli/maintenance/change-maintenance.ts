@@ -1,6 +1,7 @@
 /**
- * `maintenance schedule`, `start` and `stop`. The schedule goes to the master as a whole (docs/protocol.md#maintenance): it is read
- * first, and every window that the command is not about is sent again as it was. `start` loses what runs on the machines, so it asks.
+ * Implements `maintenance schedule`, `start` and `stop`. The master replaces the whole schedule
+ * (docs/protocol.md#maintenance), so it is read first and unrelated windows are sent back unchanged. `start` prompts
+ * for confirmation, because the tasks on the machines are lost.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -25,7 +26,7 @@ export type MaintenanceChange =
 export interface ChangeMaintenanceOptions extends ConfirmOptions {
   readonly references: readonly string[];
   readonly change: MaintenanceChange;
-  /** Of `clear`: everything that is scheduled, whichever machine. */
+  /** With `clear`, removes all machines from the schedule. */
   readonly all: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -54,7 +55,7 @@ export async function changeMaintenance(options: ChangeMaintenanceOptions, sessi
   return 0;
 }
 
-/** What the master would say too, with the command that helps. */
+/** Rejects a change that the machine's mode does not allow. The master would too, but this error suggests a command. */
 function refuseWrongState({ id, mode }: Machine, { kind }: MaintenanceChange): void {
   const name = machineName(id);
   const argument = machineArgument(id);
@@ -118,7 +119,7 @@ function scheduleCall(schedule: maintenance.Schedule): master.Call {
   return { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule } };
 }
 
-/** docs/schemas/maintenance-change.json */
+/** Returns the result as specified by docs/schemas/maintenance-change.json. */
 function recordOf(machines: readonly Machine[], { change, dryRun }: ChangeMaintenanceOptions): object {
   const isScheduled = change.kind === 'schedule';
   return {
@@ -164,7 +165,7 @@ function sentence(machine: Machine, change: MaintenanceChange, dryRun: boolean, 
   }
 }
 
-/** What somebody who did this will want to know. */
+/** Prints follow-up advice after a change. */
 function sayWhatElse(machines: readonly Machine[], { kind }: MaintenanceChange, { console }: Session): void {
   const draining = machines
     .flatMap(({ agents }) => agents)
@@ -174,7 +175,7 @@ function sayWhatElse(machines: readonly Machine[], { kind }: MaintenanceChange, 
       console.say(
         `${hostname ?? agent_id.value} is ${state} besides: it is offered again only after mesoctl agent reactivate.`,
       );
-  // It was shut down with its machine, and nobody else starts it.
+  // Starting maintenance shut the agent down, and nothing restarts it automatically.
   if (kind === 'stop')
     for (const { id, agents } of machines)
       if (agents.length === 0)

@@ -1,6 +1,6 @@
 /**
- * The maintenance of a cluster as commands see it: windows with their machines, the agents on them and what frameworks answered, and which
- * machine is meant by a hostname, an ip or a part of an agent's id. Reads only.
+ * Reads the maintenance state: windows, their machines and agents, and frameworks' responses to inverse offers. It also
+ * resolves a hostname, an IP address or a partial agent ID to a machine.
  */
 import { MesoError } from '../../base/error.js';
 import { isOn, type Machine, machineIdOf, machineName, type Window, windowsOf } from '../../views/facts/maintenance.js';
@@ -13,9 +13,9 @@ import { loadModel } from '../cluster/load-model.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 
 export interface MaintenancePicture {
-  /** As it is on the wire. */
+  /** The schedule in wire format. */
   readonly schedule: maintenance.Schedule;
-  /** By their start. */
+  /** Maintenance windows, sorted by start time. */
   readonly windows: readonly Window[];
   readonly agents: readonly api.Agent[];
   readonly frameworkName: (id: string) => string | undefined;
@@ -38,7 +38,7 @@ export async function readMaintenance(session: Session): Promise<MaintenancePict
   return { schedule, windows: windowsOf(schedule, status, agents), agents, frameworkName: (id) => names.get(id) };
 }
 
-/** Which machine each of `references` means, each once. Rejects with NOT_FOUND or AMBIGUOUS. */
+/** Resolves `references` to distinct machines. Rejects with NOT_FOUND or AMBIGUOUS. */
 export async function findMachines(
   references: readonly string[],
   picture: MaintenancePicture,
@@ -52,7 +52,7 @@ export async function findMachines(
   return [...found.values()];
 }
 
-/** In the schedule, by its names; else the machine of the agent that is meant. */
+/** Looks for a scheduled machine by hostname or IP address, and then for the machine of a matching agent. */
 async function findMachine(reference: string, picture: MaintenancePicture, session: Session): Promise<Machine> {
   const scheduled = picture.windows.flatMap(({ machines }) => machines);
   const named = scheduled.filter(({ id }) => isNamed(id, reference));

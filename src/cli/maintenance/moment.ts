@@ -1,4 +1,4 @@
-/** Points in time as people write them (`in 2h`, `sat 02:00`, `2026-12-01 14:00`), in the zone of this machine where none is written. Pure. */
+/** Parses times such as `in 2h`, `sat 02:00` and `2026-12-01 14:00`. The local time zone is the default. */
 
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -6,14 +6,14 @@ import { parseDuration } from '../../base/text/duration.js';
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] as const;
 export const MOMENT_FORMS = 'now, in 2h, 14:00, tomorrow 02:00, sat 02:00, 2026-12-01 14:00, 2026-12-01T14:00:00Z';
 
-/** Masters count 64-bit nanoseconds; a later moment would be one that is long over. */
+/** Upper limit for times. Masters use 64-bit nanoseconds, so a later time would overflow into the past. */
 const LAST_MS = Date.UTC(2262, 0);
 
 const CLOCK = /^(?:(?<day>today|tomorrow|[a-z]{3})[a-z]* +)?(?<h>\d{1,2}):(?<m>\d\d)(?::(?<s>\d\d))?$/;
 const DATE =
   /^(?<date>\d{4}-\d\d-\d\d)(?:[t ]+(?<h>\d{1,2}):(?<m>\d\d)(?::(?<s>\d\d))?(?:\.\d+)?)? *(?<zone>z|utc|[+-]\d\d:?\d\d)?$/;
 
-/** Unix milliseconds. A clock time is the next one, never one that is over. */
+/** Parses a time into Unix milliseconds. A time of day means its next occurrence. */
 export function parseMoment(written: string, nowMs: number): number | Rejection {
   const ms = readMoment(written, nowMs);
   return isRejection(ms) || ms < LAST_MS

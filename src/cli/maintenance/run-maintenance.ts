@@ -1,4 +1,4 @@
-/** `maintenance schedule`, `start`, `stop` from their command lines, checked before anything is sent. */
+/** Validates the arguments of `maintenance schedule`, `start` and `stop` before running the command. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -36,7 +36,7 @@ export function runMaintenance(words: readonly string[], kind: 'start' | 'stop',
   return run(words, { kind }, flags, false);
 }
 
-/** Throws BAD_INPUT. */
+/** Converts the flags of `maintenance schedule` into a change. Throws BAD_INPUT. */
 export function scheduleChange(
   { start, duration, clear }: Pick<ScheduleFlags, 'start' | 'duration' | 'clear'>,
   nowMs: number,

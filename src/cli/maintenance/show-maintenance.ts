@@ -1,4 +1,6 @@
-/** `maintenance show`: windows, how far each machine is, and what frameworks answered to being asked to leave. */
+/**
+ * Implements `maintenance show`: prints the windows, each machine's mode, and frameworks' responses to inverse offers.
+ */
 
 import { formatAge, formatAgeOf, formatCount, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -65,7 +67,7 @@ function windowText({ machines, ...when }: Window, picture: MaintenancePicture, 
   return `F${whenText(when, now).slice(1)}\n${lines.join('')}`;
 }
 
-/** `from 2026-12-01 14:00:00 +00:00 (in 2h) for 1h` */
+/** Formats a window, such as `from 2026-12-01 14:00:00 +00:00 (in 2h) for 1h`. */
 export function whenText({ start, seconds }: Pick<Window, 'start' | 'seconds'>, now: number): string {
   const end = seconds === undefined ? undefined : start + seconds;
   const state =
@@ -79,7 +81,7 @@ export function whenText({ start, seconds }: Pick<Window, 'start' | 'seconds'>, 
 
 const ANSWERS: Readonly<Record<string, string>> = { ACCEPT: 'leaves', DECLINE: 'declines' };
 
-/** `shop leaves (3m ago)` */
+/** Formats a framework's response to an inverse offer, such as `shop leaves (3m ago)`. */
 function answerText(
   { framework_id, status, timestamp }: allocator.InverseOfferStatus,
   { frameworkName }: MaintenancePicture,
@@ -90,7 +92,7 @@ function answerText(
   return `${name} ${ANSWERS[status] ?? 'has not answered'} (${age} ago)`;
 }
 
-/** docs/schemas/maintenance-show.json */
+/** Returns a window as specified by docs/schemas/maintenance-show.json. */
 function windowRecord({ start, seconds, machines }: Window, picture: MaintenancePicture): object {
   return {
     start: timeRecord(start),

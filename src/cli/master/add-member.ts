@@ -1,6 +1,6 @@
 /**
- * `master add NAME=HOST:PORT`: a master that is started with `--join` becomes a member that votes. One that comes before it is
- * announced is refused, so this comes first and waits.
+ * Implements `master add NAME=HOST:PORT`, which makes a master started with `--join` a voting member. The cluster
+ * refuses unannounced masters, so this command runs first and waits for it.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -19,10 +19,10 @@ import {
 import { type ChangeOptions, carryOut } from './change-members.js';
 import { askLeader, type MastersSession } from './masters-session.js';
 
-/** docs/schemas/master-add.json */
+/** JSON output, specified by docs/schemas/master-add.json. */
 interface AddResult {
   readonly name: string;
-  /** null: it is not a member (dry run). */
+  /** Member ID, or null in a dry run. */
   readonly id: string | null;
   readonly raft_address: string;
   readonly before: Tolerance;
@@ -30,7 +30,7 @@ interface AddResult {
   readonly dry_run: boolean;
 }
 
-/** Throws BAD_INPUT. */
+/** Parses `NAME=HOST:PORT`. Throws BAD_INPUT. */
 export function parseNewcomer(text: string): NamedAddress {
   const newcomer = parseNamedAddress(text);
   if (!isRejection(newcomer)) return newcomer;

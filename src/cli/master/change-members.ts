@@ -1,8 +1,8 @@
 /**
- * Carries out one change of the masters: sends it once, shows that it waits, and finds out what became of it when the answer
- * is lost, by asking who the masters are.
+ * Applies one Raft membership change and shows progress. If the response is lost, it reads the member list to determine
+ * the outcome.
  *
- * Invariant: nothing is sent twice, and nothing is called done that no leader has said.
+ * Invariants: a change is never sent twice, and success is reported only when a leader confirms it.
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -15,7 +15,7 @@ import { Interrupts } from '../interrupts.js';
 import { Progress } from '../progress.js';
 import { findLeader, type MastersSession } from './masters-session.js';
 
-/** What all commands that change masters are told. */
+/** Options that all membership commands share. */
 export interface ChangeOptions {
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -23,21 +23,21 @@ export interface ChangeOptions {
 
 export interface MembershipChange {
   readonly call: api.Call;
-  /** For errors: "the addition of m4". */
+  /** Names the change in errors, such as "the addition of m4". */
   readonly what: string;
-  /** While it waits: "Waiting for m4 to join". */
+  /** Progress text, such as "Waiting for m4 to join". */
   readonly progress: string;
-  /** What goes on when nobody waits for it any more. */
+  /** Explains what continues on the leader after the command stops waiting. */
   readonly goesOn: string;
   isDone(members: api.Response_Members): boolean;
 }
 
 export type ChangeOutcome =
   | { readonly kind: 'done'; readonly members: api.Response_Members }
-  /** Ctrl-C: nobody waits any more. */
+  /** The user interrupted the wait. */
   | { readonly kind: 'left'; readonly exitStatus: number };
 
-/** With any of these it may have been done, or is still being done. */
+/** Error codes after which the change may have been applied or may still be in progress. */
 const UNSURE: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'OUTCOME_UNKNOWN',
   'NO_LEADER',
@@ -67,7 +67,10 @@ export async function carryOut(change: MembershipChange, session: MastersSession
   }
 }
 
-/** Resolves if it was done all the same; rejects with what is known. */
+/**
+ * Checks the outcome after an error. Resolves if the change was applied anyway, and otherwise rejects with the most
+ * specific error.
+ */
 async function whatBecame(
   change: MembershipChange,
   error: unknown,
@@ -80,7 +83,7 @@ async function whatBecame(
   const seen = await findLeader(session).catch(() => undefined);
   if (seen?.isLeader === true && change.isDone(seen.members)) return seen.members;
   if (error.code === 'OUTCOME_UNKNOWN') throw outcomeUnknown(change.what, error, 'mesoctl master list');
-  // A leader that is there and refuses for now: what it waited for did not come.
+  // There is a leader, so its temporary refusal means that it timed out waiting for the change.
   if (error.code === 'NO_LEADER' && seen?.isLeader === true)
     throw new MesoError('TIMEOUT', error.message, { details: error.details, suggestions: ['mesoctl master list'] });
   throw error;
@@ -99,7 +102,7 @@ export function memberCalled(name: string, rows: readonly MemberRow[]): MemberRo
   });
 }
 
-/** `m3 voter 10.0.0.3:5060 silent 3s` */
+/** Describes a member, such as `m3 voter 10.0.0.3:5060 silent 3s`. */
 export function memberText(row: MemberRow): string {
   const { name, role, leader, raft_address } = row.member;
   return `${name} ${leader ? 'leader' : role.toLowerCase()} ${raft_address} ${stateText(row)}`;

@@ -1,4 +1,4 @@
-/** `master list`: the masters of the cluster as their leader sees them, or as another one does, which it says then. */
+/** Implements `master list`: prints the leader's view of the masters, or another master's view with a warning. */
 import type { SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import { plainContext } from '../../views/facts/field.js';
@@ -18,7 +18,7 @@ export function listMembers(flags: MemberListFlags): Promise<void> {
   return withSession(flags, (session) => printMembers(flags, session));
 }
 
-/** Throws BAD_INPUT before anybody is asked. */
+/** Throws BAD_INPUT for invalid flags before the cluster is contacted. */
 function checkFlags(flags: MemberListFlags): void {
   chooseColumns(flags.columns, outputFormOf(flags), MEMBER_COLUMNS);
 }
@@ -63,7 +63,7 @@ function tableLines(
   return [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
 }
 
-/** What must be known to read the list right; undefined: the leader told it. */
+/** Returns a warning about the list's reliability, or undefined if it comes from the leader. */
 function caveatOf(seen: SeenMembers, rows: readonly MemberRow[]): string | undefined {
   const self = rows.find(({ member }) => member.self)?.member.name ?? formatAddress(seen.master);
   if (seen.members.cluster_id === undefined)
@@ -74,7 +74,7 @@ function caveatOf(seen: SeenMembers, rows: readonly MemberRow[]): string | undef
   return `${who}: this is what ${self} sees. How far the others are, only a leader knows.`;
 }
 
-/** docs/schemas/master-list.json */
+/** Returns a member as specified by docs/schemas/master-list.json. */
 function memberRecord({ member, state, lag, severity }: MemberRow, { isLeader, members }: SeenMembers): object {
   return {
     name: member.name,

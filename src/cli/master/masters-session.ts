@@ -1,4 +1,4 @@
-/** A connection to a cluster as the commands about its masters use it, and the leader's picture that changes begin with. */
+/** The session type of the `master` commands, and helpers that fetch the member list from the leader. */
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
@@ -12,11 +12,14 @@ export type MastersClient = Pick<
 >;
 export type MastersSession = Session<MastersClient>;
 
-/** An election is over long before. Ms. */
+/** Maximum wait for a leader, which is much longer than an election. */
 const LEADER_WAIT_MS = 10_000;
 const POLL_MS = 250;
 
-/** Asks until a leader answers, or for as long as an election may take; then it is what somebody else sees. */
+/**
+ * Polls until a leader returns a member list that satisfies `isWanted`. When the wait expires, returns the last list,
+ * which may come from a follower.
+ */
 export async function findLeader(
   { client, timeoutMs, nowMs }: Omit<MastersSession, 'console'>,
   isWanted: (seen: SeenMembers) => boolean = () => true,
@@ -31,7 +34,7 @@ export async function findLeader(
   });
 }
 
-/** The masters as their leader sees them. Rejects with NO_LEADER where none can be asked. */
+/** Returns the leader's member list. Rejects with NO_LEADER if no leader responds. */
 export async function askLeader(session: MastersSession): Promise<readonly MemberRow[]> {
   const seen = await findLeader(session);
   const rows = memberRows(seen);

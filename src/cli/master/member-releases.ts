@@ -1,12 +1,14 @@
-/** The masters with the release that each runs, as far as anybody can say. */
+/** Determines the release that each master runs, where possible. */
 import { FIRST_RELEASE } from '../../base/release.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
 import { type MemberRow, memberRows } from '../../views/facts/member-rows.js';
 
-/** The newest kind of log operation that the first release can apply, and no later one stops at. */
+/**
+ * The log feature level of the first release. It identifies that release, because all later ones have a higher level.
+ */
 const FEATURES_OF_FIRST_RELEASE = 2;
 
-/** Only those that are connected have a version: the others may return with another. */
+/** Returns member rows with versions. Disconnected members get none, because they may return with another release. */
 export async function rowsWithReleases(
   client: Pick<OperatorClient, 'memberVersions'>,
   seen: SeenMembers,

@@ -1,6 +1,6 @@
 /**
- * `master remove NAME`: a master leaves the cluster for good. Cannot be undone: the directory of one that left is refused
- * ever after, so the name must be typed (level 2).
+ * Implements `master remove NAME`. Removal is irreversible, because the cluster refuses the removed master's work
+ * directory afterwards, so the user must type the name to confirm.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -21,18 +21,18 @@ import { type ChangeOptions, carryOut, memberCalled, memberText } from './change
 import { askLeader, findLeader, type MastersSession } from './masters-session.js';
 
 export interface RemoveOptions extends ChangeOptions, NameOptions {
-  /** `-y`: does not do here. */
+  /** Value of `--yes`, which is not sufficient for this command. */
   readonly yes: boolean;
 }
 
-/** docs/schemas/master-remove.json */
+/** JSON output, specified by docs/schemas/master-remove.json. */
 interface RemoveResult {
   readonly name: string;
   readonly id: string;
   readonly raft_address: string;
   readonly before: Tolerance;
   readonly after: Tolerance;
-  /** Who leads then; null: not known (dry run of the leader's removal, or no master that was named knows it). */
+  /** The leader after the removal. Null in a dry run that removes the leader, or if no configured master knows it. */
   readonly leader: string | null;
   readonly dry_run: boolean;
 }
@@ -73,7 +73,7 @@ export async function removeMember(name: string, options: RemoveOptions, session
   return 0;
 }
 
-/** As the leader judges it. Throws NOT_FOUND or REFUSED. */
+/** Validates the removal by the leader's rules. Throws NOT_FOUND or REFUSED. */
 function judge(name: string, rows: readonly MemberRow[]): Removal {
   const target = memberCalled(name, rows);
   const stay = rows.filter((row) => row !== target);
@@ -126,7 +126,7 @@ function removalOf({ member: { name, id } }: MemberRow): Parameters<typeof carry
   };
 }
 
-/** undefined: nobody who can be asked knows. */
+/** Waits for a leader other than `name` and returns its name, or undefined if no reachable master knows one. */
 async function successorOf(name: string, session: MastersSession): Promise<string | undefined> {
   const isOther = (rows: readonly MemberRow[]) => leaderOf(rows)?.name !== name;
   const seen = await findLeader(session, (one) => isOther(memberRows(one))).catch(() => undefined);

@@ -1,7 +1,7 @@
 /**
- * `master snapshot restore FILE`: the work directory of the first master of a new cluster, made of a snapshot on this machine.
- * Asks no master. Cannot be taken for a way back to the old cluster: that one's members are left out for ever, so it says
- * what is dropped and the name must be typed (level 2).
+ * Implements `master snapshot restore FILE`: creates the work directory for the first master of a new cluster from a
+ * local snapshot, without contacting any master. The old members are excluded permanently, so the command lists what is
+ * lost and the user must type the name to confirm.
  */
 
 import { resolve } from 'node:path';
@@ -25,22 +25,22 @@ import type { ChangeOptions } from './change-members.js';
 export interface RestoreOptions extends ChangeOptions, NameOptions {
   readonly file: string;
   readonly workDir: string;
-  /** undefined: the name that `master start` takes on this machine. */
+  /** Member name. Undefined selects the default of `master start` on this machine. */
   readonly name: string | undefined;
-  /** HOST:PORT at which masters that join will reach it. */
+  /** HOST:PORT at which joining masters will reach the restored master. */
   readonly raftAddress: string;
 }
 
-/** docs/schemas/master-snapshot-restore.json */
+/** JSON output, specified by docs/schemas/master-snapshot-restore.json. */
 interface RestoreResult {
   readonly file: string;
   readonly work_dir: string;
   readonly name: string;
   readonly raft_address: string;
   readonly index: number;
-  /** null: dry run. */
+  /** ID of the new cluster, or null in a dry run. */
   readonly cluster_id: string | null;
-  /** What does not come back; what was changed after `index` does not either. */
+  /** The old cluster ID and members, which are not restored. Changes after `index` are lost too. */
   readonly dropped: { readonly cluster_id: string; readonly members: readonly string[] };
   /** The command to type next. */
   readonly start: string;
@@ -55,7 +55,7 @@ interface Plan {
   readonly snapshot: RegistrySnapshot;
 }
 
-/** `migrations`: of the database in the snapshot, if not the registry's. Returns the exit status. */
+/** Restores the snapshot and returns the exit status. `migrations` overrides the registry's schema migrations. */
 export async function restoreRegistry(
   options: RestoreOptions,
   console: Console,
@@ -75,7 +75,7 @@ export async function restoreRegistry(
   return 0;
 }
 
-/** `owner`: who has got the files, if not we. */
+/** Writes the work directory. The result has an `owner` if the files were assigned to another user. */
 async function restore(plan: Plan): Promise<{ readonly clusterId: string; readonly owner: string | undefined }> {
   const { snapshot, workDir } = plan;
   const { clusterId } = snapshot.restore(plan);
@@ -104,7 +104,7 @@ function planOf(options: RestoreOptions, migrations: Parameters<typeof readSnaps
 const LATER_APPS =
   'instances of apps that came later are ended, and their persistent volumes deleted: to copy those first, start the master with --no-services';
 
-/** What comes of it, a line each. */
+/** Lists the consequences of the restore, one per line. */
 function dropTexts({ snapshot, name }: Plan): readonly string[] {
   const names = memberNames(snapshot);
   const others = names.length === 0 ? 'its masters are' : `${names.join(', ')} ${names.length === 1 ? 'is' : 'are'}`;
@@ -145,7 +145,7 @@ function textOf(plan: Plan, { cluster_id, start, index }: RestoreResult): string
   return `Restored ${file} (log index ${index}) into ${workDir}: cluster ${cluster_id}, its only master is ${name}\n${list.join('')}Next: ${start}\n`;
 }
 
-/** With a listener at the address that was written down; what else it was started with, the user knows. */
+/** Builds a `master start` command that listens on the recorded Raft address. The user adds any other flags. */
 function startCommand({ workDir, name, raftAddress, snapshot }: Plan): string {
   const { host, port } = parsedAddress(raftAddress);
   const isLocal = host === '::1' || host === 'localhost' || host.startsWith('127.');
@@ -163,7 +163,7 @@ function parsedAddress(text: string): { readonly host: string; readonly port: nu
   return address;
 }
 
-/** For a shell. */
+/** Quotes a path for a shell. */
 function quoted(path: string): string {
   return /^[\w./+:@-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }
