@@ -1,9 +1,9 @@
-/** In which form a command answers (`-o`, `--json`), and the forms that all commands share. Pure but for loading `yaml`. */
+/** Selects a command's output format (`-o`, `--json`) and serializes JSON and YAML. */
 import { MesoError } from '../base/error.js';
 
 export type OutputForm = 'table' | 'wide' | 'json' | 'yaml' | 'name';
 
-/** `--json` is `-o json`. Throws BAD_INPUT for both of different meaning. */
+/** Returns the output format, treating `--json` as `-o json`. Throws BAD_INPUT if the two conflict. */
 export function outputFormOf(flags: { readonly output?: OutputForm | undefined; readonly json: boolean }): OutputForm {
   if (flags.json && flags.output !== undefined && flags.output !== 'json')
     throw new MesoError('BAD_INPUT', `--json and -o ${flags.output} ask for different things`, {
@@ -12,7 +12,7 @@ export function outputFormOf(flags: { readonly output?: OutputForm | undefined; 
   return flags.json ? 'json' : (flags.output ?? 'table');
 }
 
-/** One document for programs. */
+/** Serializes a value as JSON or YAML. */
 export async function formatDocument(form: 'json' | 'yaml', document: unknown): Promise<string> {
   if (form === 'json') return `${JSON.stringify(document, null, 2)}\n`;
   const { stringify } = await import('./yaml.js');

@@ -1,12 +1,12 @@
 /**
- * What a wait is for and how long it lasts already: on a terminal one line of stderr that is painted over, from the second
- * second on; elsewhere a line per change, at most one in ten seconds.
+ * Progress indicator with elapsed time. On a terminal it redraws one line of stderr, starting after a second. Otherwise
+ * it prints a line when the text changes, at most every ten seconds.
  */
 import { type Console, ERASE_LINE } from './console.js';
 
 const FIRST_AFTER_MS = 1_000;
 const REPAINT_MS = 1_000;
-/** A text that changes all the time is not painted each time. */
+/** Minimum interval between redraws when the text changes rapidly. */
 const REST_MS = 100;
 const LINE_EVERY_MS = 10_000;
 
@@ -21,7 +21,7 @@ export class Progress {
   #isPainted = false;
   #paintedMs = 0;
 
-  /** `text`: `Killing 3 tasks: 2 left`; how long it lasts is added. */
+  /** Starts the indicator with `text`, such as `Killing 3 tasks: 2 left`. The elapsed time is appended. */
   constructor(console: Console, text: string, nowMs: () => number) {
     this.#console = console;
     this.#text = text;
@@ -37,7 +37,7 @@ export class Progress {
     if (this.#isPainted && this.#nowMs() - this.#paintedMs >= REST_MS) this.#paint();
   }
 
-  /** Takes the line away. */
+  /** Stops the indicator and erases its line. */
   end(): void {
     clearTimeout(this.#timer);
     if (this.#isPainted) this.#console.writeTalk(ERASE_LINE);

@@ -1,6 +1,6 @@
 /**
- * Ids from the command line; `-` stands for those on stdin, one a line: an id may hold blanks, and its parts may be other
- * ids. What a program wrote is meant whole: only a person's own words may be a part of an id.
+ * Collects object references from the arguments. `-` reads them from stdin, one per line, because an ID may contain
+ * spaces and its parts may be other IDs. References from stdin must match exactly; only typed ones may be partial.
  */
 import { MesoError } from '../base/error.js';
 import { textOf } from '../base/system/read-text.js';
@@ -8,13 +8,13 @@ import { splitList } from '../base/text/split-list.js';
 
 export interface Reference {
   readonly text: string;
-  /** From stdin: never the beginning or end of some other id. */
+  /** True for a reference from stdin, which must not match as a prefix or suffix. */
   readonly isWhole: boolean;
 }
 
 const MAX_STDIN_BYTES = 16 * 1024 * 1024;
 
-/** In order, each once. */
+/** Expands `-` to the lines of stdin and removes duplicates, preserving order. */
 export async function expandReferences(
   words: readonly string[],
   stdin: AsyncIterable<Buffer | string>,

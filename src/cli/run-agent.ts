@@ -1,4 +1,7 @@
-/** `mesoctl agent join`: settings, log, agent, signals. SIGUSR1 ends the tasks and leaves the cluster, as in Mesos. */
+/**
+ * Implements `mesoctl agent join`: loads the configuration, starts the agent and handles signals. As in Mesos, SIGUSR1
+ * kills the tasks and unregisters the agent.
+ */
 import { unreachable } from '../base/assert.js';
 import { MesoError } from '../base/error.js';
 import type { AgentEnd } from '../daemon/agent/agent-handle.js';
@@ -16,7 +19,7 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
   const { config, warnings } = loadAgentConfig(sources);
   const logger = createDaemonLogger('mesoctl-agent', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);
-  // Installed before the start: the default action of SIGUSR1 would end the process, or open a debugger.
+  // Install the handler before startup. By default SIGUSR1 would terminate the process or open a debugger.
   let unregister: () => void = () => undefined;
   const onUnregister = () => unregister();
   process.on('SIGUSR1', onUnregister);
@@ -33,7 +36,7 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
   }
 }
 
-/** Throws where a person should look. */
+/** Throws if the agent stopped for a reason that needs an operator's attention. */
 function judgeEnd(end: AgentEnd): void {
   switch (end.kind) {
     case 'stopped':

@@ -1,6 +1,6 @@
 /**
- * `mesoctl dev`: a cluster on this machine, for one task or until Ctrl-C. stdout is the task's output and nothing else;
- * what the cluster is, and with which isolation, goes to stderr.
+ * Implements `mesoctl dev`: runs a local cluster for one task or until Ctrl-C. stdout carries only the task's output.
+ * Cluster and isolation details go to stderr.
  */
 
 import { accountName } from '../base/system/account.js';
@@ -24,27 +24,27 @@ import { createDaemonLogger } from './terminal-logger.js';
 
 export interface DevOptions {
   readonly agents: number;
-  /** undefined: any free one for a single task, 5050 for a cluster that stays. */
+  /** Master port. The default is a free port for a single task, and 5050 for a long-running cluster. */
   readonly port?: number | undefined;
   readonly fitTimeoutMs: number;
   readonly debug: boolean;
-  /** Run the command here, as a client of the cluster, and not as a task of it. */
+  /** Runs the command as a local client of the cluster instead of as a task. */
   readonly local: boolean;
-  /** As `--fault` names them. */
+  /** Value of `--fault`. */
   readonly faults?: string | undefined;
-  /** A scheduler of apps and jobs. undefined: in a cluster that stays, as masters have it. */
+  /** Whether to run the app and job scheduler. If undefined, a long-running cluster uses the master's default. */
   readonly services?: boolean | undefined;
-  /** undefined: they answer no DNS. */
+  /** Undefined disables DNS. */
   readonly dnsPort?: number | undefined;
-  /** undefined: its agents make no containers of an engine. */
+  /** Socket of the Docker daemon. Undefined disables the Docker containerizer. */
   readonly dockerSocket?: string | undefined;
 }
 
-/** Kill the task, stop waiting for it. A third signal ends the process and leaves things behind. */
+/** The first signal kills the task and the second stops waiting for it. A third exits without cleanup. */
 const INTERRUPT_STAGES = 2;
 const STANDING_PORT = 5050;
 
-/** Returns the exit status. `input`: the task; undefined: the cluster stays until a signal comes. */
+/** Runs the task in `input`, or keeps the cluster up until a signal if there is none. Returns the exit status. */
 export async function runDev(input: TaskRequestInput | undefined, options: DevOptions): Promise<number> {
   await needLinux('dev');
   const request =
@@ -113,7 +113,7 @@ async function runAsTask(
   return exitStatusOfAll(results, interrupts.first?.signal, say);
 }
 
-/** A command line goes to a shell, as it would for a task. */
+/** Converts a task request into a local command. A shell command runs under `/bin/sh`, as in a task. */
 function localCommandOf({ command }: TaskRequest, umask: number): LocalCommand {
   const variables = command.environment?.variables ?? [];
   return {

@@ -1,4 +1,4 @@
-/** `mesoctl master start`: settings, log, master, signals. */
+/** Implements `mesoctl master start`: loads the configuration, starts the master and handles signals. */
 import { type ConfigSources, loadMasterConfig } from '../daemon/config/load-config.js';
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
 import { startMaster } from '../daemon/master/main.js';

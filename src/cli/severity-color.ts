@@ -1,4 +1,4 @@
-/** How bad a thing is, in the terminal's own colours; what is normal has none. Pure. */
+/** Colours text by severity, using the terminal's palette. Normal text has no colour. */
 import type { Severity } from '../views/facts/rows.js';
 
 /** SGR codes. */

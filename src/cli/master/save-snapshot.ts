@@ -1,6 +1,6 @@
 /**
- * `master snapshot save FILE`: the registry, from the leader to a file of this machine. The file gets its name when it is whole,
- * durable and verified; until then, and when anything fails, nothing of that name changes.
+ * Implements `master snapshot save FILE`: downloads the registry from the leader. A temporary file replaces the target
+ * only when it is complete, synced and verified, so a failure leaves the target unchanged.
  */
 import { type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -15,21 +15,21 @@ import { Progress } from '../progress.js';
 import type { MastersSession } from './masters-session.js';
 
 export interface SaveOptions {
-  /** Take the place of a file that is there. */
+  /** Overwrites an existing file. */
   readonly force: boolean;
   readonly json: boolean;
 }
 
-/** docs/schemas/master-snapshot-save.json */
+/** JSON output, specified by docs/schemas/master-snapshot-save.json. */
 interface SaveResult {
   readonly file: string;
   readonly size_bytes: number;
-  /** Of the last log entry that is in it. */
+  /** Index of the last log entry in the snapshot. */
   readonly index: number;
   readonly cluster_id: string;
 }
 
-/** A leader from which nothing comes for so long is lost. Ms. */
+/** The download fails if the leader sends no data for this long. */
 const STALL_MS = 30_000;
 
 /** Returns the exit status. */
@@ -44,7 +44,7 @@ export async function saveSnapshot(file: string, options: SaveOptions, session: 
   const interrupts = new Interrupts(1);
   try {
     await download(handle, interrupts.stage(0), session);
-    // Checksums over all of it: what is saved can be restored.
+    // Verify all checksums, so that a saved snapshot is known to be restorable.
     const { index, sizeBytes, clusterId } = verifySnapshot(part);
     await publish(part, path, file, options);
     const result: SaveResult = { file, size_bytes: sizeBytes, index, cluster_id: clusterId };
@@ -70,7 +70,7 @@ function textOf({ file, size_bytes, index }: SaveResult): string {
   return `Saved the registry to ${file}: ${formatCount(size_bytes)} bytes, up to log index ${index}\n`;
 }
 
-/** Before anybody is asked. Throws BAD_INPUT or REFUSED. */
+/** Validates the target path before the cluster is contacted. Throws BAD_INPUT or REFUSED. */
 async function checkTarget(file: string, path: string, { force }: SaveOptions): Promise<void> {
   if (file === '-' || file === '')
     throw new MesoError('BAD_INPUT', 'a snapshot is saved to a file, which gets its name when it is verified', {
@@ -101,7 +101,7 @@ async function download(handle: FileHandle, stopped: AbortSignal, session: Maste
   }
 }
 
-/** Writes all of it and makes it durable. Rejects with CONNECTION_LOST, DISK, or the reason of `stopped`. */
+/** Writes the whole body to the file and syncs it. Rejects with CONNECTION_LOST, DISK, or the reason of `stopped`. */
 async function receive(
   { body, sizeBytes }: { readonly body: Readable; readonly sizeBytes: number },
   handle: FileHandle,
@@ -151,7 +151,7 @@ function cutOff(bytes: number, sizeBytes: number): MesoError {
   });
 }
 
-/** A link fails where a name is taken, a rename would not. */
+/** Moves the temporary file into place. Without `force` it uses link(), which fails instead of overwriting a file. */
 async function publish(part: string, path: string, file: string, { force }: SaveOptions): Promise<void> {
   try {
     if (force) await rename(part, path);

@@ -1,14 +1,17 @@
-/** `master transfer NAME`: another master leads from now on. It can be turned round at any time, so it does not ask. */
+/**
+ * Implements `master transfer NAME`, which hands leadership to another master. It is reversible, so there is no
+ * confirmation prompt.
+ */
 import { MesoError } from '../../base/error.js';
 import { stateText } from '../../views/facts/member-columns.js';
 import { leaderOf, type MemberRow } from '../../views/facts/member-rows.js';
 import { type ChangeOptions, carryOut, memberCalled } from './change-members.js';
 import { askLeader, type MastersSession } from './masters-session.js';
 
-/** docs/schemas/master-transfer.json */
+/** JSON output, specified by docs/schemas/master-transfer.json. */
 interface TransferResult {
   readonly leader: string;
-  /** Who led before; the same: nothing had to be done. */
+  /** The previous leader. It equals `leader` if no transfer was needed. */
   readonly from: string;
   readonly dry_run: boolean;
 }
@@ -34,7 +37,7 @@ export async function transferLeadership(
   return 0;
 }
 
-/** As the leader judges it. Throws REFUSED. */
+/** Checks by the leader's rules that `target` can lead. Throws REFUSED. */
 function judge(target: MemberRow): void {
   const { member, state } = target;
   const suggestions = ['mesoctl master list'];

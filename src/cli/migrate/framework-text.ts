@@ -1,11 +1,11 @@
-/** Frameworks of another cluster for people: a small block for each, or for all that use the same. Pure. */
+/** Formats the frameworks of a Mesos cluster as text. Frameworks that use the same features share one block. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import { sanitize, widthOf } from '../../views/text/width.js';
 import type { CountedUse, FrameworkReport } from './framework-uses.js';
 import { canRun } from './migration-record.js';
 import { keyOf, type Use, type Verdict } from './task-uses.js';
 
-/** Of what it is printed on. */
+/** Line width and colouring of the report. */
 export interface Look {
   readonly width: number;
   readonly paint: (text: string, verdict: Verdict) => string;
@@ -19,7 +19,7 @@ const WORD_OF: Readonly<Record<Verdict, string>> = {
   works: 'works',
 };
 
-/** Those that cannot run first, then those of most tasks. */
+/** Formats all frameworks: unsupported ones first, then by descending task count. */
 export function frameworkBlocks(frameworks: readonly FrameworkReport[], look: Look): readonly string[] {
   const alike = new Map<string, FrameworkReport[]>();
   for (const framework of frameworks.toSorted((a, b) => b.tasks - a.tasks)) {
@@ -31,7 +31,7 @@ export function frameworkBlocks(frameworks: readonly FrameworkReport[], look: Lo
     .flatMap((group) => ['', ...blockOf(group, look)]);
 }
 
-/** `group`: frameworks that use the same. */
+/** Formats a group of frameworks that use the same features. */
 function blockOf(group: readonly FrameworkReport[], look: Look): readonly string[] {
   const tasks = group.reduce((sum, one) => sum + one.tasks, 0);
   const agents = group.length > 1 ? '' : ` on ${formatCounted(group[0]?.agents ?? 0, 'agent')}`;
@@ -50,7 +50,7 @@ function blockOf(group: readonly FrameworkReport[], look: Look): readonly string
   ];
 }
 
-/** In the order of the first of them. */
+/** Sums the task count of each feature over the group, in the order of the first framework. */
 function summed(group: readonly FrameworkReport[]): readonly CountedUse[] {
   const sums = new Map<string, CountedUse>();
   for (const use of group.flatMap(({ uses }) => uses)) {
@@ -60,7 +60,10 @@ function summed(group: readonly FrameworkReport[]): readonly CountedUse[] {
   return [...sums.values()];
 }
 
-/** What works is one list, the rest a line each. Why something does not is said where the answer begins. */
+/**
+ * Lists supported features together, and the others on one line each. The reasons for unsupported features appear at
+ * the top of the report.
+ */
 export function linesOfUses(uses: readonly (Use & Partial<CountedUse>)[], look: Look): readonly string[] {
   const fine = uses.filter(({ verdict }) => verdict === 'works').map(nameOf);
   const rows = uses
@@ -83,7 +86,7 @@ export function someOf(names: readonly string[]): string {
   return `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-/** Behind `head`, and below each other. */
+/** Wraps `text` after the prefix `head`, with a hanging indent. */
 export function indented(head: string, text: string, look: Look): readonly string[] {
   const width = widthOf(head);
   const lines: string[] = [];

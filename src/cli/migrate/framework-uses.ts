@@ -1,4 +1,7 @@
-/** What each framework of another cluster uses, counted while its tasks come by, and what of it works here. Pure. */
+/**
+ * Counts the features that each framework of a Mesos cluster uses as its tasks are streamed, and reports which ones
+ * mesoctl supports.
+ */
 import * as mesos from '../../wire/gen/mesos.js';
 import { findTaskRefusal } from './judge-task.js';
 import { findRefusedUse, keyOf, type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
@@ -6,7 +9,7 @@ import { findRefusedUse, keyOf, type OldTask, read, TaskUses, type Use, type Ver
 type Json = Readonly<Record<string, unknown>>;
 
 export interface CountedUse extends Use {
-  /** How many tasks ask for it; undefined: it is no matter of tasks. */
+  /** Number of tasks that use the feature. Undefined for a feature of the framework itself. */
   readonly tasks: number | undefined;
 }
 
@@ -15,7 +18,7 @@ export interface FrameworkReport {
   readonly name: string;
   readonly roles: readonly string[];
   readonly principal: string | undefined;
-  /** libmesos, the driver of old, or the v1 HTTP API. */
+  /** The scheduler's transport: the legacy libmesos driver or the v1 HTTP API. */
   readonly driver: 'libmesos' | 'http';
   readonly capabilities: readonly string[];
   readonly isConnected: boolean;
@@ -24,16 +27,16 @@ export interface FrameworkReport {
   readonly uses: readonly CountedUse[];
 }
 
-/** How schedulers speak with masters: test/commands/migrate.test.ts asks a master whether it is still so. */
+/** Support status of each scheduler transport. test/commands/migrate.test.ts verifies it against a real master. */
 export const DRIVERS: Readonly<Record<FrameworkReport['driver'], Use>> = {
   libmesos: { what: 'the old driver (libmesos)', verdict: 'works', hint: undefined, needs: [] },
   http: { what: 'the v1 HTTP API', verdict: 'works', hint: undefined, needs: [] },
 };
 
-/** What tasks need of their agents. */
+/** Agent features that the tasks require. */
 export interface AgentNeeds {
   readonly isolators: ReadonlySet<string>;
-  /** Ids of agents that have containers of a Docker engine. */
+  /** IDs of the agents that run Docker containers. */
   readonly withEngine: ReadonlySet<string>;
 }
 
@@ -43,7 +46,7 @@ interface Tally {
   tasks: number;
   readonly agents: Set<string>;
   readonly uses: Counts;
-  /** Of tasks that an executor runs. One that a framework brings does with them what it likes. */
+  /** Features of tasks that run under an executor. A custom executor is free to interpret them differently. */
   readonly usesWithin: Counts;
   /** Refusals of tasks that a custom executor or a group runs, by executor. Which of the two counts is known only after the executors are read. */
   readonly refusals: Map<string, { readonly custom: Counts; readonly group: Counts }>;
@@ -57,7 +60,7 @@ export class FrameworkUses {
   readonly #defaultExecutors = new Set<string>();
   readonly needs = { isolators: new Set<string>(), withEngine: new Set<string>() } satisfies AgentNeeds;
 
-  /** An item of `frameworks.tasks`. */
+  /** Records one element of `frameworks.tasks`. */
   addTask(task: OldTask): void {
     const tally = this.#tallyOf(text(task.framework_id));
     const agentId = text(task.slave_id);
@@ -74,7 +77,7 @@ export class FrameworkUses {
     }
   }
 
-  /** An item of `frameworks.executors`. */
+  /** Records one element of `frameworks.executors`. */
   addExecutor(executor: Json): void {
     const id = text(executor.framework_id);
     if (executor.type === 'DEFAULT') this.#defaultExecutors.add(`${id} ${text(executor.executor_id)}`);
@@ -85,7 +88,10 @@ export class FrameworkUses {
     );
   }
 
-  /** `framework`: an item of `frameworks`, without its tasks; `more`: what its roles have. */
+  /**
+   * Builds the report for an element of `frameworks`, given without its tasks. `more` returns the features that a role
+   * uses.
+   */
   reportOf(framework: Json, more: (role: string) => readonly Use[]): FrameworkReport {
     const id = text(framework.id);
     const { agents, refusals, tasks, uses, usesWithin } = this.#tallyOf(id);
@@ -101,7 +107,7 @@ export class FrameworkUses {
     const driver = text(framework.pid) === '' ? 'http' : 'libmesos';
     const uncounted = [
       DRIVERS[driver],
-      // The built-in services have that name, too, and speak HTTP.
+      // The built-in scheduler is also named marathon, but it uses the HTTP API.
       ...(driver === 'libmesos' && framework.name === 'marathon' ? [MARATHON] : []),
       ...usesOfExecutors(executors),
       ...usesOfLent(framework),
@@ -159,7 +165,7 @@ function countRefusals(tally: Tally, task: OldTask, uses: readonly Use[]): void 
   if (inCustom !== undefined) count(counts.custom, inCustom);
 }
 
-/** Of their commands. */
+/** Derives the executor features in use from the executors' serialized commands. */
 function usesOfExecutors(commands: readonly string[]): readonly Use[] {
   const own = commands.filter((command) => command !== DEFAULT_EXECUTOR);
   const refused = own.map(refusedCommand).find((field) => field !== undefined);
@@ -171,7 +177,7 @@ function usesOfExecutors(commands: readonly string[]): readonly Use[] {
   ];
 }
 
-/** Worst first. */
+/** All support levels, worst first. */
 export const VERDICTS: readonly Verdict[] = ['no', 'otherwise', 'ignored', 'works'];
 
 const works = (what: string): Use => ({ what, verdict: 'works', hint: undefined, needs: [] });
@@ -203,7 +209,7 @@ function refusedCommand(written: string): string | undefined {
   });
 }
 
-/** Of what others do not use. */
+/** Reports whether the framework uses revocable resources. */
 function usesOfLent({ used_resources: used }: Json): readonly Use[] {
   const lent = Object.entries(used ?? {}).some(([name, amount]) => name.endsWith('_revocable') && amount !== 0);
   const hint = 'agents that lend, with --resource-estimator';

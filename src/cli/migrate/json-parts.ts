@@ -1,16 +1,19 @@
 /**
- * Reads a JSON object of any size from pieces of bytes. The items of some of its lists are handed over one by one, or passed over, so that
- * they are never in memory together; of the rest one value is made at the end, in which these lists are empty. Throws SyntaxError.
+ * Streaming parser for large JSON objects. The elements of selected arrays are passed to a handler one at a time, or
+ * skipped, so they are never all in memory. The remainder is returned at the end with those arrays empty. Throws
+ * SyntaxError.
  */
 import { isRejection } from '../../base/rejection.js';
 import { parseJsonText } from '../../wire/json.js';
 
-/** By the names above a list, without a place in lists: `frameworks.tasks`. undefined: its items are passed over. */
+/**
+ * Element handlers by array path without indexes, such as `frameworks.tasks`. An undefined handler skips the elements.
+ */
 export type TakenLists = Readonly<Record<string, ((item: Readonly<Record<string, unknown>>) => void) | undefined>>;
 
 const [QUOTE, BACKSLASH] = [0x22, 0x5c];
 const [LIST, END_OF_LIST, OBJECT, END_OF_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
-/** An item, and the rest. What is larger belongs to no master. */
+/** Size limit for one element, and for the remainder. No real master exceeds it. */
 const MAX_PART_BYTES = 64 * 1024 ** 2;
 
 interface Level {
@@ -21,17 +24,17 @@ interface Level {
 export class JsonParts {
   readonly #lists: TakenLists;
   readonly #levels: Level[] = [];
-  /** Everything but the items that are taken. */
+  /** The document without the streamed elements. */
   #rest = Buffer.allocUnsafe(64 * 1024);
   #restSize = 0;
   #isInText = false;
   #isEscaped = false;
-  /** Of the last text in the rest. */
+  /** Offsets of the most recent string in `#rest`. */
   #textStart = 0;
   #textEnd = 0;
-  /** Path of the list whose items are taken now. */
+  /** Path of the array that is currently being streamed. */
   #taken: string | undefined;
-  /** Within one of its items; 0: between two. */
+  /** Nesting depth within the current element, or 0 between elements. */
   #depth = 0;
   #pieces: Buffer[] = [];
 
@@ -49,7 +52,7 @@ export class JsonParts {
     return parse(this.#rest.toString('utf8', 0, this.#restSize));
   }
 
-  /** Returns where to go on: the end, or the first item of a list that is taken. */
+  /** Buffers bytes until the chunk ends or a streamed array starts. Returns the next offset. */
   #readRest(chunk: Buffer, from: number): number {
     for (let at = from; at < chunk.length; at++) {
       const byte = chunk[at] as number;
@@ -71,7 +74,10 @@ export class JsonParts {
     return chunk.length;
   }
 
-  /** Returns where to go on: the end, or what follows the list. Nearly every byte of a large document comes by here. */
+  /**
+   * Reads elements until the chunk or the array ends, and returns the next offset. This is the hot path for large
+   * documents.
+   */
   #readItems(chunk: Buffer, from: number): number {
     let start = from;
     let [depth, isInText, isEscaped] = [this.#depth, this.#isInText, this.#isEscaped];

@@ -1,6 +1,6 @@
 /**
- * Whether masters and agents here can run a task of Mesos, and what they need for it. No field is listed here: the checks of the master and the agent
- * are called. Pure.
+ * Checks whether mesoctl can run a Mesos task, and what its agents need. It calls the master's and the agent's own
+ * validation instead of listing supported fields.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -23,9 +23,9 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { imageOfContainer } from '../../wire/system-container.js';
 
 export interface Judgement {
-  /** What no agent has, as the status of such a task would name it. */
+  /** The unsupported feature, as the failed task's status would name it. */
   readonly refused: string | undefined;
-  /** Isolators that agents do not have by themselves. */
+  /** Required isolators that are not enabled by default. */
   readonly isolators: readonly IsolatorName[];
   readonly needsEngine: boolean;
 }
@@ -34,7 +34,7 @@ const FRAMEWORK = { user: 'root', name: 'f', id: { value: 'F' } };
 const TASK = { name: 't', task_id: { value: 't' }, agent_id: { value: 'A' } };
 const COMMAND = { value: 'true' };
 
-/** Judges one part of a task. Only `findTaskRefusal` sees how the parts fit together. */
+/** Checks one part of a task. Only `findTaskRefusal` checks the parts in combination. */
 export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
   const requested: mesos.TaskInfo = { ...TASK, command: COMMAND, ...asked };
   const { task } = effectiveTask(requested, undefined);
@@ -117,7 +117,7 @@ function fetchRulesFor(command: mesos.CommandInfo | undefined): FetchRules {
   return { frameworksHome: '/', commands: Object.fromEntries(schemes.map((scheme) => [scheme.toLowerCase(), 'true'])) };
 }
 
-/** With a user namespace an agent cannot run LXC containers. */
+/** Excludes the user namespace isolator, with which an agent cannot run LXC containers. */
 function isUsual(name: IsolatorName): boolean {
   return name !== 'namespaces/user';
 }

@@ -1,4 +1,4 @@
-/** Documents of another cluster from its masters and agents themselves: by plain HTTP, and nothing but GET. */
+/** Reads the endpoints of a running Mesos cluster's masters and agents, using only plain HTTP GET requests. */
 import { EXIT_STATUS_OF_ERROR, MesoError } from '../../base/error.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import { LeaderRoute } from '../../client/leader-route.js';
@@ -37,7 +37,7 @@ export class LiveDocuments implements OldDocuments {
     };
     const response = await this.#route.send(request).catch((error: unknown) => {
       if (!(error instanceof MesoError)) throw error;
-      // What it suggests is about masters of ours.
+      // Replace the error's suggestions, which apply only to mesoctl masters.
       throw new MesoError(error.code, error.message, {
         cause: error,
         details: error.details,
@@ -62,7 +62,10 @@ export class LiveDocuments implements OldDocuments {
       : error;
   }
 
-  /** By its address: names of agents need not resolve here. A redirect is not followed. */
+  /**
+   * Fetches an agent's flags by address, because its hostname may not resolve on this machine. Redirects are not
+   * followed.
+   */
   async flagsOf({ address }: OldAgent, signal: AbortSignal): ReturnType<OldDocuments['flagsOf']> {
     if (address === undefined) return undefined;
     try {

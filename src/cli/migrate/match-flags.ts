@@ -1,6 +1,6 @@
 /**
- * From the flags that a master or an agent of Mesos runs with to ours: those that do the same, and what became of the others. Whether a flag
- * exists, and what it takes, the flag tables of the daemons say. What may hold a password is never passed on. Pure.
+ * Translates the flags of a Mesos master or agent into mesoctl flags, and explains those without an equivalent. The
+ * daemons' flag tables define which flags and values exist. Values that may contain a password are never output.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRejection } from '../../base/rejection.js';
@@ -18,31 +18,34 @@ import { CONTAINERIZERS } from '../../runtime/containerizer-names.js';
 import { AUTO_ISOLATION, DEFAULT_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime/isolators/names.js';
 
 export interface MatchedFlag {
-  /** As `/flags` has it. */
+  /** The flag name as `/flags` reports it. */
   readonly name: string;
-  /** What may be shown of it. */
+  /** The value, redacted and shortened for display. */
   readonly value: string;
-  /** Words of a command line; empty: `remark` says why. */
+  /** Equivalent mesoctl arguments. If there are none, `remark` explains why. */
   readonly words: readonly string[];
   readonly remark: string | undefined;
-  /** What it did there nobody does here. */
+  /** True if mesoctl lacks the behaviour that the flag configured. */
   readonly isLost: boolean;
 }
 
 type OldFlags = Readonly<Record<string, string>>;
 
-/** Each machine has its own, or they are about the old cluster. */
+/** Flags that are not translated, because they are specific to a machine or to the old cluster. */
 const OF_MACHINE = new Set([
   ...['advertise_ip', 'advertise_port', 'insecure', 'ip', 'join', 'master', 'name', 'peers', 'ready_file'],
   ...['raft_advertise_ip', 'raft_ip', 'raft_port'],
 ]);
-/** Two programs cannot share them: ours gets one beside it, on the same disk, unless Mesos has it in a usual place. */
+/**
+ * Directories that Mesos and mesoctl cannot share, with their standard Mesos locations. For a custom location, mesoctl
+ * gets a sibling directory on the same disk.
+ */
 const OWN_DIRECTORIES: Readonly<Record<string, readonly string[]>> = {
   docker_store_dir: ['/tmp/mesos/store/docker'],
   fetcher_cache_dir: ['/tmp/mesos/fetch'],
   work_dir: ['/tmp/mesos', '/var/lib/mesos', '/var/lib/mesos/agent', '/var/lib/mesos/master', '/var/lib/mesos/slave'],
 };
-/** Their parameters are flags here. */
+/** Mesos modules whose parameters are flags in mesoctl. */
 const MODULES: Readonly<Record<string, string>> = {
   qos_controller: '--qos-controller load, with --qos-load5-threshold or --qos-load15-threshold',
   resource_estimator: '--resource-estimator fixed, with --oversubscribed-resources',
@@ -51,19 +54,19 @@ const OF_ZOOKEEPER =
   'for frameworks and tools that look for the leader there; ours writes once the old masters are gone';
 const MAX_SHOWN = 40;
 const OF_SECRETS = /passw|secret|token|credential|_key|apikey|"auths?"/i;
-/** Of variables: what any other one holds nobody knows. */
+/** Environment variables that are safe to print. Any other may contain a secret. */
 const HARMLESS = /^(?:\w+_)?(?:HOME|IP|LANG|PATH|SHELL|TMPDIR|TZ)$/;
 const USER_OF_URL = /\/\/\S*@/;
-/** What is given as JSON `/flags` may show in another language. */
+/** Matches protobuf text format, in which `/flags` may report a value that was given as JSON. */
 const PROTOBUF_TEXT = /^\w+(?::\s|\s*\{)/;
-/** So it shows numbers that are given with commas alone. */
+/** Matches the brackets that `/flags` puts around comma-separated numbers. */
 const LIST = /^\[ (.*) \]$/;
-/** They hold tasks to their memory. */
+/** Mesos isolators that enforce memory limits. */
 const OF_MEMORY = new Set(['cgroups', 'cgroups/all', 'cgroups/mem']);
-/** They only count, where `auto` does more. */
+/** Isolators that only measure usage, which `auto` supersedes. */
 const ACCOUNTING: readonly IsolatorName[] = ['posix/cpu', 'posix/mem'];
 
-/** All that were changed from what Mesos does by itself. */
+/** Translates all flags that differ from the Mesos defaults. */
 export function matchFlags(table: FlagTable, flags: OldFlags): readonly MatchedFlag[] {
   const rows = new Map(
     Object.values(table).flatMap((row) =>
@@ -76,7 +79,7 @@ export function matchFlags(table: FlagTable, flags: OldFlags): readonly MatchedF
     .flatMap((name) => matchFlag(rows.get(name), name, String(flags[name]).replace(LIST, '$1')) ?? []);
 }
 
-/** undefined: there is nothing to say. */
+/** Translates one flag. Returns undefined if it needs no mention. */
 function matchFlag(row: Flag<unknown> | undefined, name: string, value: string): MatchedFlag | undefined {
   const told = (remark: string, isLost = false): MatchedFlag => ({
     name,
@@ -85,7 +88,7 @@ function matchFlag(row: Flag<unknown> | undefined, name: string, value: string):
     remark,
     isLost,
   });
-  // Of an agent: it goes with the address of the masters.
+  // On an agent this flag belongs to master discovery, which is replaced anyway.
   if (row === undefined && name === 'zk_session_timeout') return undefined;
   if (row === undefined) {
     const known = findMesosFlag(MESOS_MASTER_FLAGS, name) ?? findMesosFlag(MESOS_AGENT_FLAGS, name);
@@ -113,7 +116,10 @@ function matchFlag(row: Flag<unknown> | undefined, name: string, value: string):
   return { name, value: shown(value), words, remark: undefined, isLost: false };
 }
 
-/** undefined: a usual place, or ours. */
+/**
+ * Returns a sibling path for a directory that cannot be shared, or undefined to use mesoctl's default. Other values are
+ * unchanged.
+ */
 function besideOf(name: string, value: string): string | undefined {
   const usual = Object.hasOwn(OWN_DIRECTORIES, name) ? OWN_DIRECTORIES[name] : undefined;
   if (usual === undefined) return value;
@@ -121,14 +127,17 @@ function besideOf(name: string, value: string): string | undefined {
   return usual.includes(plain) ? undefined : `${plain}-mesoctl`;
 }
 
-/** In Mesos the first that can do it makes a container; here the task says who. */
+/**
+ * Normalizes the containerizer list. Order matters in Mesos, which uses the first capable one; in mesoctl the task
+ * selects it.
+ */
 function inOrder(value: string): string {
   const names = splitList(value);
   const isKnown = names.every((name) => CONTAINERIZERS.some((known) => known === name));
   return isKnown ? CONTAINERIZERS.filter((name) => name === 'mesos' || names.includes(name)).join() : value;
 }
 
-/** What agents have by themselves is the least; names that are not here are told of. */
+/** Translates `--isolation` into additions to the default isolators, and reports unsupported names. */
 function matchIsolation(value: string): MatchedFlag | undefined {
   const names = splitList(value);
   const lacking = names.filter((name) => isolatorsFor(name) === undefined);
@@ -147,9 +156,9 @@ function matchIsolation(value: string): MatchedFlag | undefined {
   };
 }
 
-/** Beyond what agents have by themselves; undefined: it is not here. */
+/** Returns the non-default isolators for a Mesos isolator name, or undefined if it is unsupported. */
 function isolatorsFor(name: string): readonly IsolatorName[] | undefined {
-  // What needs another one finds it.
+  // Retry with `cgroups/devices`, on which some isolators depend.
   const isolators = [[], ['cgroups/devices']]
     .map((others) => parseIsolation([AUTO_ISOLATION, ...others, name]))
     .find((one) => !isRejection(one));
@@ -157,7 +166,7 @@ function isolatorsFor(name: string): readonly IsolatorName[] | undefined {
   return isolators.filter((one) => !DEFAULT_ISOLATION.includes(one) && !ACCOUNTING.includes(one));
 }
 
-/** With `auto`, so that they come to what the machine has by itself. */
+/** Returns `--isolation` arguments that start with `auto`, so that `names` add to the machine's defaults. */
 export function isolationWords(names: Iterable<string>): readonly string[] {
   const more = new Set([...names].flatMap((name) => isolatorsFor(name) ?? []));
   return more.size === 0 ? [] : ['--isolation', [AUTO_ISOLATION, ...[...more].sort()].join()];

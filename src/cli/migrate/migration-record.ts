@@ -4,7 +4,7 @@ import type { CountedUse, FrameworkReport } from './framework-uses.js';
 import type { MatchedFlag } from './match-flags.js';
 import type { MigrationReport } from './migration-report.js';
 
-/** Nothing of what runs there is refused here, and nothing that its flags do is missing. */
+/** Whether mesoctl supports all workloads and flags of the Mesos cluster. */
 export function canMove({ agentFlags, frameworks, masterFlags, roles }: MigrationReport): boolean {
   const isRefused = frameworks.some((one) => !canRun(one)) || roles.some(({ verdict }) => verdict === 'no');
   return !isRefused && ![...masterFlags, ...agentFlags].some(({ isLost }) => isLost);

@@ -1,4 +1,7 @@
-/** Reads another cluster and says what of it works here; nothing there is changed. docs/schemas/migrate-check.json has its JSON. */
+/**
+ * Reads a Mesos cluster, without changing it, and reports what mesoctl supports. docs/schemas/migrate-check.json
+ * specifies the JSON output.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -16,22 +19,22 @@ type Json = Readonly<Record<string, unknown>>;
 
 export interface MigrationReport {
   readonly source: string;
-  /** Of Mesos. */
+  /** The Mesos version. */
   readonly version: string | undefined;
   readonly cluster: string | undefined;
   readonly tasks: number;
   readonly frameworks: readonly FrameworkReport[];
-  /** Roles that hold something on agents, and have no framework now. */
+  /** Reservations and volumes of roles that currently have no framework. */
   readonly roles: readonly Use[];
   readonly masterFlags: readonly MatchedFlag[];
   readonly agentFlags: readonly MatchedFlag[];
-  /** Masters that there are, as far as the quorum tells. */
+  /** Number of masters, estimated from the quorum. */
   readonly masters: number;
   readonly agents: number;
-  /** Of how many agents the flags could be read. */
+  /** Number of agents whose flags could be read. */
   readonly agentsRead: number;
   readonly lines: readonly StartLine[];
-  /** Quotas, which are set once the masters run. */
+  /** Commands that recreate the quotas once the masters are running. */
   readonly quotas: readonly (readonly string[])[];
 }
 
@@ -39,7 +42,10 @@ export interface Progress {
   update(text: string): void;
 }
 
-/** Rejects with what openDocuments and readDocument say, and PROTOCOL for what is no master of Mesos. */
+/**
+ * Builds the report. Rejects with the errors of `openDocuments` and `readDocument`, or with PROTOCOL if the source is
+ * not a Mesos master.
+ */
 export async function reportMigration(
   documents: OldDocuments,
   { progress, signal }: { readonly progress: Progress; readonly signal: AbortSignal },
@@ -100,14 +106,14 @@ async function readState(documents: OldDocuments, options: ReadOptions) {
   return { agents, seen, state: await readDocument(documents, 'state', lists, options) };
 }
 
-/** undefined: there is no such document, and `/state` has less of them. */
+/** Reads `/slaves`, which has more detail than `/state`. Returns undefined if it is unavailable. */
 async function readAgents(documents: OldDocuments, options: ReadOptions): Promise<OldAgents | undefined> {
   const agents = new OldAgents();
   const slaves = await readDocument(documents, 'slaves', { slaves: (slave) => agents.add(slave) }, options);
   return slaves === undefined ? undefined : agents;
 }
 
-/** A majority of them is the quorum. */
+/** Estimates the number of masters, assuming that the quorum is a majority. */
 function countMasters({ quorum }: Json): number {
   return Math.max(1, 2 * (Number(quorum) || 1) - 1);
 }
@@ -125,14 +131,14 @@ function refuseOthers(source: string, state: Json | undefined, flags: Json): voi
   );
 }
 
-/** Those that were named, if there are as many as the old cluster has; else the one that leads. */
+/** Returns the masters that the user listed if the list is complete, and otherwise only the leader. */
 function mastersOf({ masters }: OldDocuments, state: Json | undefined, flags: Json): readonly Address[] {
   if (masters.length > 1 && masters.length >= countMasters(flags)) return masters;
   const leader = splitAddress((textIn(state, 'leader') ?? textIn(state, 'pid') ?? '').replace(/^.*@/, ''));
   return [leader ?? masters[0] ?? { host: '127.0.0.1', port: 5050 }];
 }
 
-/** Flags that agents have in common once, by name. */
+/** Deduplicates the agents' flags and sorts them by name. */
 function distinct(flags: readonly MatchedFlag[]): readonly MatchedFlag[] {
   const byText = new Map(flags.map((flag) => [`${flag.name}=${flag.value}`, flag]));
   return [...byText].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, flag]) => flag);

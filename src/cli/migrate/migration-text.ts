@@ -1,4 +1,4 @@
-/** The answer of `migrate check` for people: whether it works, what is in the way, then framework by framework, flags, commands. Pure. */
+/** Formats the `migrate check` report as text: the overall result, blockers, frameworks, flags and start commands. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
 import type { Severity } from '../../views/facts/rows.js';
@@ -11,10 +11,10 @@ import type { MigrationReport } from './migration-report.js';
 import type { StartLine } from './start-lines.js';
 import type { Verdict } from './task-uses.js';
 
-/** Of text; commands and names are never cut. */
+/** Wrap width for prose. Commands and names are never truncated. */
 const MAX_WIDTH = 100;
 const MIN_WIDTH = 60;
-/** Of a flag of Mesos; what it is here stands behind it, or below a longer one. */
+/** Width of the Mesos flag column. The translation of a longer flag goes on the next line. */
 const MAX_FLAG_WIDTH = 38;
 const MAX_GROUPS = 12;
 const UNSEEN =
@@ -26,7 +26,7 @@ const COLOR_OF: Readonly<Record<Verdict, Severity>> = {
   works: 'normal',
 };
 
-/** `columns`: of a terminal. */
+/** Formats the report for a terminal that is `columns` wide. */
 export function migrationText(
   report: MigrationReport,
   { color, columns = MAX_WIDTH }: { readonly color: boolean; readonly columns?: number | undefined },
@@ -61,7 +61,7 @@ function answer(report: MigrationReport): string {
   return `Not yet: ${refused} of ${formatCounted(count, 'framework')} cannot run here.`;
 }
 
-/** Each once, with who has it. */
+/** Lists each blocker once, with the frameworks or flags that it affects. */
 function obstacles({ agentFlags, frameworks, masterFlags, roles }: MigrationReport, look: Look): readonly string[] {
   const who = new Map<string, Set<string>>();
   const add = (what: string, name: string) => who.set(what, (who.get(what) ?? new Set()).add(name));

@@ -1,4 +1,4 @@
-/** Agents of another cluster as its `/slaves` has them, and what is reserved on them. Pure. */
+/** Collects the agents of a Mesos cluster and their reservations from `/slaves`. */
 import { splitAddress } from '../../net/address.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { text } from './framework-uses.js';
@@ -10,12 +10,12 @@ type Json = Readonly<Record<string, unknown>>;
 export interface OldAgent {
   readonly id: string;
   readonly hostname: string;
-  /** undefined: nobody says. */
+  /** Undefined if the master reports no address. */
   readonly address: { readonly host: string; readonly port: number } | undefined;
-  /** As `--attributes` takes them. */
+  /** Attributes in `--attributes` syntax. */
   readonly attributes: string;
   readonly hasGpus: boolean;
-  /** What agents that are alike have in common. */
+  /** A key that is equal for agents with the same attributes, resources and version. */
   readonly likeness: string;
 }
 
@@ -23,7 +23,7 @@ export class OldAgents {
   readonly all: OldAgent[] = [];
   readonly #ofRoles = new Map<string, Map<string, Use>>();
 
-  /** An item of `slaves`. */
+  /** Records one element of `slaves`. */
   add(slave: Json): void {
     const attributes = Object.entries(slave.attributes ?? {}).map(([name, value]) => `${name}:${value}`);
     this.all.push({
@@ -43,7 +43,7 @@ export class OldAgents {
     return [...this.#ofRoles.keys()];
   }
 
-  /** What it has on agents. */
+  /** Returns the kinds of reservations and volumes that a role has. */
   usesOfRole(role: string): readonly Use[] {
     return [...(this.#ofRoles.get(role)?.values() ?? [])].map((use) => ({ ...use, what: `${use.what} of ${role}` }));
   }

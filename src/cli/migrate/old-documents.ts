@@ -1,4 +1,4 @@
-/** The documents of another cluster, as they are read piece by piece, however large they are. Where they come from is not looked at. */
+/** Streams the JSON documents of a Mesos cluster, from either its endpoints or saved files. */
 import { setMaxListeners } from 'node:events';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -13,28 +13,28 @@ export type DocumentName = 'flags' | 'quota' | 'slaves' | 'state' | 'weights';
 type Json = Readonly<Record<string, unknown>>;
 
 export interface OldDocuments {
-  /** For people. */
+  /** Display name of the source. */
   readonly source: string;
-  /** The masters that were named; of files none. */
+  /** The masters that the user listed. Empty for saved files. */
   readonly masters: readonly Address[];
-  /** undefined: there is no such document. Rejects where nobody can be asked. */
+  /** Opens a document, or resolves to undefined if it does not exist. Rejects if the source is unreachable. */
   open(name: DocumentName, signal: AbortSignal): Promise<AsyncIterable<Buffer> | undefined>;
-  /** undefined: they cannot be had. */
+  /** Returns an agent's flags, or undefined if they are unavailable. */
   flagsOf(agent: OldAgent, signal: AbortSignal): Promise<Json | undefined>;
 }
 
-/** A master of 100,000 tasks has 200 MB to say. */
+/** Document size limit. For comparison, the state of 100,000 tasks is 200 MB. */
 const MAX_BYTES = 2 * 1024 ** 3;
-/** Agents that are asked at the same time, and how long all of them together have. */
+/** Concurrency limit and total timeout for reading the agents' flags. */
 const MAX_ASKED = 16;
 const AGENTS_TIMEOUT_MS = 20_000;
 
-/** How people get them where mesoctl cannot ask. */
+/** Returns a shell command that saves the documents with curl, for masters that mesoctl cannot query. */
 export function savingCommand(curlFlags = ''): string {
   return `mkdir old && cd old && curl ${curlFlags}-fO 'http://MASTER:5050/{flags,state,slaves}' && mesoctl migrate check .`;
 }
 
-/** What an agent says of its flags; undefined: something else. */
+/** Parses a `/flags` response. Returns undefined if `text` is not one. */
 export function flagsIn(text: string): Json | undefined {
   const document = parseJsonText(text);
   const flags = isRejection(document) ? undefined : (document as Json | null)?.flags;
@@ -43,11 +43,14 @@ export function flagsIn(text: string): Json | undefined {
 
 export interface ReadOptions {
   readonly signal: AbortSignal;
-  /** Hears how much has come. */
+  /** Receives the total number of bytes read so far. */
   readonly onBytes: (size: number) => void;
 }
 
-/** The document without the items of `lists`, which were handed over; undefined: there is none. Rejects with PROTOCOL for what is no JSON. */
+/**
+ * Streams the elements of `lists` to their handlers and returns the rest of the document, or undefined if it does not
+ * exist. Rejects with PROTOCOL for invalid JSON.
+ */
 export async function readDocument(
   documents: OldDocuments,
   name: DocumentName,
@@ -79,7 +82,7 @@ export async function readDocument(
   }
 }
 
-/** A few at a time, for a while. Those that did not answer are not in it. */
+/** Reads the agents' flags with limited concurrency and a total timeout. Agents that do not respond are omitted. */
 export async function readFlagsOfAgents(
   documents: OldDocuments,
   agents: readonly OldAgent[],

@@ -1,9 +1,9 @@
-/** What operators told another cluster about its roles: weights and quotas, as ours takes them. Older masters do not say. */
+/** Converts the role weights and quotas of a Mesos cluster to mesoctl syntax. Older masters lack these endpoints. */
 import * as quota from '../../wire/gen/quota.js';
 import { type OldDocuments, type ReadOptions, readDocument } from './old-documents.js';
 import { read } from './task-uses.js';
 
-/** `role=2,other=0.5`, as `--weights` takes them; empty: all are alike. */
+/** Returns a `--weights` value such as `role=2,other=0.5`, which is empty if all weights are 1. */
 export async function readWeights(documents: OldDocuments, options: ReadOptions): Promise<string> {
   const weights = await readOptional(documents, 'weights', options);
   return (Array.isArray(weights) ? weights : [])
@@ -12,7 +12,7 @@ export async function readWeights(documents: OldDocuments, options: ReadOptions)
     .join();
 }
 
-/** Words of a command for each role that has one. */
+/** Returns the argv of a `quota set` command for each role with a quota. */
 export async function readQuotas(
   documents: OldDocuments,
   options: ReadOptions,
@@ -21,7 +21,7 @@ export async function readQuotas(
   const told = new Set(configs.map(({ role }) => role));
   return [
     ...configs.map(({ guarantees, limits, role }) => [role, amounts(guarantees), amounts(limits)] as const),
-    // Before Mesos 1.9 there were guarantees alone.
+    // Before Mesos 1.9, quotas had only guarantees.
     ...infos
       .filter(({ role }) => role !== undefined && !told.has(role))
       .map(({ guarantee = [], role }) => {

@@ -1,4 +1,4 @@
-/** What `migrate check` was told to look at: masters that run, or documents of theirs. */
+/** Opens the source for `migrate check`: running masters or their saved documents. */
 import { existsSync } from 'node:fs';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -7,10 +7,10 @@ import { LiveDocuments } from './live-documents.js';
 import { type OldDocuments, savingCommand } from './old-documents.js';
 import { SavedDocuments } from './saved-documents.js';
 
-/** `place`: addresses of masters, a directory of documents, or a file with `/state`. Throws BAD_INPUT. */
+/** `place` is a list of master addresses, a directory of documents, or a saved `/state` file. Throws BAD_INPUT. */
 export function openDocuments(place: string, timeoutMs: number): OldDocuments {
   if (existsSync(place)) return new SavedDocuments(place);
-  // The text itself may hold a password.
+  // Do not quote the argument in the error, because it may contain a password.
   if (place.includes('@')) throw cannotAsk('mesoctl has no way to say who asks', '-u USER ');
   if (place.startsWith('https:')) throw cannotAsk('mesoctl asks by plain HTTP alone', '');
   const masters = parseAddresses(place);

@@ -1,4 +1,4 @@
-/** `mesoctl migrate check`: asks, prints, and says by the exit status whether all works. */
+/** Implements `mesoctl migrate check`: prints the report, and exits with 0 only if everything is supported. */
 import { systemClock } from '../../base/system/clock.js';
 import { timeoutFrom } from '../client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -17,7 +17,7 @@ export interface MigrateCheckFlags {
   readonly timeout: string;
 }
 
-/** As a change that the present state does not allow. */
+/** Exit status for an unsupported cluster, the same as for REFUSED. */
 const NOT_YET = 6;
 
 /** Returns the exit status. */

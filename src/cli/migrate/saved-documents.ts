@@ -1,4 +1,4 @@
-/** Documents of another cluster that somebody saved, because it cannot be asked from here. */
+/** Reads saved documents of a Mesos cluster that cannot be queried directly. */
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
@@ -8,7 +8,10 @@ import type { Address } from '../../net/address.js';
 import type { OldAgent } from './old-agents.js';
 import { type DocumentName, flagsIn, type OldDocuments, savingCommand } from './old-documents.js';
 
-/** As `curl -O` names them, with `.json` or without. Flags of agents are in `agents`, by host name or address. */
+/**
+ * Documents in files named as by `curl -O`, optionally with `.json`. Agent flags are in `agents/`, named by hostname or
+ * address.
+ */
 export class SavedDocuments implements OldDocuments {
   readonly masters: readonly Address[] = [];
   readonly #isFile: boolean;
@@ -38,7 +41,7 @@ export class SavedDocuments implements OldDocuments {
   }
 }
 
-/** Shells of Windows save UTF-16, and put a mark in front. */
+/** Converts a stream to plain UTF-8. Windows shells save UTF-16 with a byte order mark. */
 async function* utf8Of(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let decoder: TextDecoder | undefined;
   let isFirst = true;
@@ -49,7 +52,7 @@ async function* utf8Of(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   }
 }
 
-/** undefined: the bytes are right as they are. A decoder leaves out the mark. */
+/** Returns a decoder that strips the byte order mark in `start` (hex), or undefined if there is no mark. */
 function decoderFor(start: string): TextDecoder | undefined {
   if (start.startsWith('fffe')) return new TextDecoder('utf-16le');
   if (start.startsWith('feff')) return new TextDecoder('utf-16be');

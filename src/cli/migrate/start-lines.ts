@@ -1,4 +1,4 @@
-/** The command lines that start masters and agents here as they ran there: one for each master, and for agents that are alike. Pure. */
+/** Generates mesoctl start commands that match a Mesos cluster: one per master and one per group of similar agents. */
 import { shellCommand } from '../../base/text/shell-word.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
@@ -12,22 +12,22 @@ type Json = Readonly<Record<string, unknown>>;
 
 export interface StartLine {
   readonly daemon: 'master' | 'agent';
-  /** Host names, or addresses. */
+  /** Hostnames or addresses of the machines on which to run the command. */
   readonly machines: readonly string[];
-  /** For a shell. */
+  /** The command, quoted for a shell. */
   readonly command: string;
-  /** False: the flags that they have there could not be read. */
+  /** False if the Mesos flags of these machines could not be read. */
   readonly isComplete: boolean;
 }
 
-/** From the port of a master to that of the other masters. */
+/** Offset from a master's API port to its Raft port. */
 const RAFT_PORT_OFFSET = 10;
 
 export interface OldMasters {
-  /** In the order in which they were named; the one that answers, if nobody named any. */
+  /** The masters in the order that the user gave, or only the responding master if none were given. */
   readonly addresses: readonly Address[];
   readonly flags: readonly MatchedFlag[];
-  /** `role=2,other=0.5`; empty: all are alike. */
+  /** A `--weights` value such as `role=2,other=0.5`. Empty if all weights are 1. */
   readonly weights: string;
 }
 
@@ -36,7 +36,7 @@ export function masterLines({ addresses, flags, weights }: OldMasters): readonly
     ({ host, port }, at) => `m${at + 1}=${formatAddress({ host, port: port + RAFT_PORT_OFFSET })}`,
   );
   const shared = [
-    // Each has the port of its address.
+    // Each master takes its port from its own address.
     ...wordsOf(flags.filter(({ name }) => name !== 'port')),
     ...(weights === '' || flags.some(({ name }) => name === 'weights') ? [] : ['--weights', weights]),
   ];
@@ -54,7 +54,7 @@ export interface AskedAgents extends AgentNeeds {
   readonly masters: readonly Address[];
 }
 
-/** Those of most machines first. */
+/** Returns the agent start commands, largest group first. */
 export function agentLines({ agents, flags, isolators, masters, withEngine }: AskedAgents): readonly StartLine[] {
   const alike = new Map([...flags].map(([{ likeness }, found]) => [likeness, found]));
   const engines = new Set(agents.filter(({ id }) => withEngine.has(id)).map(({ likeness }) => likeness));
@@ -63,7 +63,7 @@ export function agentLines({ agents, flags, isolators, masters, withEngine }: As
     const found = flags.get(agent) ?? alike.get(agent.likeness);
     const words = found === undefined ? guessedWords(agent, engines.has(agent.likeness)) : wordsOf(found);
     const place = placeWords(agent.address?.host ?? '0.0.0.0', true);
-    // Tasks go where there is room: what one needs all have to have, but for GPUs.
+    // A task may be placed on any agent, so all agents need every required isolator except the GPU one.
     const needed = [...isolators].filter((name) => name !== 'gpu/nvidia' || agent.hasGpus);
     const all = [masters.map(formatAddress).join(), ...place, ...withIsolators(words, needed)];
     const command = shellCommand(['mesoctl', 'agent', 'join', ...all]);
@@ -77,13 +77,16 @@ export function agentLines({ agents, flags, isolators, masters, withEngine }: As
     .sort((a, b) => b.machines.length - a.machines.length);
 }
 
-/** Who was reached at its own machine alone goes on so. `isOfMany`: the line is for several machines. */
+/**
+ * Returns the listen flags. A daemon on loopback stays there. `isOfMany` means that the command is for several
+ * machines.
+ */
 function placeWords(host: string, isOfMany = false): readonly string[] {
   if (isLoopback(host) || host === 'localhost') return [];
   return ['--ip', isOfMany || !isIpAddress(host) ? '0.0.0.0' : host, '--insecure'];
 }
 
-/** What `/slaves` tells. */
+/** Infers an agent's flags from its entry in `/slaves`. */
 function guessedWords({ address, attributes }: OldAgent, hasEngine: boolean): readonly string[] {
   return [
     ...(address === undefined || address.port === DEFAULT_AGENT_PORT ? [] : ['--port', String(address.port)]),
@@ -92,7 +95,10 @@ function guessedWords({ address, attributes }: OldAgent, hasEngine: boolean): re
   ];
 }
 
-/** Tasks may need more than the flags of their agent say: Mesos does not look at what it has no isolator for. */
+/**
+ * Adds the isolators that tasks need. The agent's flags may lack them, because Mesos ignores task fields without an
+ * isolator.
+ */
 function withIsolators(words: readonly string[], needed: readonly string[]): readonly string[] {
   const at = words.indexOf('--isolation');
   const named = at < 0 ? [] : (words[at + 1] ?? '').split(',');
@@ -107,7 +113,9 @@ export function matchMasterFlags(flags: Json): readonly MatchedFlag[] {
   return matchFlags(MASTER_FLAGS, textsOf(flags));
 }
 
-/** Most agents have the same, but for what each machine has of its own: they are looked at once. */
+/**
+ * Translates each agent's flags. Most agents differ only in their addresses, so each distinct set is translated once.
+ */
 export function matchAgentFlags(found: ReadonlyMap<OldAgent, Json>): ReadonlyMap<OldAgent, readonly MatchedFlag[]> {
   const known = new Map<string, readonly MatchedFlag[]>();
   return new Map(

@@ -1,4 +1,6 @@
-/** What a task in a master's `/state` asks for, piece by piece: what people call it, and whether it can be had here. Pure. */
+/**
+ * Breaks a task from a Mesos master's `/state` into the features that it uses, each with a name and a support level.
+ */
 import { isRejection } from '../../base/rejection.js';
 import { hasGpus } from '../../runtime/support.js';
 import * as mesos from '../../wire/gen/mesos.js';
@@ -10,19 +12,19 @@ import { isolationWords } from './match-flags.js';
 export type Verdict = 'works' | 'ignored' | 'otherwise' | 'no';
 
 export interface Use {
-  /** For people: "volumes of the machine". */
+  /** Display name of the feature, such as "volumes of the machine". */
   readonly what: string;
   readonly verdict: Verdict;
-  /** What to do, or why not. */
+  /** The required migration step, or why the feature is unsupported. */
   readonly hint: string | undefined;
-  /** What its agents need beyond what they have by themselves: isolators, and `docker`. */
+  /** Non-default agent features that it requires: isolator names and `docker`. */
   readonly needs: readonly string[];
 }
 
 /** An item of `tasks` in `/state`. */
 export type OldTask = Readonly<Record<string, unknown>>;
 
-/** Tasks of one application ask for the same: they are looked at once. */
+/** Cache size limit. Tasks of one application use the same features, so they are analyzed once. */
 const MAX_KNOWN = 10_000;
 const ENGINE = 'agents with a Docker engine and --containerizers mesos,docker';
 const OF_CAPABILITIES = /capabilit/;
@@ -63,7 +65,10 @@ export function keyOf({ hint, verdict, what }: Use): string {
   return JSON.stringify([what, verdict, hint]);
 }
 
-/** Such a task is judged as a member of a group. The report omits the uses of a framework that has only custom executors. */
+/**
+ * A task with an executor is checked as a member of a group. The report omits the features of a framework that has only
+ * custom executors.
+ */
 function hasExecutor({ executor_id: id }: OldTask): boolean {
   return id !== undefined && id !== '';
 }
@@ -115,7 +120,9 @@ function resourcesOf(written: unknown): mesos.Resource[] {
   return [...amounts, { name: 'ports', type: 'RANGES', ranges: { range } }];
 }
 
-/** Without what differs from task to task and makes no difference here: paths, ports, labels. */
+/**
+ * Returns a cache key for a container, omitting per-task values that do not affect support: paths, ports and labels.
+ */
 function likenessOf(container: unknown): unknown {
   if (typeof container !== 'object' || container === null) return container;
   const { docker, network_infos: networks, volumes, ...more } = container as Readonly<Record<string, unknown>>;
@@ -164,7 +171,7 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Use[] {
     volumes = [],
     ...more
   } = container;
-  // An engine is asked for all of these at once.
+  // Docker containers are validated with all these fields together.
   const base = type === 'DOCKER' ? { type, docker, network_infos: networks, hostname: more.hostname } : { type };
   const judge = (part: Partial<mesos.ContainerInfo>) => judgeTask({ container: { ...base, ...part } });
   const named = networks.filter(({ name }) => name !== undefined && name !== '');
@@ -185,7 +192,7 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Use[] {
   ];
 }
 
-/** That it takes an engine is said once, of the container. */
+/** Removes the hint about Docker from a feature, because it is reported once for the container. */
 function withoutEngine(one: Use): Use {
   return one.needs.includes('docker') ? { ...one, verdict: 'works', hint: one.hint?.split(`${ENGINE}; `)[1] } : one;
 }
@@ -228,7 +235,7 @@ function nameOfField(field: string): string {
   return field === 'tty_info' ? 'terminals' : field.replace(/_info$/, 's').replaceAll('_', ' ');
 }
 
-/** Masters before Mesos 1.2 do not say of what type one is. */
+/** Checks a task's health check. Before Mesos 1.2, masters do not report its type. */
 function usesOfHealthCheck(written: unknown): readonly Use[] {
   const check = read(mesos.HealthCheck, written);
   return check?.type === undefined ? [] : [use(`health checks (${check.type})`, judgeTask({ health_check: check }))];
@@ -244,7 +251,7 @@ function scalar(name: string, value = 1): mesos.Resource {
   return { name, type: 'SCALAR', scalar: { value } };
 }
 
-/** undefined: it is not there, or nothing that any version of Mesos writes. */
+/** Decodes a JSON value as a protobuf message. Returns undefined if it is absent or invalid. */
 export function read<T extends object>(type: MessageType<T>, written: unknown): T | undefined {
   const message = written === undefined || written === null ? undefined : decodeJsonValue(type, written);
   return message === undefined || isRejection(message) ? undefined : message;

@@ -1,6 +1,6 @@
 /**
- * The script of the one file of a release, a single executable application of Node (tools/release/one-file.mjs). Worker threads, SQLite and the
- * supervisor have to be files: it unpacks the program, and runs that.
+ * Entry script of the Node single executable application (tools/release/one-file.mjs). Worker threads, SQLite and the
+ * supervisor need real files, so it unpacks the program and runs that copy.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function unpackProgram(): string {
   }
 }
 
-/** This script may import only what is built into Node: a file of the program does it. */
+/** Imports `file` through an unpacked helper, because this script can import only Node's built-in modules. */
 function run(directory: string, file: string): void {
   const importer = join(directory, 'bin/import.cjs');
   (createRequire(importer)(importer) as (file: string) => void)(file);
@@ -37,7 +37,7 @@ if (programOfParent === undefined) {
   const directory = unpackProgram();
   run(directory, join(directory, 'bin/run.js'));
 } else {
-  // As Node has it: the executable, the file, its arguments.
+  // Give `process.argv` Node's usual layout: executable, script, arguments.
   process.argv.splice(1, 1);
   run(programOfParent, process.argv[1] ?? '');
 }

@@ -1,6 +1,7 @@
 /**
- * Where the one file keeps its program: a directory for each build, below a home. Every start looks at the sizes of all files and writes those that
- * are wrong, each by a rename. So starts may meet, and what a crash or a cleaner of caches has left is mended.
+ * Manages the directories into which the single executable unpacks itself, one per build. Every start checks all file
+ * sizes and atomically replaces wrong files. Concurrent starts are therefore safe, and damage from a crash or a cache
+ * cleaner is repaired.
  */
 import {
   chmodSync,
@@ -19,21 +20,27 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 export const PROGRAM_DIR = 'MESOCTL_PROGRAM_DIR';
 
 export interface Contents {
-  /** Of the directory: the version, and a hash of all files. */
+  /** Directory name, made of the version and a hash of all files. */
   readonly name: string;
-  /** Of all files: `/version` tells it as the time of the build. */
+  /** Modification time for all files. `/version` reports it as the build time. */
   readonly unixSeconds: number;
-  /** Their bytes are packed in this order. */
+  /** The files, in the order in which their contents are packed. */
   readonly files: readonly { readonly path: string; readonly size: number; readonly mode: number }[];
 }
 
 const NAME = /^mesoctl-.+-[0-9a-f]{16}$/;
 const HOUR_MS = 3_600_000;
-/** Who runs a program sets the time of its directory every hour, from whatever machine or container. */
+/**
+ * Age at which a directory is considered unused. Running processes, in any container or on any machine, touch theirs
+ * hourly.
+ */
 const UNUSED_AFTER_MS = 7 * 24 * HOUR_MS;
 const OTHERS_MAY_WRITE = 0o022;
 
-/** That of root does not depend on HOME, which sudo may have left as somebody else's. */
+/**
+ * Returns the parent of the program directories. For root it ignores HOME, which sudo may leave pointing at another
+ * user's home.
+ */
 export function chooseHome(env: NodeJS.ProcessEnv, isRoot: boolean): string {
   const [given, cache] = [env[PROGRAM_DIR], env.XDG_CACHE_HOME];
   if (given) return resolve(given);
@@ -46,12 +53,12 @@ function findUserHome(): string {
     const home = homedir();
     if (isAbsolute(home)) return home;
   } catch {
-    // Neither HOME nor an entry in /etc/passwd.
+    // The user has neither HOME nor an entry in /etc/passwd.
   }
   throw new Error('this user has no home');
 }
 
-/** Returns the directory, which is whole then. `readFiles` is called only if something has to be written. */
+/** Unpacks missing or damaged files and returns the directory. `readFiles` is called only if a file must be written. */
 export function unpack(home: string, { name, unixSeconds, files }: Contents, readFiles: () => Buffer): string {
   const directory = join(home, name);
   makeDirectory(directory);
@@ -64,7 +71,7 @@ export function unpack(home: string, { name, unixSeconds, files }: Contents, rea
     if (statSync(target, { throwIfNoEntry: false })?.size === size) continue;
     bytes ??= readFiles();
     makeDirectory(dirname(target));
-    // Not by the pid: containers that share a home have the same.
+    // Use a random suffix, because containers that share this directory may have the same pid.
     const temporary = `${target}.${crypto.randomUUID()}`;
     try {
       writeFileSync(temporary, bytes.subarray(end - size, end));
@@ -78,7 +85,10 @@ export function unpack(home: string, { name, unixSeconds, files }: Contents, rea
   return directory;
 }
 
-/** Whatever the umask: /var/lib/mesoctl may be made here, and tasks of other users have their sandboxes below it. */
+/**
+ * Creates a directory with mode 0755 regardless of the umask. This may create /var/lib/mesoctl, which contains other
+ * users' sandboxes.
+ */
 function makeDirectory(path: string): void {
   const umask = process.umask(0o022);
   try {
@@ -88,7 +98,10 @@ function makeDirectory(path: string): void {
   }
 }
 
-/** In a home such as /tmp somebody else may have been there first, with a program of theirs. */
+/**
+ * Refuses a directory that another user controls. In a shared location such as /tmp, it could contain a planted
+ * program.
+ */
 function requireOwn(directory: string): void {
   const found = lstatSync(directory);
   const isOwn = found.uid === process.geteuid?.() || found.uid === 0;
@@ -96,20 +109,20 @@ function requireOwn(directory: string): void {
     throw new Error(`others may change ${directory}`);
 }
 
-/** Until the process ends. */
+/** Touches the directory hourly until the process exits, to protect it from cleanup. */
 export function keepInUse(directory: string): void {
   const touch = () => {
     try {
       utimesSync(directory, new Date(), new Date());
     } catch {
-      // It is root's, or read-only: we could not remove it either.
+      // The directory belongs to root or is read-only, so this user cannot delete it either.
     }
   };
   touch();
   setInterval(touch, HOUR_MS).unref();
 }
 
-/** Programs of other builds that nobody has run for a week. What cannot be removed stays. */
+/** Deletes the directories of other builds that have been unused for a week. Errors are ignored. */
 export function removeUnused(home: string, ownDirectory: string, nowMs: number): void {
   try {
     for (const path of readdirSync(home).flatMap((name) => (NAME.test(name) ? join(home, name) : []))) {
@@ -118,6 +131,6 @@ export function removeUnused(home: string, ownDirectory: string, nowMs: number):
         rmSync(path, { recursive: true, force: true });
     }
   } catch {
-    // Another start is at it.
+    // Another process is cleaning up concurrently.
   }
 }

@@ -1,4 +1,4 @@
-/** Opens a tunnel to the master that leads: a connection on which a client speaks plain HTTP with our credentials. */
+/** Opens a tunnel to the leading master, through which a plain HTTP client acts with this user's credentials. */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../base/error.js';
 import { type Access, type AccessTo, accessTo, authorizationHeader } from '../../client/access.js';
@@ -12,16 +12,16 @@ export interface TunnelCluster {
   readonly client: Pick<OperatorClient, 'getInfo' | 'master'>;
 }
 
-/** Of one master, connecting included. */
+/** Timeout for one master, including the connection. */
 const PATIENCE_MS = 5_000;
-/** Another may lead by the time that we come. */
+/** Maximum number of attempts. The leader may change between lookup and connection. */
 const ATTEMPTS = 3;
 
-/** Rejects with what keeps it from opening. */
+/** Returns a tunnel to the leader. Aborting `over` cancels the attempt. */
 export async function openTunnel({ access: known, client }: TunnelCluster, over: AbortSignal): Promise<Duplex> {
   const access = accessTo('master', known);
   for (let attempt = 1; ; attempt++) {
-    // Finds the leader, also through an election.
+    // Find the leader, waiting for an election if necessary.
     await client.getInfo({ signal: over });
     const { master } = client;
     if (master === undefined) throw new MesoError('NO_LEADER', 'no master leads');

@@ -1,4 +1,4 @@
-/** The port of a proxy: each of its connections becomes a tunnel. */
+/** The proxy's listener, which forwards each connection through its own tunnel. */
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
 import type { Endpoint } from '../../net/address.js';
@@ -11,11 +11,11 @@ const FLUSH_DEADLINE_MS = 10_000;
 
 export interface ProxyPort {
   readonly bound: Endpoint;
-  /** With all its connections. */
+  /** Closes the listener and all its connections. */
   close(): void;
 }
 
-/** Rejects with Node's own error. `over`: ends tunnels that are being opened. */
+/** Starts listening, or rejects with Node's error. Aborting `over` cancels tunnels that are still opening. */
 export async function openProxyPort(
   at: Endpoint,
   cluster: TunnelCluster,
@@ -39,7 +39,7 @@ export async function openProxyPort(
 
 async function serve(socket: Socket, cluster: TunnelCluster, over: AbortSignal): Promise<void> {
   socket.on('error', () => socket.destroy());
-  // Nothing is read before there is somewhere to write it.
+  // Do not read until the tunnel is open.
   socket.pause();
   try {
     const tunnel = await openTunnel(cluster, over);
@@ -69,7 +69,7 @@ function refuse(socket: Socket, why: string): void {
     'Content-Type: text/plain; charset=utf-8',
     `Content-Length: ${body.length}`,
   ];
-  // Unread input would destroy the answer on its way.
+  // Unread input would cause a TCP reset that discards the response.
   socket.resume();
   socket.end(Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), body]));
 }

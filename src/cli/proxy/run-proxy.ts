@@ -1,8 +1,9 @@
 /**
- * `proxy`: a port of this machine on which a secured cluster speaks plain HTTP, for clients that know neither TLS nor tokens. Each connection becomes a
- * tunnel to the master that leads; its bytes are passed on as they are. See docs/security.md#clients-without-tls.
+ * Implements `proxy`: a local plain HTTP port to a secured cluster, for clients without TLS or token support. Each
+ * connection is forwarded unmodified through a tunnel to the leader. See docs/security.md#clients-without-tls.
  *
- * Invariants: a client that cannot be connected hears why, as an answer of HTTP; when a tunnel ends, so does its client, and the other way round.
+ * Invariants: a client whose tunnel cannot be opened receives the reason as an HTTP response, and closing either side
+ * closes the other.
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -16,7 +17,7 @@ import { Interrupts } from '../interrupts.js';
 import { endpointOf, type ListenFlags } from '../listen-address.js';
 import { openProxyPort } from './proxy-port.js';
 
-/** Until a signal comes. Returns the exit status. */
+/** Runs the proxy until a signal arrives, and returns the exit status. */
 export async function runProxy(options: ListenFlags, session: Session<OperatorClient>): Promise<number> {
   const { access, client, console } = session;
   const at = endpointOf(options, 'whoever reaches it would have your rights, in clear');

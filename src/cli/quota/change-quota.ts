@@ -1,6 +1,6 @@
 /**
- * `quota set` and `quota remove`. A role's quota goes to the master as a whole: what is not named is read before and kept. All roles of one
- * command are changed, or none. Nothing that runs is ended by a quota.
+ * Implements `quota set` and `quota remove`. The master replaces a role's whole quota, so it is read first and
+ * unmentioned amounts are preserved. A command changes all its roles atomically. Quotas never kill running tasks.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -17,12 +17,12 @@ import { type ConfirmOptions, confirm } from '../confirm.js';
 import { type AmountChanges, amountsText, withChanges } from './quota-amounts.js';
 import { explainRefusal } from './quota-refusal.js';
 
-/** docs/schemas/quota-set.json; `quota remove` prints a list of them. */
+/** JSON output, specified by docs/schemas/quota-set.json. `quota remove` prints a list of these. */
 interface QuotaChange {
   readonly role: string;
-  /** null: it had none. */
+  /** The previous quota, or null if there was none. */
   readonly before: Quota | null;
-  /** null: it has none any more. */
+  /** The new quota, or null if it is removed. */
   readonly after: Quota | null;
   readonly force: boolean;
   readonly dry_run: boolean;
@@ -81,7 +81,7 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Session
   return 0;
 }
 
-/** As the masters have agreed on them, by role. */
+/** Fetches the committed quotas, by role. */
 async function readQuotas({ client, timeoutMs }: Session): Promise<ReadonlyMap<string, Quota>> {
   const { get_quota } = await withinTimeout(timeoutMs, 'the list of quotas', (signal) =>
     client.call({ type: 'GET_QUOTA' }, { signal }),
@@ -93,7 +93,7 @@ function quotaOf({ guarantees, limits }: quota.QuotaConfig): Quota {
   return { guarantees: amountsOf(guarantees), limits: amountsOf(limits) };
 }
 
-/** What a master would say to its form, said before one is asked to change anything. */
+/** Runs the master's quota validation locally, before the change is sent. */
 function check(role: string, wanted: Quota): void {
   const complaint = validateQuotaConfigs(configsOf(new Map([[role, wanted]])));
   if (isRejection(complaint))
@@ -136,7 +136,7 @@ function setText(change: QuotaChange): string {
   return `${verb} the quota of ${sanitize(role)}: ${quotaText(after)}${was}\n`;
 }
 
-/** `eng: guarantee cpus 4; limit none` */
+/** Describes a role's previous quota, such as `eng: guarantee cpus 4; limit none`. */
 function lineOf({ role, before }: QuotaChange): string {
   return `${sanitize(role)}${before === null ? '' : `: ${quotaText(before)}`}`;
 }

@@ -1,4 +1,4 @@
-/** `quota list`: what is guaranteed and allowed to each role, and what it has of that. */
+/** Implements `quota list`: prints each role's guarantees, limits and usage. */
 import { sh } from '../../base/text/shell-word.js';
 import { plainContext } from '../../views/facts/field.js';
 import { loadModel } from '../cluster/load-model.js';

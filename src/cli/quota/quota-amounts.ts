@@ -1,4 +1,4 @@
-/** Amounts of quota as people write and read them: `cpus=4,mem=8G`, `cpus 4, mem 8G`. Pure. */
+/** Parses quota amounts (`cpus=4,mem=8G`) and formats them (`cpus 4, mem 8G`). */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { splitList } from '../../base/text/split-list.js';
@@ -6,12 +6,12 @@ import { formatAmounts, misspeltResource, parseAmount } from '../../offers/resou
 import type { Amounts } from '../../views/facts/quota.js';
 import { sanitize } from '../../views/text/width.js';
 
-/** null: taken away. */
+/** New amounts by resource name. Null removes the amount. */
 export type AmountChanges = Readonly<Record<string, number | null>>;
 
 const NONE = 'none';
 
-/** `cpus=4,mem=8G,disk=none`; Mesos' own `cpus:4;mem:8192` as well. Throws BAD_INPUT naming the flag. */
+/** Parses `cpus=4,mem=8G,disk=none` or the Mesos syntax `cpus:4;mem:8192`. Throws BAD_INPUT that names the flag. */
 export function parseAmounts(flag: string, texts: readonly string[] = []): AmountChanges {
   const changes: Record<string, number | null> = {};
   for (const part of texts.flatMap((text) => splitList(text, /[,;\n]/))) {
@@ -24,7 +24,9 @@ export function parseAmounts(flag: string, texts: readonly string[] = []): Amoun
   return changes;
 }
 
-/** A name that is misspelt can still be taken away. */
+/**
+ * Validates a resource name and parses its amount. Removals skip this, so that a misspelt name can still be removed.
+ */
 function amountOf(flag: string, name: string, text: string): number {
   const misspelt = misspeltResource(name);
   if (misspelt !== undefined) throw refuse(flag, misspelt.message);
@@ -49,7 +51,7 @@ export function withChanges(amounts: Amounts, changes: AmountChanges): Amounts {
   return merged;
 }
 
-/** `cpus 4, mem 8G`; `none` of nothing. */
+/** Formats amounts as `cpus 4, mem 8G`, or `none` if there are none. */
 export function amountsText(amounts: Amounts): string {
   return sanitize(formatAmounts(Object.entries(amounts))) || NONE;
 }

@@ -1,4 +1,4 @@
-/** The table of quotas. */
+/** Columns of the `quota list` table. */
 import { formatPercent } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
 import { type Column, foreign } from '../../views/facts/field.js';

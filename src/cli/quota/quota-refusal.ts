@@ -1,6 +1,6 @@
 /**
- * Why a master refuses a quota, and what to do about it. Its words say what is wrong; which of the reasons it is, is found out by the rules
- * themselves (the tree of quotas) and by asking the master about parts of the change, never by reading its words.
+ * Determines why the master rejected a quota, and suggests a fix. It applies the rules of the role hierarchy and
+ * dry-runs parts of the change. It never classifies by the master's message.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -13,9 +13,9 @@ import type * as master from '../../wire/gen/master.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 
 export interface RefusedChange {
-  /** All of them, before. */
+  /** All quotas before the change. */
   readonly quotas: ReadonlyMap<string, Quota>;
-  /** What was to take their place; empty ones remove. */
+  /** The requested quotas. An empty quota is a removal. */
   readonly wanted: ReadonlyMap<string, Quota>;
   readonly force: boolean;
 }
@@ -29,7 +29,7 @@ export type QuotaReason =
 
 interface Explanation {
   readonly reason: QuotaReason;
-  /** undefined: the master's own words. */
+  /** Undefined keeps the master's message. */
   readonly message?: string;
   readonly suggestions: readonly string[];
 }
@@ -44,7 +44,7 @@ export async function explainRefusal(error: MesoError, change: RefusedChange, se
   return new MesoError('REFUSED', words, { cause: error, details: { ...error.details, why: reason }, suggestions });
 }
 
-/** A role is limited to more than one above it. Pure. */
+/** Detects a role whose limit exceeds that of an ancestor. */
 function limitContradiction(change: RefusedChange): Explanation | undefined {
   const after = quotasAfter(change);
   for (const [role, { limits }] of after)
@@ -65,7 +65,7 @@ function limitContradiction(change: RefusedChange): Explanation | undefined {
   return undefined;
 }
 
-/** A role guarantees less than the roles right below it together. Pure. */
+/** Detects a role whose guarantee is less than the sum of its children's. */
 function guaranteeContradiction(change: RefusedChange): Explanation | undefined {
   const after = quotasAfter(change);
   const parents = new Set([...after.keys()].map(parentRole).filter((role) => role !== undefined));
@@ -91,7 +91,9 @@ function guaranteeContradiction(change: RefusedChange): Explanation | undefined 
   return undefined;
 }
 
-/** The quotas are right among each other: use, capacity or the list of roles is in the way. */
+/**
+ * For a consistent hierarchy, uses dry runs to find whether usage, capacity or the role whitelist caused the rejection.
+ */
 async function askedReason({ wanted, force }: RefusedChange, session: Session): Promise<Explanation> {
   const [role = ''] = wanted.keys();
   if (force || !(await isTaken(wanted, true, session)))

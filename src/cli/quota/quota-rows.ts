@@ -1,4 +1,4 @@
-/** The quotas of a cluster as rows, one for each role and resource, and as records for programs (docs/schemas/quota-list.json). Pure. */
+/** Converts quotas into table rows, one per role and resource, and into JSON records (docs/schemas/quota-list.json). */
 import { STANDARD_NAMES } from '../../offers/resources/resource-kind.js';
 import { type Amounts, amountsOf } from '../../views/facts/quota.js';
 import type { Severity } from '../../views/facts/rows.js';
@@ -10,11 +10,11 @@ export interface QuotaRow {
   readonly resource: string;
   readonly guarantee: number | undefined;
   readonly limit: number | undefined;
-  /** In use, or reserved. */
+  /** The amount that is allocated or reserved. */
   readonly used: number;
-  /** Held by frameworks of the role as offers. */
+  /** The amount in outstanding offers to the role's frameworks. */
   readonly offered: number;
-  /** Part of the guarantee that is used or offered, 0 to 1; undefined: nothing is guaranteed. */
+  /** Fraction of the guarantee that is used or offered, from 0 to 1. Undefined without a guarantee. */
   readonly met: number | undefined;
   readonly severity: Severity;
 }
@@ -25,11 +25,11 @@ export interface QuotaRecord {
   readonly limits: Amounts;
   readonly used: Amounts;
   readonly offered: Amounts;
-  /** 0 to 1. */
+  /** Fraction of each guarantee that is used or offered, from 0 to 1. */
   readonly met: Amounts;
 }
 
-/** In the order of the tree. */
+/** Returns the rows in the order of the role hierarchy. */
 export function quotaRows(roles: readonly api.Role[]): readonly QuotaRow[] {
   return sorted(roles).flatMap((role) => rowsOf(role.name, role.quota));
 }
@@ -80,7 +80,7 @@ function amountsIn({ guarantees, limits, consumed, offered }: api.RoleQuota) {
   };
 }
 
-/** Those that the quota is about, the well-known ones first. */
+/** Returns the names of the quota's resources, standard ones first. */
 function resourcesOf({ guarantees = {}, limits = {} }: api.RoleQuota): readonly string[] {
   const place = (name: string) =>
     STANDARD_NAMES.includes(name) ? STANDARD_NAMES.indexOf(name) : STANDARD_NAMES.length;
@@ -89,7 +89,7 @@ function resourcesOf({ guarantees = {}, limits = {} }: api.RoleQuota): readonly 
   );
 }
 
-/** A role stands before those below it. */
+/** Returns the roles that have a quota, each before its descendants. */
 function sorted(roles: readonly api.Role[]): readonly api.Role[] {
   const key = ({ name }: api.Role) => name.replaceAll('/', '\0');
   return roles.filter(({ quota }) => quota !== undefined).sort((left, right) => (key(left) < key(right) ? -1 : 1));

@@ -1,4 +1,4 @@
-/** `quota set` from its command line, checked before anything is sent. */
+/** Validates the arguments of `quota set` before running the command. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';

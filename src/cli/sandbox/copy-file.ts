@@ -1,6 +1,6 @@
 /**
- * The bytes of one remote file, each once and in order, also when the agent is lost on the way: it is asked for the whole file again, and goes on
- * where it was cut off only if all before that is what was read already.
+ * Streams a file from an agent, delivering each byte once and in order. After a lost connection it requests the whole
+ * file again, and resumes only if the prefix matches what was already delivered.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Readable } from 'node:stream';
@@ -11,20 +11,23 @@ import { BackOff, pause } from '../../client/back-off.js';
 
 export interface CopyOptions {
   readonly open: (signal: AbortSignal) => Promise<Readable>;
-  /** Resolves when more may follow. */
+  /** Consumes a chunk and resolves when it is ready for the next. */
   readonly write: (data: Buffer) => Promise<void>;
   readonly signal: AbortSignal;
-  /** How long the agent may be away. */
+  /** How long to retry without receiving new data. */
   readonly patienceMs: number;
 }
 
 const RETRY = { firstMs: 200, maxMs: 2_000 };
-/** An agent from which nothing comes for so long is lost. */
+/** The connection is considered lost if no data arrives for this long. */
 const STALL_MS = 30_000;
-/** How an agent answers that is starting: files of tasks come last. */
+/** Errors from a restarting agent, which serves sandboxes only at the end of startup. */
 const STARTING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_LEADER', 'NOT_FOUND']);
 
-/** Resolves with the number of bytes. Rejects with CONNECTION_LOST, REFUSED where the file is another one now, or what `write` threw. */
+/**
+ * Returns the number of bytes copied. Rejects with CONNECTION_LOST, with REFUSED if the file has changed, or with the
+ * error of `write`.
+ */
 export async function copyFile({ open, patienceMs, signal, write }: CopyOptions): Promise<number> {
   const done = createHash('sha256');
   const retry = new BackOff(RETRY, systemRandom);
@@ -53,7 +56,7 @@ export async function copyFile({ open, patienceMs, signal, write }: CopyOptions)
   }
 }
 
-/** What follows the first `known` bytes, after proving that these are those of `done`. */
+/** Yields the data after the first `known` bytes, once those match the hash `done`. */
 async function* remaining(body: Readable, known: number, done: Hash, signal: AbortSignal): AsyncGenerator<Buffer> {
   const again = createHash('sha256');
   let left = known;
@@ -78,7 +81,7 @@ async function* chunksOf(body: Readable, signal: AbortSignal): AsyncGenerator<Bu
   try {
     expect();
     for await (const data of body as AsyncIterable<Buffer>) {
-      // Who writes may take as long as he likes.
+      // Time spent in the consumer is not a stall.
       clearTimeout(timer);
       yield data;
       expect();

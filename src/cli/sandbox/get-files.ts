@@ -1,4 +1,4 @@
-/** `task get`: files and directories of a sandbox come to this machine, whole or not at all. */
+/** Implements `task get`: downloads files and directories from a sandbox, leaving no partial files. */
 import { mkdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -19,15 +19,15 @@ import { saveFile, thereAlready, type Write, writeError } from './save-file.js';
 export interface GetOptions {
   readonly reference: string;
   readonly framework: string | undefined;
-  /** As they were typed. */
+  /** Sandbox paths as the user typed them. */
   readonly paths: readonly string[];
-  /** A file, a directory, or `-`; undefined: here. */
+  /** Destination file or directory, or `-` for stdout. Defaults to the current directory. */
   readonly output: string | undefined;
   readonly force: boolean;
   readonly json: boolean;
 }
 
-/** docs/schemas/task-get.json */
+/** A downloaded file, as specified by docs/schemas/task-get.json. */
 interface Got {
   readonly path: string;
   readonly file: string;
@@ -91,7 +91,7 @@ class GetJob {
     this.#progress.end();
   }
 
-  /** One after the other to stdout, as `cat` does. */
+  /** Concatenates the files to stdout, like `cat`. */
   async print(paths: readonly string[], output: Output): Promise<void> {
     const plans = await Promise.all(paths.map((path) => this.#plan(path, '-')));
     if (plans.some(({ directories }) => directories.length > 0))
@@ -122,7 +122,10 @@ class GetJob {
     await console.print(this.options.json ? `${JSON.stringify(got, null, 2)}\n` : textOf(got, plans));
   }
 
-  /** Where each goes: `into` a directory, which may have to be made, under its own name, or a single one to the name that was given. */
+  /**
+   * Returns each path's destination: its base name in the directory `into`, which may not exist yet, or the output name
+   * for a single path.
+   */
   async #targetsOf(paths: readonly string[]): Promise<Targets> {
     const { output = '.' } = this.options;
     const isDirectory = output.endsWith('/') || (await stat(output).catch(() => undefined))?.isDirectory() === true;
@@ -159,7 +162,7 @@ class GetJob {
           this.#files++;
           this.#progress.update(this.#progressText());
         } catch (error) {
-          // One that was named is what somebody wants; in a directory it may be anything.
+          // Fail for a single requested file, but skip vanished files and bad links within a directory.
           const isOne = files.length === 1;
           const isNoFile = isMissing(error) || (isLink && error instanceof MesoError && error.code === 'BAD_INPUT');
           if (isOne || !isNoFile) throw this.#reasonOf(copy, error);
@@ -171,7 +174,7 @@ class GetJob {
     try {
       await Promise.all(workers);
     } catch (error) {
-      // The others end, and take away what they have begun, before anybody hears of it.
+      // Stop the other workers and let them delete their partial files before reporting the error.
       this.#over.abort();
       await Promise.allSettled(workers);
       throw error;
@@ -179,7 +182,7 @@ class GetJob {
     return got.sort((left, right) => (left.path < right.path ? -1 : 1));
   }
 
-  /** Why a file that was named cannot be had. */
+  /** Converts a download error into one that names the missing file or the bad link. */
   #reasonOf({ isLink, path }: Copy, error: unknown): unknown {
     if (isLink && error instanceof MesoError && (error.code === 'NOT_FOUND' || error.code === 'BAD_INPUT'))
       return new MesoError('NOT_FOUND', sanitize(`${path} is a link to no file of the sandbox`), { cause: error });
@@ -219,7 +222,7 @@ function isMissing(error: unknown): boolean {
   return error instanceof MesoError && error.code === 'NOT_FOUND';
 }
 
-/** What is there already would be mixed with what comes. */
+/** Refuses an existing directory, whose contents would be mixed with the download. */
 async function refuseTaken(directory: string | undefined): Promise<void> {
   if (directory !== undefined && (await stat(directory).catch(() => undefined)) !== undefined)
     throw thereAlready(directory);

@@ -1,4 +1,4 @@
-/** `task files`: what the sandbox of a task holds, as `ls -l` shows it. */
+/** Implements `task files`: lists a task's sandbox in the style of `ls -l`. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatAgeOf, formatBytes } from '../../base/text/format.js';
@@ -15,7 +15,7 @@ import { lookAt, noSuchFile, parseSandboxPath, type SandboxEntry } from './sandb
 export interface ListFilesOptions {
   readonly reference: string;
   readonly framework: string | undefined;
-  /** As it was typed; undefined: all of the sandbox. */
+  /** The path as the user typed it. Defaults to the sandbox root. */
   readonly path: string | undefined;
   readonly recursive: boolean;
   readonly form: OutputForm;
@@ -45,7 +45,7 @@ export async function listSandbox(options: ListFilesOptions, session: Session): 
   }
 }
 
-/** A file alone is a list of one. Links are not followed: they may lead in a circle. */
+/** Lists a directory or a single file. Symbolic links are not followed, because they may form a cycle. */
 async function read(
   sandbox: Sandbox,
   path: string,
@@ -67,7 +67,7 @@ async function readBelow(sandbox: Sandbox, path: string, signal: AbortSignal): P
   try {
     return await read(sandbox, path, true, signal);
   } catch (error) {
-    // A task that runs deletes directories.
+    // A running task may have deleted the directory.
     if (error instanceof MesoError && error.code === 'NOT_FOUND') return [];
     throw error;
   }
@@ -84,7 +84,7 @@ function tableOf(entries: readonly SandboxEntry[], now: number): readonly string
   return formatTable(['MODE', 'USER', { head: 'SIZE', align: 'right' }, { head: 'AGE', align: 'right' }, 'PATH'], rows);
 }
 
-/** docs/schemas/task-files.json */
+/** Returns an entry as specified by docs/schemas/task-files.json. */
 function recordOf({ info, kind, path }: SandboxEntry): object {
   return {
     path,

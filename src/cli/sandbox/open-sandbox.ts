@@ -1,6 +1,6 @@
 /**
- * The files of a task on its agent, while it runs and after, as long as its sandbox is there; and why they cannot be had. What people read of
- * it names what they asked for: logs, or files.
+ * Opens the sandbox of a running or terminated task on its agent, or explains why it is unavailable. Errors refer to
+ * "logs" or "files", depending on the command.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -19,13 +19,13 @@ import { frameworkIdOf } from '../show/show-one.js';
 import { findTask, type TaskSource } from '../task/find-task.js';
 import { findAgentOf } from '../task/task-agent.js';
 
-/** One connected agent's files of a task. */
+/** A task's sandbox and a client for its agent. */
 export interface Sandbox {
   readonly task: Task;
-  /** With all that is known of the task and its agent. */
+  /** The master's full information about the task and its agent. */
   readonly match: Response_Match;
   readonly agent: RoamingAgent;
-  /** As the agent names it. */
+  /** The sandbox path in the agent's file API. */
   readonly path: string;
   readonly subject: SandboxSubject;
 }
@@ -36,14 +36,14 @@ export interface SandboxRequest {
   readonly reference: string;
   readonly framework: string | undefined;
   readonly subject: SandboxSubject;
-  /** It may not be there yet. */
+  /** Whether to accept a sandbox that does not exist yet. */
   readonly canWait: boolean;
 }
 
-/** How long one answer of the agent may take. */
+/** Timeout for each request to the agent. */
 const AGENT_TIMEOUT_MS = 10_000;
 
-/** Finds the task and its agent, and proves that this has the sandbox. */
+/** Finds the task and its agent, and checks that the sandbox exists. */
 export async function openSandbox(
   { canWait, framework, reference, subject }: SandboxRequest,
   session: Session & Pick<TaskSource, 'services'>,
@@ -83,7 +83,7 @@ export async function openSandbox(
   return sandbox;
 }
 
-/** Why the files cannot be had: no sandbox, or no agent. */
+/** Rewrites a read error to explain that the sandbox is missing or the agent is unreachable. */
 export function unreadableError(
   error: unknown,
   { match, subject }: Pick<Sandbox, 'match' | 'subject'>,
@@ -98,12 +98,12 @@ export function unreadableError(
       suggestions: [sh`mesoctl task show ${id}`],
     });
   }
-  // One that is starting answers 503.
+  // An agent that is starting returns 503, which maps to NO_LEADER.
   const isAway = error.code === 'CONNECTION_LOST' || error.code === 'NO_LEADER';
   return isAway ? unreachableError({ match, subject }, session, error) : error;
 }
 
-/** For an agent that does not answer: where the files are, and what is known without them. */
+/** Builds the error for an unreachable agent, with its hostname and the task's last known state. */
 function unreachableError(
   { match: { agent, task }, subject }: Pick<Sandbox, 'match' | 'subject'>,
   { nowMs }: Pick<Session, 'nowMs'>,
@@ -122,7 +122,7 @@ function unreachableError(
   });
 }
 
-/** `FAILED, exit 137` */
+/** Formats a task's state and termination cause, such as `FAILED, exit 137`. */
 function lastState(task: Task): string {
   const cause = isTerminal(task.state) ? causeOf(task) : '';
   return [taskStateWord(task.state), cause].filter((word) => word !== '').join(', ');

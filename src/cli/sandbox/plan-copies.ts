@@ -1,45 +1,49 @@
 /**
- * Which files of a sandbox go where on this machine. Everything lands below the one name that the user chose: names from the sandbox are single
- * parts of a path, and links are never made. A link to a file is copied as that file; one to a directory is left out, it may lead in a circle.
+ * Maps sandbox files to local paths. Everything stays below the user's destination: each sandbox name becomes one path
+ * component, and no links are created. A link to a file is copied as a file. A link to a directory is skipped, because
+ * it may form a cycle.
  */
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { lookAt, type Place, readDirectory, type SandboxEntry } from './sandbox-entry.js';
 
 export interface Copy {
-  /** Below the sandbox. */
+  /** Source path, relative to the sandbox. */
   readonly path: string;
   readonly target: string;
-  /** As it was when it was listed. */
+  /** The size at the time of listing. */
   readonly sizeBytes: number;
   readonly isExecutable: boolean;
-  /** Of a link nobody knows where it leads before it is read. */
+  /** Whether the source is a symbolic link, whose target is unknown until it is read. */
   readonly isLink: boolean;
 }
 
 export interface CopyPlan {
-  /** To be made, outer ones first. */
+  /** Directories to create, parents first. */
   readonly directories: readonly string[];
   readonly files: readonly Copy[];
-  /** What is no file, and why. */
+  /** Skipped entries, each with the reason. */
   readonly leftOut: readonly string[];
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what names must not hold
 const HARMFUL = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069/]/gu;
-/** There a backslash parts a path, a colon names a stream of another file, and dots and blanks at the end are dropped. */
+/**
+ * On Windows, a backslash separates paths, a colon selects an alternate data stream, and trailing dots and spaces are
+ * dropped.
+ */
 const HARMFUL_ON_WINDOWS = /[\\:*?"<>|]|[. ]$/g;
-/** In every directory, and whatever follows a dot. */
+/** Windows device names, which are reserved in every directory and with any extension. */
 const DEVICE_OF_WINDOWS = /^(?=(?:CON|CONIN\$|CONOUT\$|PRN|AUX|NUL|(?:COM|LPT)[\d¹²³]) *(?:\.|$))/i;
 
-/** As one part of a path of this machine: what would act on a terminal, or turn text round, becomes `_`. */
+/** Converts a sandbox name into a safe local path component. Control and bidirectional characters become `_`. */
 export function localName(name: string, platform = process.platform): string {
   const safe = name.replace(HARMFUL, '_');
   if (safe === '' || safe === '.' || safe === '..') return '_';
   return platform === 'win32' ? safe.replace(HARMFUL_ON_WINDOWS, '_').replace(DEVICE_OF_WINDOWS, '_') : safe;
 }
 
-/** `path` is copied to `target`. Throws NOT_FOUND. */
+/** Plans the download of the sandbox's `path` to `target`. Throws NOT_FOUND. */
 export async function planCopies(place: Place, path: string, target: string, signal: AbortSignal): Promise<CopyPlan> {
   const found = await lookAt(place, path, signal);
   if ('kind' in found) {
@@ -81,7 +85,7 @@ class Walk implements CopyPlan {
     try {
       await this.enter((await readDirectory(this.place, path, this.signal)) ?? [], target);
     } catch (error) {
-      // A task that runs deletes files.
+      // A running task may have deleted the directory.
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
       this.leftOut.push(`${path}: it is gone`);
     }

@@ -1,6 +1,6 @@
 /**
- * What a sandbox holds, by paths below it. Names come from tasks and are hostile: what leads out of where it stands is no entry. Pure, but for
- * the questions to the agent.
+ * Lists sandbox entries by relative path. Tasks choose the names, so they are untrusted: names that would escape their
+ * directory are dropped.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -12,7 +12,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { Sandbox } from './open-sandbox.js';
 
 export interface SandboxEntry {
-  /** Below the sandbox, without a slash in front; '' is the sandbox. */
+  /** Path relative to the sandbox, without a leading slash. The root is ''. */
   readonly path: string;
   readonly kind: 'file' | 'directory' | 'link' | 'other';
   readonly info: mesos.FileInfo;
@@ -27,7 +27,7 @@ const KINDS: ReadonlyMap<number, SandboxEntry['kind']> = new Map([
   [0o120000, 'link'],
 ]);
 
-/** What a person typed, as a path below the sandbox. */
+/** Normalizes user input into a path relative to the sandbox, rejecting paths outside it. */
 export function parseSandboxPath(text: string): string | Rejection {
   const path = text.replace(MOUNTED_AT, '.');
   if (path.startsWith('/')) return reject('invalid', `"${text}" is not in the sandbox: write it as it stands there`);
@@ -38,11 +38,11 @@ export function parseSandboxPath(text: string): string | Rejection {
 
 export interface Place {
   readonly agent: Pick<RoamingAgent, 'listFiles'>;
-  /** Of the sandbox. */
+  /** The sandbox root in the agent's file API. */
   readonly path: string;
 }
 
-/** What a directory holds; undefined: it is none. Throws NOT_FOUND where there is nothing. */
+/** Lists a directory. Returns undefined if `path` is not a directory, and throws NOT_FOUND if it does not exist. */
 export async function readDirectory(
   { agent, path: root }: Place,
   path: string,
@@ -61,7 +61,7 @@ export async function readDirectory(
   }
 }
 
-/** One thing as the directory has it that it is in. Throws NOT_FOUND. */
+/** Finds an entry by listing its parent directory. Throws NOT_FOUND. */
 export async function findEntry(place: Place, path: string, signal?: AbortSignal): Promise<SandboxEntry> {
   const entries = await readDirectory(place, path.split('/').slice(0, -1).join('/'), signal);
   const entry = entries?.find((one) => one.path === path);
@@ -69,7 +69,10 @@ export async function findEntry(place: Place, path: string, signal?: AbortSignal
   return entry;
 }
 
-/** What a directory holds, or what else is at the path, also a link that leads nowhere. Throws NOT_FOUND. */
+/**
+ * Returns the contents of a directory, or the entry itself for anything else, including a dangling link. Throws
+ * NOT_FOUND.
+ */
 export async function lookAt(
   place: Place,
   path: string,
@@ -82,12 +85,12 @@ export async function lookAt(
   return entries ?? findEntry(place, path, signal);
 }
 
-/** As the agent names it. */
+/** Returns the full path for the agent's file API. */
 export function placeOf(root: string, path: string): string {
   return path === '' ? root : `${root}/${path}`;
 }
 
-/** Of a path that was typed: what is wrong is the path, the sandbox is there. */
+/** Builds the error for a missing path in an existing sandbox. */
 export function noSuchFile({ task }: Pick<Sandbox, 'task'>, path: string): MesoError {
   const id = sanitize(task.task_id.value);
   const above = path.split('/').slice(0, -1).join('/');

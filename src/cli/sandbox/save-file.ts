@@ -1,6 +1,6 @@
 /**
- * A file of this machine that is made of bytes as they come. It gets its name when it is whole; until then, and when anything fails, nothing of
- * that name changes. What is nothing but zeros takes no room on the disk, as where it came from.
+ * Streams data into a temporary file and renames it when complete, so a failure leaves the destination unchanged.
+ * Chunks of zeros become holes, which keeps sparse files sparse.
  */
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -8,7 +8,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 
 export interface SaveOptions {
   readonly isExecutable: boolean;
-  /** Take the place of a file that is there. */
+  /** Overwrites an existing file. */
   readonly force: boolean;
 }
 
@@ -17,7 +17,7 @@ export type Write = (data: Buffer) => Promise<void>;
 const ZEROS = Buffer.alloc(64 * 1024);
 let parts = 0;
 
-/** Resolves with what `fill` does. Throws REFUSED, NOT_ALLOWED or DISK, or what `fill` threw. */
+/** Saves what `fill` writes and returns its result. Throws REFUSED, NOT_ALLOWED, DISK or the error of `fill`. */
 export async function saveFile<T>(
   path: string,
   { force, isExecutable }: SaveOptions,
@@ -54,7 +54,7 @@ function sparseWriter(file: FileHandle, path: string): Write {
   let at = 0;
   return async (data) => {
     const isHole = data.length <= ZEROS.length && data.equals(ZEROS.subarray(0, data.length));
-    // The size counts also where the last bytes are a hole.
+    // Extend the file, so that its size is right even if it ends with a hole.
     if (isHole) await orWriteError(path, file.truncate(at + data.length));
     else
       for (let done = 0; done < data.length; )
@@ -63,7 +63,7 @@ function sparseWriter(file: FileHandle, path: string): Write {
   };
 }
 
-/** A rename replaces what is there: an empty file of ours takes the name first, which fails where it is taken. */
+/** Claims the name with an exclusive create, because the following rename would overwrite an existing file. */
 async function reserve(path: string): Promise<void> {
   await (await orWriteError(path, open(path, 'wx'))).close();
 }
@@ -86,7 +86,7 @@ async function orWriteError<T>(path: string, work: Promise<T>): Promise<T> {
 export function writeError(path: string, error: unknown): MesoError {
   const { code = '' } = error as NodeJS.ErrnoException;
   if (code === 'EEXIST') return thereAlready(path);
-  // The file that Node names is the one that was to become it.
+  // Strip the path from Node's message, because it names the temporary file.
   const reason = messageOf(error).replace(/, \w+( '.*')?$/, '');
   const isForbidden = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
   return new MesoError(isForbidden ? 'NOT_ALLOWED' : 'DISK', `${path} cannot be written: ${reason}`, {

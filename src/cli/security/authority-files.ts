@@ -1,4 +1,7 @@
-/** `security init` and `export`: the authority of a cluster as a file, for masters that begin with it. Asks no master. */
+/**
+ * Implements `security init` and `export`, which write a cluster's CA to a file for bootstrapping masters. Neither
+ * contacts a master.
+ */
 import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -19,7 +22,7 @@ export async function makeAuthority(out: string, console: Console): Promise<void
   console.hint(`Next, on each master: mesoctl master start --peers ... --security-file ${shellWord(out)}`);
 }
 
-/** `given`: the work directory of a master on this machine; undefined: where one keeps its files if nobody says otherwise. */
+/** Exports the CA from the master work directory `given`, or from the default work directory. */
 export async function exportAuthority(given: string | undefined, out: string, console: Console): Promise<void> {
   const workDir = resolve(given ?? defaultWorkDir('master', { isRoot: process.geteuid?.() === 0, env: process.env }));
   const keys = readKeys(workDir);

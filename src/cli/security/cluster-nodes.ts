@@ -1,4 +1,7 @@
-/** `security show`, `rotate`, `revoke`: whose certificates count in a cluster, and who still comes without. */
+/**
+ * Implements `security show`, `rotate` and `revoke`: manages CAs and node certificates, and lists clients without TLS
+ * or credentials.
+ */
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { pause } from '../../client/back-off.js';
@@ -30,7 +33,7 @@ export async function showSecurity(form: OutputForm, session: AccountSession): P
     console.hint(
       '\nNext: when nobody comes without TLS and credentials any more, restart masters without --security optional',
     );
-  // Told only by masters that would let them in.
+  // Only masters that accept such clients report this total.
   else if (found.open_clients_total !== undefined)
     console.hint(
       '\nSince this master started, nobody came without TLS or credentials. If that was long enough: restart masters without --security optional',
@@ -71,12 +74,12 @@ function openText({ open_clients = [], open_clients_total: total = open_clients.
   return [head, ...formatTable(['ADDRESS', 'TLS', 'KNOWN', 'SEEN', 'ASKED FOR'], rows)].join('\n');
 }
 
-/** `9F:2B:...`, as OpenSSL and browsers write it. */
+/** Formats a hex fingerprint like OpenSSL and browsers: `9F:2B:...`. */
 export function colonsIn(fingerprint: string): string {
   return (fingerprint.toUpperCase().match(/../g) ?? []).join(':');
 }
 
-/** docs/schemas/security-show.json */
+/** Returns the output that docs/schemas/security-show.json specifies. */
 function recordOf({ authorities = [], nodes = [], open_clients: open = [], open_clients_total: total }: Nodes): object {
   return {
     authorities: authorities.map(({ fingerprint, signs, valid_until }) => ({
@@ -97,10 +100,10 @@ function recordOf({ authorities = [], nodes = [], open_clients: open = [], open_
 }
 
 export interface RotateOptions {
-  /** Until every connected node knows it. */
+  /** Waits until every connected node has the new CA. */
   readonly wait: boolean;
   readonly finish: boolean;
-  /** Whoever knows only the authority so far has to be told of the new one. */
+  /** Skips cross-signing, so clients that trust only the old CA must be given the new one. */
   readonly distrust?: boolean | undefined;
 }
 

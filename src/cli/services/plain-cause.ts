@@ -1,9 +1,9 @@
-/** What agents say of a failure, for people. Pure. */
+/** Simplifies agents' failure messages for display. */
 
-/** They tell where it went wrong; people want to know what. */
+/** Prefixes that name the failing step or errno rather than the cause. */
 const AROUND = /^Failed to launch container: |\b(?:cannot execute|E[A-Z]{3,}:) /g;
 
-/** `./nope: no such file or directory.` */
+/** Reduces a failure message to its cause, such as `./nope: no such file or directory.` */
 export function sentence(text: string): string {
   const plain = text
     .trim()

@@ -1,4 +1,4 @@
-/** `app list` and `job list`: all there are as a table, as names or as records, and what to do next. */
+/** Shared output of `app list` and `job list`: a table, names or records, and a suggested next step. */
 import { type Column, plainContext } from '../../views/facts/field.js';
 import type { Severity } from '../../views/facts/rows.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
@@ -11,13 +11,13 @@ export type ServicesListFlags = ServicesSessionFlags &
 
 export interface ServicesList<Row> {
   readonly columns: readonly Column<Row>[];
-  /** Problems first. */
+  /** Fetches the rows, with problems first. */
   readonly ask: (session: ServicesSession) => Promise<readonly Row[]>;
   readonly nameOf: (row: Row) => string;
   readonly recordOf: (row: Row) => object;
-  /** Of an empty list. */
+  /** The message and hint for an empty list. */
   readonly empty: { readonly text: string; readonly hint: string };
-  /** The command that says more of a problem, without the name. */
+  /** The command that explains a problem. The row's name is appended. */
   readonly explain: string;
 }
 

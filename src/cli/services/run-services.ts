@@ -1,4 +1,6 @@
-/** `mesoctl services start`: what masters start beside themselves, by hand, on any machine. */
+/**
+ * Implements `mesoctl services start`: runs the app and job scheduler standalone, instead of as a master's subprocess.
+ */
 import { accountName } from '../../base/system/account.js';
 import { randomUuid } from '../../base/system/random.js';
 import { formatDuration } from '../../base/text/duration.js';
@@ -23,7 +25,7 @@ export interface ServicesFlags extends ClusterFlags, ListenFlags {
 
 const NOBODY = 'nobody';
 
-/** Until a signal comes, or it cannot go on. */
+/** Runs the scheduler until a signal or a fatal error. */
 export async function runServices(flags: ServicesFlags): Promise<void> {
   const { ip, port } = endpointOf(flags, 'whoever reaches it could read passwords and tokens on their way');
   const launchTimeoutMs = durationFrom('--task-launch-timeout', flags['task-launch-timeout']);
@@ -42,7 +44,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     ownNames: [],
     isSecure: false,
     user: flags.user ?? (process.geteuid?.() === 0 ? NOBODY : accountName()),
-    // Several of one machine are several.
+    // A random lease holder ID distinguishes several schedulers on one machine.
     holder: randomUuid(),
     delayMs: 0,
     launchTimeoutMs,

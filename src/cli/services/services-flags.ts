@@ -15,7 +15,7 @@ export const appArgs = {
   app: Args.string({ description: 'its id, or an end of it that no other has', required: true }),
 };
 
-/** Of commands that wait until a change is carried out. */
+/** Flags of commands that wait for a deployment. */
 export const rolloutFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'leave once the change is accepted' }),
   force: Flags.boolean({ summary: 'end changes of the same apps that are under way' }),
@@ -35,7 +35,7 @@ export const readyTimeoutFlag = Flags.string({
   helpGroup: 'GLOBAL',
 });
 
-/** Apps and jobs run when nobody is there, so their user is not whoever typed the command. */
+/** The `--user` flag. Apps and jobs run unattended, so it does not default to the invoking user. */
 export const userFlag = {
   user: Flags.string({
     summary: "user it runs as; in an image also UID:GID (the masters' --services-user, or the image's USER)",

@@ -1,4 +1,4 @@
-/** A command's connection to the process that keeps apps running, which the masters know by its lease. */
+/** A command's connection to the app and job scheduler, whose address the masters know from its lease. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -16,17 +16,20 @@ export interface ServicesSessionFlags extends SessionFlags {
 
 export interface ServicesSession {
   readonly services: ServicesClient;
-  /** Of the masters. */
+  /** The session with the masters. */
   readonly cluster: Session<ClusterClient & Pick<OperatorClient, 'why'>>;
   readonly console: Session['console'];
   readonly nowMs: () => number;
 }
 
 const FIND_MS = 15_000;
-/** Of that time: services begin some seconds after their master. */
+/** Fraction of the lookup timeout spent waiting for a scheduler to appear. It starts a few seconds after its master. */
 const PATIENT_PART = 1 / 4;
 
-/** Throws BAD_INPUT before anything is sent; NO_LEADER where no services run. */
+/**
+ * Calls `run` with a session. Throws BAD_INPUT for invalid flags before anything is sent, and NO_LEADER if no scheduler
+ * is running.
+ */
 export function withServices<T>(
   flags: ServicesSessionFlags,
   run: (session: ServicesSession) => Promise<T>,

@@ -1,24 +1,24 @@
 /**
- * Follows what becomes of apps and jobs: listens to the stream of events, and looks at a thing again when something of it happened. A stream that breaks
- * is opened again, and everything looked at anew, so nothing is missed.
+ * Watches apps and jobs through the event stream, and refetches an object when an event concerns it. After a
+ * reconnection everything is refetched, so no change is missed.
  *
- * Invariant: the stream is open before anything is changed.
+ * Invariant: the stream is open before the command changes anything.
  */
 import { systemRandom } from '../../base/system/random.js';
 import { sharedSignal } from '../../base/system/shared-signal.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
 
-/** Many events of one moment are one look. */
+/** Delay that coalesces a burst of events into one fetch. */
 const REST_MS = 50;
-/** Of one command, which may be about thousands of apps. */
+/** Maximum number of concurrent fetches. One command may watch thousands of apps. */
 const MAX_LOOKS = 32;
 const RETRY = { firstMs: 100, maxMs: 2_000 };
 
 export interface ServicesWatchOptions {
   readonly services: Pick<ServicesClient, 'events'>;
   readonly signal: AbortSignal;
-  /** Of which thing an event tells; undefined: of none. */
+  /** Returns the ID of the object that an event concerns, if any. */
   readonly subjectOf: (event: ServicesEvent) => string | undefined;
 }
 
@@ -26,13 +26,13 @@ export class ServicesWatch {
   readonly #options: ServicesWatchOptions;
   readonly #closing = new AbortController();
   readonly #signal: AbortSignal;
-  /** How often something happened: of one thing, and of all at once. */
+  /** Event counters per object. `#countOfAll` counts the events that concern all objects. */
   readonly #counts = new Map<string, number>();
   #countOfAll = 0;
   readonly #waiters = new Set<() => void>();
   #failure: Error | undefined;
   #looks = 0;
-  /** Those whose look has to wait for another one's end. */
+  /** Fetches that are waiting for a free slot. */
   readonly #waitingLooks: (() => void)[] = [];
 
   private constructor(options: ServicesWatchOptions) {
@@ -40,7 +40,7 @@ export class ServicesWatch {
     this.#signal = sharedSignal(AbortSignal.any([options.signal, this.#closing.signal]));
   }
 
-  /** Resolves when it listens. */
+  /** Resolves once the event stream is open. */
   static async open(options: ServicesWatchOptions): Promise<ServicesWatch> {
     const watch = new ServicesWatch(options);
     await new Promise<void>((resolve, reject) => {
@@ -53,13 +53,16 @@ export class ServicesWatch {
     this.#closing.abort();
   }
 
-  /** Makes `until` look at the subject although no event has arrived. */
+  /** Makes `until` refetch the subject although no event has arrived. */
   lookAgain(subject: string): void {
     this.#counts.set(subject, (this.#counts.get(subject) ?? 0) + 1);
     this.#wake();
   }
 
-  /** Looks now and each time that something of `subject` happened, until `judge` knows. Rejects with the reason of the signal. */
+  /**
+   * Calls `look` now and after each event about `subject`, until `judge` returns a result. Rejects with the signal's
+   * reason on abort.
+   */
   async until<Seen, Result>(
     subject: string,
     look: (signal: AbortSignal) => Promise<Seen>,
@@ -85,7 +88,7 @@ export class ServicesWatch {
     }
   }
 
-  /** One that schedules no more passes on, or another one takes over: both take a moment. */
+  /** Retries transient errors with backoff, because a scheduler failover takes a moment. */
   async #patiently<Seen>(look: (signal: AbortSignal) => Promise<Seen>): Promise<Seen> {
     const retry = new BackOff(RETRY, systemRandom);
     for (;;) {
@@ -126,7 +129,7 @@ export class ServicesWatch {
     let isOpen = false;
     const onOpen = () => {
       retry.reset();
-      // What happened meanwhile nobody tells.
+      // Events during the disconnection are not replayed, so refetch everything.
       this.#countOfAll += 1;
       isOpen = true;
       onFirst();

@@ -1,4 +1,7 @@
-/** Resources several ways: a line for each kind, a column for each way. Four named amounts, never one sum. Pure. */
+/**
+ * Formats a table with a row per resource and a column per category, such as allocated or free. Different resources are
+ * never summed.
+ */
 import { RESOURCE_KINDS } from '../../views/facts/amounts.js';
 import type { Amounts } from '../../wire/gen/mesoctl-api.js';
 import { formatTable } from '../table.js';
@@ -8,7 +11,7 @@ export interface Way {
   readonly amounts: Amounts | undefined;
 }
 
-/** Kinds that nothing has are left out. */
+/** Returns the table's lines, omitting resources that are zero in every column. */
 export function amountsTable(ways: readonly Way[]): readonly string[] {
   const kinds = RESOURCE_KINDS.filter(({ name }) => ways.some(({ amounts }) => (amounts?.[name] ?? 0) > 0));
   if (kinds.length === 0) return [];

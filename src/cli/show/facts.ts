@@ -1,7 +1,7 @@
-/** What `show` prints: facts as `label  value`, lists below them, what to do next last. Pure. */
+/** Formats the output of `show` commands: a headline, `label  value` fields, then titled sections. */
 import { padEndTo, sanitize, widthOf } from '../../views/text/width.js';
 
-/** A fact without a value is not printed. */
+/** A labelled field. It is omitted if it has no value. */
 export type Fact = readonly [label: string, value: string | undefined];
 
 export interface Section {

@@ -1,4 +1,4 @@
-/** What the agent of a task that does not run yet is fetching for it: its image, or a file. */
+/** Asks the agent of a starting task which image or file it is downloading. */
 import { accessTo } from '../../client/access.js';
 import { type ReachedAgent, reachAgent } from '../../client/agent-place.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
@@ -23,7 +23,7 @@ export async function findFetching(
   return askForFetch(place, task.framework_id.value, task.task_id.value, signal);
 }
 
-/** undefined: nothing, or the agent does not tell; nobody is kept waiting for it. */
+/** Describes the task's current download. Returns undefined if there is none or the agent does not respond quickly. */
 export async function askForFetch(
   agent: ReachedAgent,
   frameworkId: string,

@@ -1,4 +1,4 @@
-/** `framework show --calls`: what a framework's scheduler called lately, and what became of it. */
+/** Implements `framework show --calls`: prints a scheduler's recent calls and their outcomes. */
 
 import { MesoError } from '../../base/error.js';
 import {
@@ -35,7 +35,7 @@ export function showFrameworkCalls(reference: string, flags: ShowFlags): Promise
   });
 }
 
-/** Throws PROTOCOL with the version of a master that does not know the call. */
+/** Fetches a framework's recent calls. Throws PROTOCOL, naming the master's version, if the master is too old. */
 export async function callsOf(
   frameworkId: FrameworkID,
   { session: { client }, signal }: Pick<ShowContext, 'session' | 'signal'>,
@@ -54,7 +54,7 @@ export async function callsOf(
   }
 }
 
-/** Pure. `isWide`: a line for each call, nothing cut. */
+/** Builds the output. `isWide` prints each call on one untruncated line. */
 export function describeFrameworkCalls(known: KnownCalls, now: number, isWide: boolean): Shown {
   const id = known.framework.framework_id.value;
   return {
@@ -92,7 +92,7 @@ function factsOf({ type, count, outcome }: Response_SchedulerCall): readonly str
   return [type, formatCount(Number(count)), outcome];
 }
 
-/** Reasons stand below their call, where the call's name begins. */
+/** Formats calls with their reasons on the following lines, indented to the CALL column. */
 function narrowLines(calls: readonly Response_SchedulerCall[], now: number): readonly string[] {
   const rows = calls.map((call) => [timeText(call.time, now), ...factsOf(call), callSubjectText(call, shortId)]);
   const [head = '', ...lines] = formatTable(HEADS, rows);

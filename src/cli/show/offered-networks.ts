@@ -1,4 +1,4 @@
-/** The networks that tasks can have on an agent. Its master does not know them, so the agent is asked. */
+/** Queries an agent for the container networks that it provides, which the master does not know. */
 import { openAgent } from '../../client/agent-place.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import type { AgentMatch } from '../../views/facts/agent-detail.js';
@@ -7,7 +7,7 @@ import type { Session } from '../cluster/session.js';
 
 const PATIENCE_MS = 1_000;
 
-/** None where the agent does not answer, or is too old to know; nobody is kept waiting for it. */
+/** Returns an empty list if the agent does not respond quickly or is too old to support the call. */
 export async function findOfferedNetworks(
   { agent: { agent_id, ip, port = DEFAULT_AGENT_PORT, state } }: AgentMatch,
   cluster: Session['client'],

@@ -1,4 +1,4 @@
-/** `mesoctl ui`: where a browser finds the cluster. */
+/** Implements `mesoctl ui`: prints the URL of the web UI. */
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatDocument, outputFormOf } from '../output-form.js';

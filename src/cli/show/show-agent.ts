@@ -1,4 +1,4 @@
-/** `agent show`: state, resources four ways, and what each role has of it. */
+/** Implements `agent show`: prints an agent's state and its resources by category and by role. */
 
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -32,7 +32,6 @@ export function showAgent(reference: string, flags: ShowFlags): Promise<void> {
   });
 }
 
-/** Pure. */
 export function describeAgent(match: AgentMatch, now: number): Shown {
   const id = match.agent.agent_id.value;
   return {
@@ -86,7 +85,7 @@ function resourceSection({ agent }: AgentMatch): Section {
           ...(revocable === undefined ? [] : [{ title: 'REVOCABLE', amounts: revocable }]),
         ]);
   const parts = revocable === undefined ? 'reserved is' : 'reserved and revocable are';
-  // Beside OTHERS, "the others" would be those.
+  // With an OTHERS column, "the others" would be misread as that column.
   const whole = usage?.others === undefined ? 'the others' : 'the total';
   return { title: `RESOURCES (${parts} part of ${whole})`, lines };
 }

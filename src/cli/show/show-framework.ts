@@ -1,4 +1,4 @@
-/** `framework show`: whether its scheduler is there, what it has, and its newest tasks. */
+/** Implements `framework show`: prints a framework's connection state, resources and newest tasks. */
 
 import {
   formatAge,
@@ -22,11 +22,11 @@ import { type Fact, formatFacts, type Section } from './facts.js';
 import { type ShowContext, type ShowFlags, type Shown, showOne } from './show-one.js';
 import { labelsOf } from './show-task.js';
 
-/** What it has, as far as it is shown. */
+/** The task and offer data that `framework show` displays. */
 export interface FrameworkHoldings {
-  /** Its newest, live ones first. */
+  /** The newest tasks, live ones first. */
   readonly tasks: readonly Response_Match[];
-  /** Live ones and those that are remembered. */
+  /** Number of live tasks plus retained completed tasks. */
   readonly taskTotal: number;
   readonly oldestOfferAt: number | undefined;
 }
@@ -56,7 +56,6 @@ async function holdingsOf({ framework }: FrameworkMatch, context: ShowContext): 
   };
 }
 
-/** Pure. */
 export function describeFramework(match: FrameworkMatch, holdings: FrameworkHoldings, now: number): Shown {
   const id = match.framework.framework_id.value;
   return {
@@ -108,7 +107,7 @@ function failoverText({ failover_deadline, failover_timeout_seconds }: Framework
   return `${formatAge(failover_timeout_seconds ?? 0)} to come back after a lost connection`;
 }
 
-/** `12 held (8 cpu 16G mem), oldest 41s; 1,204 sent, 61% accepted, 39% declined` */
+/** Summarizes offers, such as `12 held (8 cpu 16G mem), oldest 41s; 1,204 sent, 61% accepted, 39% declined`. */
 function offersText({ usage }: Framework, oldestOfferAt: number | undefined, now: number): string {
   const sent = Number(usage?.offers_sent ?? 0);
   const part = (count: number | bigint | undefined) => formatPercent(Number(count ?? 0), sent);

@@ -1,4 +1,4 @@
-/** `master show`: who leads, since when, and what the cluster has, in the numbers of `top`'s overview. */
+/** Implements `master show`: prints the leader, its election time and the cluster totals that `top` also shows. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
 import { formatAddress } from '../../net/address.js';
@@ -21,15 +21,15 @@ export interface MasterFlags extends SessionFlags {
 
 export interface MasterFacts {
   readonly model: ClusterModel;
-  /** Event streams of operators that are open now, ours not counted; undefined: the master does not say. */
+  /** Number of open operator event streams, excluding this command's. Undefined if the master does not report it. */
   readonly subscribers: number | undefined;
-  /** Where it answered. */
+  /** The address at which the master responded. */
   readonly address: string;
-  /** Itself, as `master list` knows it; undefined: the master does not say. */
+  /** The leader's entry in the member list. Undefined if the master does not report it. */
   readonly member: api.Response_Member | undefined;
 }
 
-/** Of the API of Mesos and of our own; a master of before has only the first. */
+/** Subscriber gauges of the Mesos API and the extension API. Older masters have only the first. */
 const SUBSCRIBER_METRICS: ReadonlySet<string> = new Set([
   'master/operator_event_stream_subscribers',
   'master/extension_event_stream_subscribers',
@@ -67,7 +67,7 @@ function findMember({ client, timeoutMs }: MastersSession): Promise<api.Response
   });
 }
 
-/** All the rest is known: one fact that a master keeps to itself is no reason to show nothing. */
+/** Returns undefined if the master denies or does not support the request, so that the other fields are still shown. */
 async function orUntold<T>(ask: () => Promise<T>): Promise<T | undefined> {
   try {
     return await ask();
@@ -77,7 +77,6 @@ async function orUntold<T>(ask: () => Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Pure. */
 export function describeMaster(facts: MasterFacts, now: number): Shown {
   const { cluster } = facts.model;
   return {
@@ -120,7 +119,7 @@ function factsOf(facts: MasterFacts, now: number): readonly Fact[] {
   ];
 }
 
-/** `98,311  running 97,882, staging 377` */
+/** Formats a total with its counts by state, such as `98,311  running 97,882, staging 377`. */
 function countsText(total: number, byState: ReadonlyMap<string, number>): string {
   const states = stateCounts(byState).map(([state, count]) => `${state} ${formatCount(count)}`);
   return states.length === 0 ? formatCount(total) : `${formatCount(total)}  ${states.join(', ')}`;
@@ -136,7 +135,7 @@ function resourceLines({ cluster, totals }: ClusterModel): readonly string[] {
   ]);
 }
 
-/** docs/schemas/master-show.json */
+/** Returns the output that docs/schemas/master-show.json specifies. */
 function recordOf(facts: MasterFacts): object {
   const { cluster, totals } = facts.model;
   const { info } = cluster;

@@ -1,4 +1,4 @@
-/** `NOUN show ID`: one thing in the form that was asked for. */
+/** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { FRAMEWORK_REFERENCE, findOne, type ReferenceKind } from '../cluster/find-one.js';
 import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
@@ -8,23 +8,23 @@ import { findTask } from '../task/find-task.js';
 export interface ShowFlags extends SessionFlags {
   readonly output?: OutputForm | undefined;
   readonly json: boolean;
-  /** Of tasks: of which framework. */
+  /** Restricts a task lookup to this framework. */
   readonly framework?: string | undefined;
 }
 
-/** What is printed of a thing, each form made only when it is the one. */
+/** The output of a `show` command. Only the requested format is computed. */
 export interface Shown {
   readonly id: string;
   record(): object;
   text(): string;
-  /** Commands that make sense now. */
+  /** Suggested follow-up commands. */
   readonly next: readonly string[];
 }
 
 export interface ShowContext {
   readonly session: Session;
   readonly signal: AbortSignal;
-  /** Unix seconds. */
+  /** The current time in Unix seconds. */
   readonly now: number;
 }
 

@@ -1,4 +1,4 @@
-/** `task show`: what one task is doing, why it ended, what it was given, and how it came there. */
+/** Implements `task show`: prints a task's state, termination cause, resources and status history. */
 
 import { formatAgeOf, formatSpan, formatTime, formatTimeAndAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -31,7 +31,6 @@ export function showTask(reference: string, flags: ShowFlags): Promise<void> {
   });
 }
 
-/** Pure. */
 export function describeTask(match: TaskMatch, now: number): Shown {
   const id = match.task.task_id.value;
   const host = match.agent?.hostname;
@@ -47,7 +46,7 @@ export function describeTask(match: TaskMatch, now: number): Shown {
   };
 }
 
-/** `web.11d0 FAILED 12s ago: OOM` */
+/** Returns a summary such as `web.11d0 FAILED 12s ago: OOM`. */
 function headlineOf(match: TaskMatch, now: number): string {
   const { task } = match;
   const { note } = taskRow(match, now);
@@ -99,7 +98,7 @@ export function labelsOf(labels: mesos.Labels | undefined): string | undefined {
   return texts.length === 0 ? undefined : texts.join(', ');
 }
 
-/** Each state, when it came, and how long after the one before. */
+/** Lists each status update with its time and the delay since the previous one. */
 function statusSection(match: TaskMatch): Section {
   const statuses = statusesOf(match);
   if (statuses.length === 0) return { title: 'STATUSES', lines: [] };

@@ -1,4 +1,4 @@
-/** The containers of an agent that belong to no framework. Its master does not know them, so the agent is asked. */
+/** Queries an agent for its standalone containers, which belong to no framework and are unknown to the master. */
 import { openAgent } from '../../client/agent-place.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import type { AgentMatch, StandaloneContainer } from '../../views/facts/agent-detail.js';
@@ -8,7 +8,7 @@ import type { Session } from '../cluster/session.js';
 const PATIENCE_MS = 1_000;
 const BYTES_PER_MB = 1024 * 1024;
 
-/** None where the agent does not answer; nobody is kept waiting for it. */
+/** Returns an empty list if the agent does not respond quickly. */
 export async function findStandalone(
   { agent: { agent_id, ip, port = DEFAULT_AGENT_PORT, state } }: AgentMatch,
   cluster: Session['client'],

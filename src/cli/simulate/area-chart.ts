@@ -1,14 +1,14 @@
-/** A series as a picture of a few lines: time to the right, 0 to 100 % upwards, of ASCII or of block characters. Pure. */
+/** Draws a time series from 0 to 100% as a small text chart, in ASCII or Unicode block characters. */
 
 const EIGHTHS = ' ▁▂▃▄▅▆▇█';
 const AXIS_WIDTH = 6;
 
 export interface ChartOptions {
-  /** Of a line, axis included. */
+  /** Line width, including the axis. */
   readonly width: number;
   readonly rows: number;
   readonly unicode: boolean;
-  /** Under the two ends of the axis. */
+  /** Labels for the two ends of the time axis. */
   readonly from: string;
   readonly to: string;
 }
@@ -32,7 +32,7 @@ export function areaChart(
   ];
 }
 
-/** `height`: how much of the cell is below the value, from 0 to 1 and beyond. */
+/** Returns the character for a cell that is filled to `height`, which is clamped to the range 0 to 1. */
 function cellOf(height: number, unicode: boolean): string {
   if (!unicode) return height >= 0.5 ? '#' : ' ';
   return EIGHTHS[Math.max(0, Math.min(8, Math.round(8 * height)))] ?? ' ';

@@ -1,6 +1,6 @@
 /**
- * From the checked document to the scenario that the simulator takes: copies of frameworks get their names, recorded work is
- * filled in, and what only shows when parts are seen together is refused. Pure: files were read before.
+ * Converts a validated document into a simulator scenario: names framework copies, inserts traces and checks
+ * cross-field constraints. The caller reads the files.
  */
 import { isRejection } from '../../base/rejection.js';
 import { Resources } from '../../offers/resources/resources.js';
@@ -20,21 +20,21 @@ import type { DistributionDocument, JobSizeDocument, ScenarioDocument } from './
 
 type FrameworkDocument = ScenarioDocument['frameworks'][number];
 
-/** Rows of the files that the document names, by their names in it. */
+/** Rows of the trace files, keyed by the paths in the document. */
 export type Traces = ReadonlyMap<string, readonly TraceRow[]>;
 
 export interface BuiltScenario {
   readonly scenario: Scenario;
   readonly description: string | undefined;
-  /** Static partitions to compare with; none: no comparison. */
+  /** Static partitions to compare against. Empty if there is no comparison. */
   readonly partitions: readonly Partition[];
 }
 
-/** Points of a series when nobody says how far apart they are. */
+/** Number of samples in a series if `sample_interval` is not set. */
 const DEFAULT_POINTS = 240;
 const MAX_POINTS = 100_000;
 
-/** Throws BAD_INPUT with the paths of the fields. */
+/** Throws BAD_INPUT with the paths of the invalid fields. */
 export function buildScenario(document: ScenarioDocument, traces: Traces, source: ScenarioSource): BuiltScenario {
   const complaints: Complaint[] = [];
   const complain = (path: FieldPath, message: string) => complaints.push({ path, message });

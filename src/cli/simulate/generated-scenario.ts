@@ -1,4 +1,6 @@
-/** A scenario made of a few flags, for a first look without a file: agents that are alike, frameworks that share by DRF. Pure. */
+/**
+ * Generates a simple scenario from flags instead of a file: identical agents, and frameworks that share them by DRF.
+ */
 
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -15,7 +17,7 @@ export interface GeneratorFlags {
   readonly load?: number | undefined;
 }
 
-/** What flags say that only concern a generated scenario. */
+/** Flags that apply only to a generated scenario. */
 export const GENERATOR_FLAGS = [
   'agents',
   'agent-resources',
@@ -54,13 +56,13 @@ function flagOf([part, , ...rest]: FieldPath): string | undefined {
   return rest.includes('length') ? '--task-length' : undefined;
 }
 
-/** Tasks come one by one, so often that they would use `percent` of the cluster; undefined: there are always more. */
+/** Returns Poisson task arrivals that load the cluster to `percent`. Undefined means an endless backlog. */
 function arrivalsFor(percent: number | undefined, agents: number, frameworks: number, flags: GeneratorFlags): object {
   if (percent === undefined) return {};
   const agent = Resources.parse(flags['agent-resources'] ?? DEFAULT_AGENT_RESOURCES);
   const task = Resources.parse(flags['task-resources'] ?? DEFAULT_TASK_RESOURCES);
   const lengthMs = parseDuration(flags['task-length'] ?? DEFAULT_TASK_LENGTH);
-  // Of what cannot be read the check of the scenario says so.
+  // Scenario validation reports invalid values later.
   if (isRejection(agent) || isRejection(task) || isRejection(lengthMs)) return {};
   const slots =
     agents * Math.min(...task.entries.map(({ kind, milli }) => Math.floor(agent.scalarMilli(kind.name) / milli)));

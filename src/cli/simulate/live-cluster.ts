@@ -1,6 +1,6 @@
 /**
- * The cluster of a scenario as a running master has it: its active agents with their attributes, its weights and quotas. What
- * runs there now is left out: the question is what such a cluster would do with the work of the scenario.
+ * Reads a running cluster's active agents, attributes, weights and quotas for use in a scenario. Current tasks are
+ * ignored, because the simulation runs only the scenario's workload.
  */
 import { MesoError } from '../../base/error.js';
 import { formatAttributes } from '../../offers/resources/attributes.js';
@@ -9,7 +9,7 @@ import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 
-/** In the shape of a scenario file. */
+/** A cluster's agents and roles in the format of a scenario file. */
 export interface LiveCluster {
   readonly agents: readonly object[];
   readonly roles: Readonly<Record<string, object>>;
@@ -34,13 +34,15 @@ export async function readLiveCluster({
   return { agents, roles };
 }
 
-/** The cluster's agents instead of the document's; its roles where the document has none of that name. */
+/**
+ * Replaces the document's agents with the cluster's, and adds the cluster's roles that the document does not define.
+ */
 export function onLiveCluster(document: unknown, live: LiveCluster): unknown {
   const own = (typeof document === 'object' && document !== null ? document : {}) as { readonly roles?: object };
   return { ...own, agents: live.agents, roles: { ...live.roles, ...own.roles } };
 }
 
-/** By its id: hostnames need not be unique. */
+/** Converts an agent into a scenario entry. It is named by ID, because hostnames need not be unique. */
 function agentOf({ agent_info, total_resources }: master.Response_GetAgents_Agent): object {
   const { id, hostname, attributes = [] } = agent_info;
   return {
@@ -54,7 +56,7 @@ function amountsOf(amounts: Readonly<Record<string, mesos.Value_Scalar>> = {}): 
   return Object.fromEntries(Object.entries(amounts).map(([name, { value }]) => [name, value]));
 }
 
-/** A master that has no quotas at all says so by 501. */
+/** Treats status 501, from a master without quota support, as no quotas. */
 function orNoQuota(error: unknown): master.Response {
   if (error instanceof MesoError && error.details.status === 501) return {};
   throw error;
