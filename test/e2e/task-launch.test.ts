@@ -79,7 +79,10 @@ it('reads variables from a pipe', () => {
 
 it('ends a task that takes longer than it may', async () => {
   const { status, stderr } = await launch('--kill-after', '1s', '--', 'sleep 1000');
-  expect({ status, stderr }).toEqual({ status: 137, stderr: expect.stringMatching(/FAILED: .*TASK_FAILED 137/s) });
+  expect({ status, stderr }).toEqual({
+    status: 137,
+    stderr: expect.stringMatching(/FAILED: .*--kill-after.*TASK_FAILED 137/s),
+  });
 });
 
 it('launches several instances, shows whose output it is, and ends as the first that fails', async () => {

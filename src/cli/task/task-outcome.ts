@@ -41,7 +41,6 @@ function describe({ healthy, state, task_id, message, reason }: mesos.TaskStatus
   const word = state.replace('TASK_', '');
   const why = message ?? reason?.replace('REASON_', '').toLowerCase().replaceAll('_', ' ');
   const health = healthy === false ? ' because its health check failed' : '';
-  const limit =
-    reason === 'REASON_MAX_COMPLETION_TIME_REACHED' ? ' because it reached its time limit (--kill-after)' : '';
-  return `task ${task_id.value} ${word}${health}${limit}${why === undefined ? '' : `: ${why}`}`;
+  const limit = reason === 'REASON_MAX_COMPLETION_TIME_REACHED' ? '; it reached its time limit (--kill-after)' : '';
+  return `task ${task_id.value} ${word}${health}${why === undefined ? '' : `: ${why}`}${limit}`;
 }
