@@ -94,10 +94,16 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
   const image = input.image ?? container?.docker?.image;
   const options = parseImageOptions(input, image !== undefined);
   const parameters = withImageOptions(container?.docker?.parameters ?? [], options);
+  const volumes = withVolumes(container?.volumes ?? [], input, image !== undefined);
+  if (volumes.some((volume) => 'persistent' in volume && container?.volumes.includes(volume) !== true))
+    throw badFlag(
+      '--volume',
+      'a persistent volume cannot be added to an existing app: create the app again with app run -v',
+    );
   return {
     type: 'MESOS',
     ...container,
     docker: image === undefined ? undefined : { ...container?.docker, image, parameters },
-    volumes: withVolumes(container?.volumes ?? [], input, image !== undefined),
+    volumes,
   };
 }

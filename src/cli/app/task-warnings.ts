@@ -7,7 +7,7 @@ import { sanitize } from '../../views/text/width.js';
 import { forcedKillText } from '../why/failure-remedy.js';
 import { nameOfApp } from './app-name.js';
 
-export interface TaskWarning {
+interface TaskWarning {
   readonly code: 'killed-after-grace' | 'unbacked-volume';
   readonly message: string;
   readonly remedy: string;

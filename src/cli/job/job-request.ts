@@ -19,6 +19,8 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
   const app = appOf('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
+  if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
+    throw badFlag('--docker-param', 'a job stores it only in a container of type DOCKER: add --runtime docker');
   if (volumes?.some((volume) => 'persistent' in volume))
     throw badFlag('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
   return {

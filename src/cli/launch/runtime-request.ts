@@ -1,6 +1,9 @@
 /** `--runtime`: a container that is made by somebody else than the agent itself, and what `docker run` expects of it. Pure. */
+
+import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag } from '../bad-flag.js';
+import type { ImageInput } from './image-request.js';
 import { portMappingsOf, type TaskNetwork } from './task-network.js';
 
 /** A Docker engine; LXC, for a system container. */
@@ -9,7 +12,7 @@ export const RUNTIMES = ['docker', 'lxc'] as const;
 export type Runtime = (typeof RUNTIMES)[number];
 
 /** As the command line gives it. */
-export interface RuntimeInput {
+export interface RuntimeInput extends Pick<ImageInput, 'imageSemantics'> {
   readonly runtime?: Runtime | undefined;
   /** KEY=VALUE */
   readonly dockerParams?: readonly string[] | undefined;
@@ -29,6 +32,8 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
   const { dockerParams = [], image, imageSecret, networks = [], runtime, user } = input;
   if (runtime === undefined) {
     if (dockerParams.length === 0) return undefined;
+    const hasDockerSemantics = image !== undefined && input.imageSemantics !== 'mesos';
+    if (hasDockerSemantics && !dockerParams.map(parseParameter).some(needsDockerEngine)) return undefined;
     throw badFlag('--docker-param', 'is for containers of an engine: add --runtime docker');
   }
   if (image === undefined) throw badFlag('--runtime', `a container of ${runtime} needs --image`);

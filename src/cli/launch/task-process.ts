@@ -5,7 +5,13 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag } from '../bad-flag.js';
 import { commandOf } from '../task/command-words.js';
 import { type ImageInput, parseImageOptions } from './image-request.js';
-import { commandForEngine, parseRuntime, type RuntimeInput, type RuntimeRequest } from './runtime-request.js';
+import {
+  commandForEngine,
+  parseParameter,
+  parseRuntime,
+  type RuntimeInput,
+  type RuntimeRequest,
+} from './runtime-request.js';
 
 export interface ProcessInput extends ImageInput, RuntimeInput {
   /** Everything after `--`. */
@@ -53,13 +59,16 @@ function engineProcess(input: ProcessInput, runtime: RuntimeRequest): TaskProces
 }
 
 function imageProcess(input: ProcessInput, options: readonly mesos.Parameter[]): TaskProcess {
-  const { areWordsArguments, entrypoint, hostUser, user, words } = input;
-  const command = areWordsArguments === true || entrypoint !== undefined ? argumentsOf(words) : commandOf(words);
+  const { areWordsArguments, hostUser, user, words } = input;
+  const given = (input.dockerParams ?? []).map(parseParameter);
+  const hasEntrypoint = [...options, ...given].some(({ key }) => key === 'entrypoint');
+  const command = areWordsArguments === true || hasEntrypoint ? argumentsOf(words) : commandOf(words);
   const parameters = [
     ...(user === undefined ? [] : [{ key: 'user', value: user }]),
     ...options,
     // As process 1, a program without signal handlers would ignore Ctrl-C.
     ...(command.shell === false && command.value !== undefined ? [{ key: 'init', value: 'true' }] : []),
+    ...given,
   ];
   return {
     command: { ...command, user: hostUser },

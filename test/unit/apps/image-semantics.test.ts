@@ -139,6 +139,7 @@ describe('a new definition', () => {
       run({ runtime: 'docker', dockerParams: [one] }),
     );
     expect(specs.map((spec) => fits(spec, {}))).toEqual([true, true, false]);
+    expect(launch(run({ dockerParams: ['init=true'] })).parameters).toEqual(['init=true']);
   });
 
   test('never runs in a Docker engine unless its host user is root', () => {
@@ -164,6 +165,8 @@ describe('a new definition', () => {
     ['--workdir: "srv" is not an absolute path', () => run({ workdir: 'srv' })],
     ['--stop-signal: "QUIET" is not a signal', () => run({ stopSignal: 'QUIET' })],
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
+    ['--volume: a persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
+    ['a job stores it only', () => runOf({ ...INPUT, dockerParams: ['init=true'] }, {})],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
     ['a job cannot have a persistent volume', () => runOf({ ...INPUT, volumes: ['data:/data'] }, {})],
@@ -205,5 +208,8 @@ test('task launch bypasses the ENTRYPOINT, unless it has --args or --entrypoint'
   expect(
     requests.map(({ dockerSemantics }) => dockerSemantics?.parameters.map(({ key, value }) => `${key}=${value}`)),
   ).toEqual([['init=true'], [], PARAMETERS.slice(0, -1)]);
+  expect(request({ words: [], dockerParams: ['group-add=5'] }).dockerSemantics?.parameters).toEqual([
+    { key: 'group-add', value: '5' },
+  ]);
   expect(request({ imageSemantics: 'mesos' }).dockerSemantics).toBeUndefined();
 });

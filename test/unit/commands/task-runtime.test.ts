@@ -89,7 +89,8 @@ it.each([
   [{ runtime: 'docker', imageSecret: '{}' }, '--docker-config'],
   [{ runtime: 'docker', networks: ['a', 'b'] }, '--network: an engine takes one'],
   [{ runtime: 'docker', dockerParams: ['init'] }, '--docker-param: "init" is not KEY=VALUE'],
-  [{ dockerParams: ['init=true'] }, 'add --runtime docker'],
+  [{ dockerParams: ['cap-add=NET_ADMIN'] }, 'add --runtime docker'],
+  [{ dockerParams: ['init=true'], imageSemantics: 'mesos' }, 'add --runtime docker'],
   [{ image: undefined, words: ['x'], mustPull: true }, '--pull is for an image'],
 ] as const)('%j is refused', (input, message) => {
   expect(() => request(input)).toThrow(message);
