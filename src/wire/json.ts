@@ -1,7 +1,7 @@
 /**
- * The Mesos JSON dialect in both directions, driven by the tables of gen/ (docs/protocol.md#json). It is not the canonical JSON of
- * protobuf. Encoding trusts its input; decoding trusts nothing and answers bad text with a Rejection. What is decoded is as codec.ts leaves
- * it: required fields present, canonical 64-bit integers, maps without prototype.
+ * Encodes and decodes Mesos JSON, which differs from canonical protobuf JSON (docs/protocol.md#json). The encoder
+ * trusts its input; the decoder returns a `Rejection` for invalid text. As in codec.ts, decoded messages have all
+ * required fields, canonical 64-bit integers and prototype-free maps.
  */
 import { Rejection, reject } from '../base/rejection.js';
 import { WireFault } from './fault.js';
@@ -18,7 +18,7 @@ export function encodeJson<T extends object>(type: MessageType<T>, message: T): 
   return jsonEncoderOf(type)(message);
 }
 
-/** How error messages begin, for requests whose errors clients know from Mesos. */
+/** Error message prefixes, for requests whose errors must match those of Mesos. */
 export interface JsonErrorPrefixes {
   /** The text is not JSON. */
   readonly syntax: string;
@@ -37,8 +37,8 @@ export function decodeJson<T extends object>(
 }
 
 /**
- * The plain value of a JSON text (bigint for integers beyond 2^53), or a Rejection 'malformed'. For bodies of legacy endpoints that are no
- * single message, such as arrays; their elements go through `decodeJsonValue`.
+ * Parses JSON to a plain value (bigint for integers above 2^53), or returns a 'malformed' `Rejection`. Used for legacy
+ * request bodies such as arrays, whose elements then go through `decodeJsonValue`.
  */
 export function parseJsonText(
   text: string,
@@ -53,12 +53,12 @@ export function parseJsonText(
   }
 }
 
-/** As `parseJsonText`, of what a person wrote: see `parseWrittenJson`. */
+/** Like `parseJsonText`, with better errors for handwritten JSON. See `parseWrittenJson`. */
 export function parseWrittenJsonText(text: string, onTwice?: (key: string, line: number) => void): unknown {
   return parseJsonText(text, undefined, (written) => parseWrittenJson(written, onTwice));
 }
 
-/** As `decodeJson`, for a value that `parseJsonText` returned or a part of it. */
+/** Like `decodeJson`, for a value that is already parsed. */
 export function decodeJsonValue<T extends object>(
   type: MessageType<T>,
   value: unknown,

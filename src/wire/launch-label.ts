@@ -1,14 +1,16 @@
-/** What `task launch` says of its frameworks and tasks by labels, for which the messages of Mesos have no field. */
+/** Labels that `task launch` sets on its frameworks and tasks, for settings that have no Mesos field. */
 import type * as mesos from './gen/mesos.js';
 
 export const LAUNCH_LABEL = 'mesoctl.task-launch';
 
-/** Whether it was left alone with its task on purpose: nobody is missing where nobody is connected. */
+/** Whether `task launch --detach` created the framework, which is then expected to be disconnected. */
 export function isDetachedLaunch(labels: mesos.Labels | undefined): boolean {
   return (labels?.labels ?? []).some(({ key, value }) => key === LAUNCH_LABEL && value === 'detached');
 }
 
-/** Of a task whose standard input somebody will attach to; an older agent gives it none. A terminal needs no label. */
+/**
+ * Marks a task whose stdin a client will attach to. Older agents ignore it. A task with a terminal does not need it.
+ */
 export const INPUT_LABEL: mesos.Label = { key: 'mesoctl.standard-input', value: 'attached' };
 
 export function takesInput(labels: mesos.Labels | undefined): boolean {

@@ -1,7 +1,10 @@
-/** Identity of machines under maintenance (docs/protocol.md#maintenance): hostname, of which case does not matter, and ip. */
+/** Identifies machines in maintenance schedules by case-insensitive hostname and IP (docs/protocol.md#maintenance). */
 import type * as mesos from './gen/mesos.js';
 
-/** Equal for equal machines only. ASCII alone folds, as in Mesos: every member of a cluster has to come to the same key. */
+/**
+ * Returns a unique map key for a machine. Only ASCII is lowercased, as in Mesos, so that all masters compute the same
+ * key.
+ */
 export function machineKey({ hostname, ip }: mesos.MachineID): string {
   const folded = hostname?.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   return JSON.stringify([folded ?? '', ip ?? '']);

@@ -1,12 +1,11 @@
 /**
- * Which representation a request has and which one its answer gets. Decides the 400, 415 and 406 of content negotiation; never looks at
- * bodies. Request types are compared exactly, answers carry no parameters: clients compare with equality
- * (docs/protocol.md#requests-and-answers). Mesos prefers JSON whenever it is acceptable: a q-value only says whether a type is
- * acceptable (q=0: it is not).
+ * Content negotiation, including its 400, 415 and 406 errors. Request types are compared exactly, and response types
+ * have no parameters because clients compare them for equality (docs/protocol.md#requests-and-answers). Like Mesos, it
+ * prefers JSON whenever acceptable; the only q-value that matters is 0, which excludes a type.
  */
 import { Rejection, reject } from '../base/rejection.js';
 
-/** How a message is written. */
+/** The wire encoding of a message. */
 export type MessageFormat = 'json' | 'protobuf';
 
 export const APPLICATION_JSON = 'application/json';
@@ -19,17 +18,17 @@ export const CONTENT_TYPE_OF: Readonly<Record<MessageFormat, string>> = {
   protobuf: APPLICATION_PROTOBUF,
 };
 
-/** A header as Node gives it: several of one name are joined by commas, or a list. */
+/** A header value from Node. Repeated headers are comma-joined or an array. */
 export type HeaderValue = string | readonly string[] | undefined;
 
-/** What a request's body is. */
+/** The encoding and framing of a request body. */
 export interface RequestMedia {
   readonly format: MessageFormat;
   /** The body is a RecordIO stream of messages in `format`. */
   readonly isStream: boolean;
 }
 
-/** What a streaming answer is; `messageContentType` is the header Message-Content-Type, when there must be one. */
+/** The negotiated response encoding. `messageContentType` is the Message-Content-Type header, if one is needed. */
 export interface ResponseMedia {
   readonly format: MessageFormat;
   readonly contentType: string;
@@ -46,7 +45,10 @@ export function parseContentType(contentType: HeaderValue): MessageFormat | Reje
   );
 }
 
-/** Format of the answer: JSON if acceptable, else protobuf, else 406. No Accept header accepts everything. */
+/**
+ * Chooses the response format: JSON if acceptable, then protobuf, otherwise 406. A missing Accept header accepts
+ * everything.
+ */
 export function negotiateFormat(accept: HeaderValue): MessageFormat | Rejection {
   return (
     acceptedFormat(accept) ??
@@ -55,8 +57,8 @@ export function negotiateFormat(accept: HeaderValue): MessageFormat | Rejection 
 }
 
 /**
- * The same for the agent, whose requests may also be RecordIO streams: those name the format in Message-Content-Type (400 without it),
- * and only those may carry that header (else 415).
+ * Like `parseContentType`, for agent calls, which may be RecordIO streams. A stream must have Message-Content-Type
+ * (400), and other requests must not (415).
  */
 export function parseAgentContentType(headers: {
   readonly contentType: HeaderValue;
@@ -80,8 +82,8 @@ export function parseAgentContentType(headers: {
 }
 
 /**
- * Answer of an agent call: JSON, protobuf or RecordIO, in this order of preference; with RecordIO the format comes from Message-Accept,
- * which is refused (406) otherwise. The body of a streaming call is framed as RecordIO whatever this says
+ * Chooses the response type of an agent call, preferring JSON, then protobuf, then RecordIO. Message-Accept selects the
+ * format within RecordIO and is otherwise rejected with 406. Streaming responses always use RecordIO framing
  * (docs/protocol.md#agent-calls).
  */
 export function negotiateAgentResponse(headers: {
@@ -126,7 +128,7 @@ export function isAccepted(accept: HeaderValue, mediaType: string): boolean {
   return isAllowed;
 }
 
-/** 3: the very type, 2: its family, 1: anything, 0: no match. */
+/** Ranks a media range: 3 for an exact match, 2 for a subtype wildcard, 1 for a full wildcard, 0 for no match. */
 function specificity(range: string, mediaType: string): number {
   if (range === mediaType) return 3;
   if (range === `${mediaType.slice(0, mediaType.indexOf('/'))}/*`) return 2;
@@ -137,7 +139,10 @@ function isZeroQuality(parameter: string): boolean {
   return /^\s*q\s*=\s*0(?:\.0*)?\s*$/i.test(parameter);
 }
 
-/** mesos-go names the format of messages and the stream, each in an Accept of its own. What Message-Accept adds only means the stream. */
+/**
+ * mesos-go lists both RecordIO and the message format in Accept. Together with Message-Accept, that can only mean
+ * RecordIO.
+ */
 function asksForRecords({ accept, messageAccept }: { accept: HeaderValue; messageAccept: HeaderValue }): boolean {
   const ranges = (single(accept) ?? '').split(',').map((item) => item.split(';')[0]?.trim().toLowerCase());
   return single(messageAccept) !== undefined && ranges.includes(APPLICATION_RECORDIO);
@@ -153,7 +158,7 @@ function formatOf(contentType: string): MessageFormat | undefined {
   return contentType === APPLICATION_PROTOBUF ? 'protobuf' : undefined;
 }
 
-/** One text; a header that is present but blank counts as absent. */
+/** Joins a header into one string. A blank header is treated as absent. */
 function single(value: HeaderValue): string | undefined {
   const text = typeof value === 'string' || value === undefined ? value : value.join(',');
   return text === undefined || text.trim() === '' ? undefined : text;

@@ -8,7 +8,7 @@ import { decodeJson, encodeJson, type JsonErrorPrefixes } from './json.js';
 import type { MessageFormat } from './media-type.js';
 import type { MessageType } from './schema.js';
 
-/** Takes a byte-order mark away: files that people send have one. */
+/** This decoder strips a byte order mark, which handwritten files may have. */
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
 
 const CALL_ERRORS: JsonErrorPrefixes = {

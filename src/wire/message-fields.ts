@@ -1,4 +1,4 @@
-/** Fields of a message one by one, for who puts a large message together of parts. */
+/** Encodes single fields, for assembling a large message from parts. */
 import { writeJsonField } from './json-encode.js';
 import type { MessageFormat } from './media-type.js';
 import { writeProtobufField, writeProtobufHead } from './protobuf-encode.js';
@@ -7,7 +7,10 @@ import type { MessageType } from './schema.js';
 
 const scratch = new ReverseWriter();
 
-/** In JSON with the comma that stands before it. Empty for what is not written; required fields may be missing: they may be parts themselves. */
+/**
+ * Encodes one field, with a leading comma in JSON. The result is empty for an omitted field. A required field may be
+ * undefined, since it may be supplied as another part.
+ */
 export function encodeField<T extends object, Name extends keyof T & string>(
   format: MessageFormat,
   type: MessageType<T>,
@@ -19,7 +22,7 @@ export function encodeField<T extends object, Name extends keyof T & string>(
   return scratch.finish();
 }
 
-/** In protobuf: what goes before a field, or an entry of a list, whose message is written already. */
+/** Returns the protobuf tag and length prefix for an already encoded submessage of `bytes` bytes. */
 export function encodeHead<T extends object>(type: MessageType<T>, name: keyof T & string, bytes: number): Buffer {
   writeProtobufHead(scratch, type, name, bytes);
   return scratch.finish();

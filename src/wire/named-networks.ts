@@ -1,8 +1,8 @@
-/** Which networks a container asks for. Those without a name are the network of its machine, as in Mesos. */
+/** Determines which networks a container requests. An unnamed network means the host network, as in Mesos. */
 import type * as mesos from './gen/mesos.js';
 import { isSystemContainer, networksOfSystem } from './system-container.js';
 
-/** Empty: it has the network of its machine, or of the container around it. */
+/** Returns the named networks. An empty list means the network of the host or parent container. */
 export function namedNetworks(container: mesos.ContainerInfo | undefined): readonly mesos.NetworkInfo[] {
   const named = container?.network_infos?.filter(({ name }) => name !== undefined && name !== '') ?? [];
   return container !== undefined && isSystemContainer(container) ? networksOfSystem(container, named) : named;

@@ -1,9 +1,7 @@
 /**
- * Compiles a message table into a protobuf decoder: per type an array from wire tag to closure, made once.
- * Decides: repeated scalars are read packed and unpacked; singular scalars: the last wins; singular messages merge; a oneof keeps its
- * last member; unknown fields are dropped, and so are unknown enum numbers where the enum has no name for them. Only sets fields
- * that were on the wire.
- * Throws WireFault through ProtobufReader. Source: protobuf encoding, proto2.
+ * Compiles a message table into a proto2 decoder: one array from wire tag to closure per type. Repeated scalars may be
+ * packed or unpacked. The last singular scalar or oneof member wins, and singular messages merge. Unknown fields are
+ * dropped, as are unknown enum numbers without a fallback. Only fields present on the wire are set. Throws `WireFault`.
  */
 
 import { WireFault } from './fault.js';
@@ -11,7 +9,7 @@ import type { ProtobufReader } from './protobuf-reader.js';
 import { byFieldNumber, type EnumType, type Field, type MessageType, type ScalarName } from './schema.js';
 
 type Message = Record<string, unknown>;
-/** Returns what the field is from now on; undefined: it stays as it was. */
+/** Returns the field's new value, or undefined to leave it unchanged. */
 type FieldReader = (reader: ProtobufReader, before: unknown) => unknown;
 type ValueReader = (reader: ProtobufReader) => unknown;
 
@@ -28,7 +26,7 @@ interface Slot {
 interface Layout {
   readonly byNumber: readonly (FieldReader | undefined)[];
   readonly required: readonly string[];
-  /** Whatever follows a tag. */
+  /** Reads or skips the value that follows `tag`. */
   readonly readField: (reader: ProtobufReader, message: Message, tag: number) => void;
 }
 
@@ -49,7 +47,7 @@ const WIRE_TYPE_OF: Readonly<Record<ScalarName, number>> = {
 
 const decoders = new WeakMap<object, MessageDecoder>();
 
-/** The decoder of `type`; compiled at first use, then remembered. */
+/** Returns the decoder of `type`, compiled on first use and cached. */
 export function decoderOf(type: MessageType<object>): MessageDecoder {
   const known = decoders.get(type);
   if (known !== undefined) return known;
@@ -60,7 +58,7 @@ export function decoderOf(type: MessageType<object>): MessageDecoder {
 
 function compile(type: MessageType<object>): MessageDecoder {
   const readNew = type.unrolled?.read;
-  // Resolved at the first message, not here: types refer to themselves.
+  // Resolved lazily, because types can be recursive.
   let layout: Layout | undefined;
   return (reader, before) => {
     layout ??= layoutOf(type);
@@ -111,7 +109,7 @@ function exclusive(type: MessageType<object>, field: Field): readonly string[] {
   return type.fields.filter((other) => other.oneof === field.oneof && other !== field).map((other) => other.name);
 }
 
-/** Where it is not packed. */
+/** Returns the field's wire tag in its unpacked form. */
 function tagOf(field: Field): number {
   return field.no * 8 + (field.label === 'map' ? WIRE_LENGTH : wireTypeOf(field));
 }
@@ -129,7 +127,7 @@ function fieldReader(field: Field): FieldReader {
   return field.kind === 'scalar' && field.scalar === 'string' ? located(field.name, read) : read;
 }
 
-/** Adds the field's name to the path of what goes wrong inside it. */
+/** Wraps a reader so that its errors include the field's name in their path. */
 function located(name: string, read: FieldReader): FieldReader {
   return (reader, before) => {
     try {
@@ -151,8 +149,8 @@ function messageReader(type: MessageType<object>): (reader: ProtobufReader, befo
 }
 
 /**
- * Elements of a list mostly come one after the other: they are gathered on the reader's stack and copied out once, so that arrays have the
- * size they need. Pushing would reserve 17 places for the second element, which a re-registration has by the million.
+ * Collects consecutive list elements on the reader's stack and copies them into an exactly sized array. With `push`, V8
+ * reserves 17 slots per small array, and reregistrations contain millions of them.
  */
 function repeatedReader(field: Field): FieldReader {
   const { name } = field;
@@ -192,7 +190,7 @@ function packedReader(field: Field): FieldReader {
   });
 }
 
-/** A map travels as repeated entries {key = 1, value = 2}; what an entry leaves out has the default of its type. */
+/** Reads one map entry {key = 1, value = 2}. A missing key or value has its type's default. */
 function mapReader(field: Field): FieldReader {
   const key = field.key ?? 'string';
   const readKey = SCALAR_READERS[key];

@@ -1,8 +1,7 @@
 /**
- * Compiles a message table into a protobuf encoder: one closure per field, made once per type.
- * Decides the order on the wire (ascending field numbers) and that repeated scalars go unpacked, as proto2 does.
- * Never checks ranges or oneofs: messages are typed, and what came from outside went through a decoder. A missing required field
- * or an unknown enum name is a bug of ours and asserts. Source: protobuf encoding, proto2.
+ * Compiles a message table into a proto2 encoder, with one closure per field. Fields are written in number order, and
+ * repeated scalars unpacked. Ranges and oneofs are not checked, because messages are typed or come from a decoder. A
+ * missing required field or unknown enum name is a bug and fails an assertion.
  */
 
 import { present } from '../base/assert.js';
@@ -36,7 +35,7 @@ const WIRE_FIXED32 = 5;
 
 const encoders = new WeakMap<object, MessageEncoder>();
 
-/** The encoder of `type`; compiled at first use, then remembered. */
+/** Returns the encoder of `type`, compiled on first use and cached. */
 export function encoderOf(type: MessageType<object>): MessageEncoder {
   const known = encoders.get(type);
   if (known !== undefined) return known;
@@ -45,7 +44,7 @@ export function encoderOf(type: MessageType<object>): MessageEncoder {
   return encoder;
 }
 
-/** One field, or nothing if it has no value. */
+/** Writes one field, unless its value is undefined. */
 export function writeProtobufField(
   writer: ReverseWriter,
   type: MessageType<object>,
@@ -55,7 +54,7 @@ export function writeProtobufField(
   if (value !== undefined) slotOf(fieldOf(type, name)).write(writer, value);
 }
 
-/** What goes before `bytes` of a message that is there already. */
+/** Writes the tag and length prefix for an already encoded submessage of `bytes` bytes. */
 export function writeProtobufHead(writer: ReverseWriter, type: MessageType<object>, name: string, bytes: number): void {
   writer.uint32(bytes);
   writer.uint32(((fieldOf(type, name).no << 3) | WIRE_LENGTH) >>> 0);
@@ -79,7 +78,7 @@ function fromUnrolled(type: MessageType<object>, { write }: Unrolled<object>): M
 }
 
 function fromTable(type: MessageType<object>): MessageEncoder {
-  // Resolved at the first message, not here: types refer to themselves.
+  // Resolved lazily, because types can be recursive.
   let slots: readonly Slot[] | undefined;
   return (writer, message) => {
     slots ??= type.fields.map(slotOf);

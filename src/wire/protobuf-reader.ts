@@ -1,15 +1,16 @@
 /**
- * Reads wire primitives of protobuf from bytes that nobody has checked. Throws WireFault (never anything else) on truncation, overlong
- * varints, bad wire types, text that is not UTF-8 and too deep nesting. Knows nothing of schemas.
- * Invariant: `position <= end <= buffer.length`; `end` is the end of the innermost message being read.
+ * Reads protobuf wire primitives from untrusted bytes, without a schema. Throws only `WireFault`: on truncation,
+ * overlong varints, bad wire types, invalid UTF-8 and excessive nesting.
+ *
+ * Invariant: `position <= end <= buffer.length`, where `end` is the end of the innermost message being read.
  */
 import { WireFault } from './fault.js';
 import { canonicalInt64, type Int64 } from './int64.js';
 import { MAX_CACHED_TEXT, TextCache } from './text-cache.js';
 
-/** Nesting that protobuf implementations agree to accept. */
+/** The conventional recursion limit of protobuf implementations. */
 const MAX_DEPTH = 100;
-/** Up to here copying byte by byte beats making a view. */
+/** Up to this length, copying byte by byte is faster than creating a view. */
 const SHORT_BYTES = 64;
 const TWO_32 = 0x1_0000_0000;
 const MAX_SAFE_HIGH = 0x1f_ffff;
@@ -28,7 +29,7 @@ export class ProtobufReader {
   #high = 0;
   position = 0;
   end: number;
-  /** Set by whoever finds a required field unset; see required.ts. */
+  /** Set by a decoder that finds a required field missing; see required.ts. */
   incomplete = false;
 
   constructor(bytes: Uint8Array) {
@@ -55,7 +56,7 @@ export class ProtobufReader {
     if (this.#depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
   }
 
-  /** A length prefix that fits in what is left. */
+  /** Reads a length prefix and checks it against the remaining input. */
   length(): number {
     const length = this.uint32();
     if (length > this.end - this.position) throw truncated();
@@ -130,7 +131,7 @@ export class ProtobufReader {
     }
   }
 
-  /** A copy: a view would keep the whole input alive. */
+  /** Returns a copy, because a view would keep the whole input alive. */
   bytes(): Uint8Array {
     const length = this.length();
     const from = this.#take(length);
@@ -194,7 +195,7 @@ export class ProtobufReader {
     return false;
   }
 
-  /** How much the stack of gathered elements holds; lists inside lists use it in turn. */
+  /** Returns the height of the element stack, which nested lists share. */
   mark(): number {
     return this.#gatheredCount;
   }
@@ -204,7 +205,7 @@ export class ProtobufReader {
     this.#gatheredCount += 1;
   }
 
-  /** Takes off what was gathered since `mark`. */
+  /** Pops and returns the elements gathered since `mark`. */
   release(mark: number): unknown[] {
     const items = this.#gathered.slice(mark, this.#gatheredCount);
     this.#gatheredCount = mark;

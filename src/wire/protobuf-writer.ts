@@ -6,7 +6,7 @@
 const INITIAL_BYTES = 16 * 1024;
 /** A scratch buffer above this is dropped after use, so that one huge message does not hold memory for ever. */
 const KEEP_BYTES = 4 * 1024 * 1024;
-/** Up to here copying char by char beats the call into native code. */
+/** Up to this length, copying characters in JavaScript is faster than calling native code. */
 const SHORT_TEXT = 80;
 const TWO_32 = 0x1_0000_0000;
 const NEWLINE = 0x0a;
@@ -32,7 +32,7 @@ export class ReverseWriter {
     return result;
   }
 
-  /** Forgets what was written. */
+  /** Discards the written bytes. */
   reset(): void {
     if (this.#buffer.length > KEEP_BYTES) {
       this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
@@ -154,7 +154,7 @@ export class ReverseWriter {
     this.uint32(bytes);
   }
 
-  /** A number in decimal digits, and a newline. */
+  /** Writes a decimal number and a newline, as the RecordIO length prefix. */
   line(value: number): void {
     this.uint32(NEWLINE);
     let rest = value;

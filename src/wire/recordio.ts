@@ -1,8 +1,8 @@
 /**
- * RecordIO: decimal length, newline, payload, and again. Encoding puts length line and payload into one buffer, because clients expect
- * each record to arrive as one HTTP chunk (docs/protocol.md#event-streams). Decoding takes any chunking in time linear in the input
- * and holds at most one unfinished record; memory grows with what has arrived, not with what a length line promises. After a Rejection
- * the stream is dead.
+ * RecordIO framing: a decimal length, a newline and the payload. The encoder returns one buffer per record, because
+ * clients expect one HTTP chunk each (docs/protocol.md#event-streams). The decoder accepts any chunking in linear time
+ * and buffers at most one partial record. Its memory grows with the received bytes, not the announced length. A
+ * `Rejection` is permanent.
  */
 import { type Rejection, reject } from '../base/rejection.js';
 
@@ -33,7 +33,7 @@ export class RecordDecoder {
   #body: Buffer | undefined;
   #bodyBytes = 0;
 
-  /** `maxRecordBytes` bounds a single record. */
+  /** `maxRecordBytes` limits the size of a single record. */
   constructor(options: { maxRecordBytes: number }) {
     this.#maxRecordBytes = options.maxRecordBytes;
   }
@@ -105,7 +105,7 @@ export class RecordDecoder {
     return to;
   }
 
-  /** Doubles, so that byte-sized chunks cost linear time, and never beyond the record. */
+  /** Grows the body buffer by doubling, up to the record's size, so that tiny chunks still take linear time. */
   #bodyOf(needed: number, wanted: number): Buffer {
     const held = this.#body;
     if (held !== undefined && held.length >= needed) return held;

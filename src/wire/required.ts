@@ -1,6 +1,6 @@
 /**
- * Finds required fields that are not set. Runs only when a decoder has noticed that something is missing, so it may be slow.
- * Never changes the message. The list is bounded: a message of a million broken items must not make a huge answer.
+ * Lists the missing required fields of a message. It runs only after a decoder has found one, so speed is unimportant.
+ * The list is capped to keep error responses small.
  */
 import { AssertionError } from '../base/assert.js';
 import type { EnumType, Field, MessageType } from './schema.js';
@@ -40,12 +40,15 @@ function collectField(field: Field, type: MessageType<object>, value: unknown, p
   }
 }
 
-/** An encoder met a message that its type forbids. A function of its own: the encoders must not build this text for every field. */
+/**
+ * Throws for a missing required field during encoding. It is a separate function to keep message formatting out of the
+ * hot path.
+ */
 export function unsetRequired(type: MessageType<object>, name: string): never {
   throw new AssertionError(`${type.fullName}: required field ${name} is not set`);
 }
 
-/** An encoder met an enum value that is not one. */
+/** Throws for an invalid enum value during encoding. */
 export function unknownName(type: EnumType<string>, value: unknown): never {
   throw new AssertionError(`${type.fullName} has no value ${String(value)}`);
 }

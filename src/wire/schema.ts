@@ -40,7 +40,7 @@ export interface EnumType<Name extends string> {
   readonly fullName: string;
   readonly numberOf: ReadonlyMap<Name, number>;
   readonly nameOf: ReadonlyMap<number, Name>;
-  /** What a value that is not in the table is read as; undefined: it is dropped, or a fault where one is required. */
+  /** Fallback for unknown values. Without one, they are dropped, or rejected in a required field. */
   readonly unknown?: Name | undefined;
 }
 
@@ -51,19 +51,19 @@ export interface MessageType<T extends object> {
   readonly fields: readonly Field[];
   readonly byNumber: ReadonlyMap<number, Field>;
   readonly byName: ReadonlyMap<string, Field>;
-  /** Of types that travel with every task. */
+  /** Generated fast-path loops, for the types that are sent for every task. */
   readonly unrolled?: Unrolled<object> | undefined;
   /** Never present; carries the type. */
   readonly shape?: T;
 }
 
 /**
- * The codecs' loops over the fields of one type, written out (DESIGN.md). They only name properties: what is done with a value is in `byNumber`, closures
- * that a codec made of the table.
+ * Unrolled codec loops for one type (DESIGN.md). They only access properties by name; the codec's closures in
+ * `byNumber` process the values.
  */
 export interface Unrolled<T> {
   write(writer: unknown, message: T, byNumber: FieldClosures, unset: (name: string) => never): void;
-  /** Up to `reader.end`, into a message that is empty. Returns whether it has all required fields. */
+  /** Reads up to `reader.end` into an empty message. Returns whether all required fields are present. */
   read(reader: Tags, message: T, byNumber: FieldClosures, other: OtherTag): boolean;
 }
 
@@ -124,7 +124,7 @@ export function messageType<T extends object>(
   return new LazyMessageType<T>(fullName, build, unrolled);
 }
 
-/** What `make` makes of each field, at the field's number. */
+/** Maps each field with `make` into an array indexed by field number. */
 export function byFieldNumber<Made>(
   type: MessageType<object>,
   make: (field: Field) => Made,

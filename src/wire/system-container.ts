@@ -1,6 +1,6 @@
 /**
- * System containers of LXC as a client of Mesos asks for them: a Docker container whose run-time is `lxc`. Two members of DockerInfo say what
- * NetworkInfo says of other containers; here they become the same. Pure.
+ * A Mesos client requests an LXC system container as a Docker container with the runtime `lxc`. These functions
+ * translate its DockerInfo to the network and image forms of other containers. Pure.
  */
 import type * as mesos from './gen/mesos.js';
 
@@ -18,7 +18,7 @@ export function isEngineContainer(container: mesos.ContainerInfo | undefined): b
   return container?.type === 'DOCKER' && !isSystemContainer(container);
 }
 
-/** `named`: those of its `network_infos` that have a name. */
+/** Merges `docker.network` and `docker.port_mappings` into `named`, the container's named `network_infos`. */
 export function networksOfSystem(
   { docker }: mesos.ContainerInfo,
   named: readonly mesos.NetworkInfo[],
@@ -29,7 +29,7 @@ export function networksOfSystem(
   return [{ ...first, port_mappings: [...(first.port_mappings ?? []), ...ports] }, ...others];
 }
 
-/** The image that it is made of; undefined: it has none. A path is a directory of the machine. */
+/** Returns the container's image, if any. An image name that is a path refers to a host directory. */
 export function imageOfContainer(container: mesos.ContainerInfo | undefined): mesos.Image | undefined {
   if (container === undefined || !isSystemContainer(container)) return container?.mesos?.image;
   const { force_pull_image: isForced, image = '' } = container.docker ?? {};

@@ -1,6 +1,6 @@
 /**
- * Which task states end a task (docs/protocol.md#task-states-and-reasons). TASK_UNREACHABLE and TASK_UNKNOWN do not: it may
- * come back.
+ * Terminal task states (docs/protocol.md#task-states-and-reasons). TASK_UNREACHABLE and TASK_UNKNOWN are not terminal,
+ * because the task may return.
  */
 import type { Task } from './gen/mesoctl-api.js';
 import type * as mesos from './gen/mesos.js';
@@ -16,12 +16,12 @@ const TERMINAL: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_GONE_BY_OPERATOR',
 ]);
 
-/** Nothing follows such a state. */
+/** Whether a task can never leave this state. */
 export function isTerminal(state: mesos.TaskState): boolean {
   return TERMINAL.has(state);
 }
 
-/** Also where its last state is none that ends a task, as that of one whose agent never came back. */
+/** Whether the task is terminal, or was completed in a non-terminal state, as when its agent never returned. */
 export function isOver({ place, state }: Pick<Task, 'place' | 'state'>): boolean {
   return isTerminal(state) || place === 'COMPLETED';
 }

@@ -1,7 +1,7 @@
 /**
- * Remembers short ASCII texts by their bytes: ids, roles and resource names repeat millions of times in a re-registration, and each
- * distinct one should be decoded and held once. Direct-mapped, so it is bounded and a collision only costs a decode.
- * Pure by effect: what it returns depends on the bytes alone.
+ * Interns short ASCII strings during decoding, because ids, roles and resource names repeat millions of times in
+ * reregistrations. The cache is direct-mapped, so its size is fixed and a collision costs only a decode. Results depend
+ * only on the input bytes.
  */
 const SLOTS = 8192;
 /** Longer texts rarely repeat. */

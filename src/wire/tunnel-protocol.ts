@@ -1,3 +1,5 @@
-/** The name under which a client asks a master for a tunnel (docs/security.md#clients-without-tls), and where. */
+/**
+ * The Upgrade protocol and path with which a client opens a tunnel to a master (docs/security.md#clients-without-tls).
+ */
 export const TUNNEL_PROTOCOL = 'mesoctl-tunnel/1';
 export const TUNNEL_PATH = '/api/mesoctl/v1/tunnel';

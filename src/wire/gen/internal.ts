@@ -19,7 +19,7 @@ export const ReregisterFrameworkMessage: MessageType<ReregisterFrameworkMessage>
   { no: 3, name: "failover", label: 'required', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** A `mesos.scheduler.Call` as far as it differs from that of v1: read it so first, and as v1 unless it subscribes. */
+/** The parts of `mesos.scheduler.Call` that differ from v1. Decode as this first, then as v1 unless it is SUBSCRIBE. */
 export interface SubscribeCall {
   framework_id?: mesos.FrameworkID | undefined;
   type?: scheduler.Call_Type | undefined;
@@ -60,7 +60,7 @@ export const DeactivateFrameworkMessage: MessageType<DeactivateFrameworkMessage>
 
 export interface LaunchTasksMessage {
   framework_id: mesos.FrameworkID;
-  /** Of drivers before Mesos 0.20. */
+  /** Sent by drivers before Mesos 0.20. */
   offer_id?: mesos.OfferID | undefined;
   tasks?: mesos.TaskInfo[] | undefined;
   filters?: mesos.Filters | undefined;
@@ -121,7 +121,7 @@ export const FrameworkReregisteredMessage: MessageType<FrameworkReregisteredMess
 
 export interface ResourceOffersMessage {
   offers?: mesos.Offer[] | undefined;
-  /** One for each offer: where messages for executors of its agent go. */
+  /** For each offer, the UPID that receives messages for the executors of its agent. */
   pids?: string[] | undefined;
 }
 export const ResourceOffersMessage: MessageType<ResourceOffersMessage> = messageType('mesos.internal.ResourceOffersMessage', () => [
@@ -219,7 +219,7 @@ export const ReconnectExecutorMessage: MessageType<ReconnectExecutorMessage> = m
 export interface RunTaskMessage {
   framework_id: mesos.FrameworkID;
   framework: mesos.FrameworkInfo;
-  /** Of the scheduler; may be empty. */
+  /** UPID of the scheduler; may be empty. */
   pid: string;
   task: mesos.TaskInfo;
 }
@@ -264,7 +264,7 @@ export const StatusUpdate: MessageType<StatusUpdate> = messageType('mesos.intern
 
 export interface StatusUpdateMessage {
   update: StatusUpdate;
-  /** Who awaits the acknowledgement. Without it libmesos hides the uuid from its scheduler. */
+  /** The UPID that expects the acknowledgement. Without it libmesos hides the uuid from its scheduler. */
   pid?: string | undefined;
 }
 export const StatusUpdateMessage: MessageType<StatusUpdateMessage> = messageType('mesos.internal.StatusUpdateMessage', () => [
@@ -312,7 +312,7 @@ export const ExecutorToFrameworkMessage: MessageType<ExecutorToFrameworkMessage>
 ]);
 
 export interface AuthenticateMessage {
-  /** Of the scheduler; the sender is another process. */
+  /** UPID of the scheduler, which differs from the sending process. */
   pid: string;
 }
 export const AuthenticateMessage: MessageType<AuthenticateMessage> = messageType('mesos.internal.AuthenticateMessage', () => [

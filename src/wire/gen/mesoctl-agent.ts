@@ -23,7 +23,7 @@ export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.agent.v1.Call.Ty
 
 export interface Call_PullImage {
   name: string;
-  /** the text of a Docker configuration; counts before the agent's own */
+  /** a Docker config.json that takes precedence over the agent's */
   docker_config?: Uint8Array | undefined;
 }
 export const Call_PullImage: MessageType<Call_PullImage> = messageType('mesoctl.agent.v1.Call.PullImage', () => [
@@ -67,12 +67,12 @@ export const Call_ReadOutput: MessageType<Call_ReadOutput> = messageType('mesoct
 
 export interface Response {
   type: Call_Type;
-  /** all, the one that was pulled, or those that went */
+  /** all images, the pulled image or the pruned images, depending on the call */
   images?: Image[] | undefined;
-  /** LIST_IMAGES: under way */
+  /** LIST_IMAGES: pulls in progress */
   pulls?: Pull[] | undefined;
   networks?: Network[] | undefined;
-  /** oldest first, at most 120 however long it lived; none: this agent process has not seen it */
+  /** oldest first, at most 120 for any lifetime; empty if this agent process has no samples */
   usage?: UsagePoint[] | undefined;
   output?: Output | undefined;
   /** CONTAINER_USAGE: what impairs the container: pids-limit or docker-engine */
@@ -104,12 +104,12 @@ export const Output: MessageType<Output> = messageType('mesoctl.agent.v1.Output'
   { no: 4, name: "has_loss", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Of a container, from the point before it to this one. */
+/** A container's resource usage between the previous point and this one. */
 export interface UsagePoint {
   time: number;
-  /** cores, on average; unset: not known, as of the first point */
+  /** average cores; unset if unknown, as for the first point */
   cpus?: number | undefined;
-  /** the most that was seen, with what the kernel keeps of files; unset: nobody counts it */
+  /** highest sample, including page cache; unset if not measured */
   mem_bytes?: Int64 | undefined;
 }
 export const UsagePoint: MessageType<UsagePoint> = messageType('mesoctl.agent.v1.UsagePoint', () => [
@@ -118,13 +118,13 @@ export const UsagePoint: MessageType<UsagePoint> = messageType('mesoctl.agent.v1
   { no: 3, name: "mem_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** That tasks can ask for by name. */
+/** A network that tasks can request by name. */
 export interface Network {
-  /** unset: the file that should make it does not say */
+  /** unset if its configuration file has no name */
   name?: string | undefined;
   /** bridge, or CNI for plugins */
   kind: string;
-  /** why no task can have it */
+  /** why the network is unusable */
   problem?: string | undefined;
 }
 export const Network: MessageType<Network> = messageType('mesoctl.agent.v1.Network', () => [
@@ -136,11 +136,11 @@ export const Network: MessageType<Network> = messageType('mesoctl.agent.v1.Netwo
 export interface Image {
   digest: string;
   names?: string[] | undefined;
-  /** on the disk, with layers that other images have as well */
+  /** size on disk, including layers shared with other images */
   size: Int64;
   created_at?: number | undefined;
   last_used_at: number;
-  /** that use it now */
+  /** containers that currently use the image */
   container_ids?: mesos.ContainerID[] | undefined;
 }
 export const Image: MessageType<Image> = messageType('mesoctl.agent.v1.Image', () => [
@@ -154,7 +154,7 @@ export const Image: MessageType<Image> = messageType('mesoctl.agent.v1.Image', (
 
 export interface Pull {
   name: string;
-  /** that has come */
+  /** bytes downloaded so far */
   size: Int64;
   /** unset: not known yet */
   total_size?: Int64 | undefined;

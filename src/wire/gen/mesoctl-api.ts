@@ -17,8 +17,9 @@ export interface Call {
   remove_member?: Call_RemoveMember | undefined;
   transfer_leadership?: Call_TransferLeadership | undefined;
   /**
-   * Of type UPDATE_QUOTA, UPDATE_MAINTENANCE_SCHEDULE, START_MAINTENANCE, STOP_MAINTENANCE, DRAIN_AGENT, DEACTIVATE_AGENT,
-   * REACTIVATE_AGENT, MARK_AGENT_GONE or TEARDOWN: judged as of now and answered as the call itself would be, but not carried out.
+   * The call to dry-run: UPDATE_QUOTA, UPDATE_MAINTENANCE_SCHEDULE, START_MAINTENANCE, STOP_MAINTENANCE, DRAIN_AGENT,
+   * DEACTIVATE_AGENT, REACTIVATE_AGENT, MARK_AGENT_GONE or TEARDOWN. It gets the response that it would get now, but is
+   * not applied.
    */
   check?: master.Call | undefined;
   framework_calls?: Call_FrameworkCalls | undefined;
@@ -69,16 +70,16 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
 export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES';
 export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30 }, 'UNKNOWN');
 
-/** What a framework's scheduler called lately, and what became of it. */
+/** Requests a scheduler's recent calls and their outcomes. */
 export interface Call_FrameworkCalls {
-  /** completed ones too, as long as the master shows them */
+  /** may be a completed framework that is still retained */
   framework_id: mesos.FrameworkID;
 }
 export const Call_FrameworkCalls: MessageType<Call_FrameworkCalls> = messageType('mesoctl.api.v1.Call.FrameworkCalls', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
 ]);
 
-/** The leader waits for it up to a minute: it is to be started meanwhile, or runs already, with --join and an empty work directory. */
+/** Adds a master. The leader waits up to a minute for it to be running with --join and an empty work directory. */
 export interface Call_AddMember {
   name: string;
   /** HOST:PORT */
@@ -104,18 +105,21 @@ export const Call_TransferLeadership: MessageType<Call_TransferLeadership> = mes
 ]);
 
 /**
- * Why something is not offered now: to a framework, to a role (and the roles below it), of an agent, or what a task wants.
- * What is set narrows the question; resources alone are asked for a framework that would come for them.
+ * Explains why resources are not being offered. Each field that is set narrows the query to a framework, a role (with
+ * its descendants), an agent or a task's resources. With only resources, the query assumes a new framework.
  */
 export interface Call_Why {
   role?: string | undefined;
-  /** What one offer must hold; none: any offer. A SCALAR named like ranges ("ports") is so many of them, whichever. */
+  /**
+   * Resources that a single offer must contain; empty means any offer. A SCALAR with the name of a ranges resource
+   * ("ports") requests that many arbitrary values.
+   */
   resources?: mesos.Resource[] | undefined;
   framework_id?: mesos.FrameworkID | undefined;
   agent_id?: mesos.AgentID | undefined;
-  /** In the place of those that the framework subscribed with. */
+  /** Overrides the offer constraints that the framework subscribed with. */
   constraints?: scheduler.OfferConstraints_RoleConstraints | undefined;
-  /** of the task: agents that cannot hold limits are left out */
+  /** task limits; excludes agents that cannot enforce them */
   limits?: { [key: string]: mesos.Value_Scalar } | undefined;
   /** at most 1000 */
   max_findings?: number | undefined;
@@ -131,7 +135,7 @@ export const Call_Why: MessageType<Call_Why> = messageType('mesoctl.api.v1.Call.
 ]);
 
 export interface Call_Subscribe {
-  /** What the stream is about; none: everything. COUNTED comes to whoever takes every kind. */
+  /** The kinds of objects to stream; empty means all. COUNTED is sent only to subscribers of all kinds. */
   kinds?: Kind[] | undefined;
   /** the stream ends after SNAPSHOT_END */
   snapshot_only?: boolean | undefined;
@@ -141,14 +145,14 @@ export const Call_Subscribe: MessageType<Call_Subscribe> = messageType('mesoctl.
   { no: 2, name: "snapshot_only", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
 ]);
 
-/** Kills a task of any framework; its scheduler hears of the end as of any other. */
+/** Kills a task of any framework. Its scheduler receives the normal status updates. */
 export interface Call_KillTask {
   task_id: mesos.TaskID;
   /** needed where several frameworks have a live task of this id */
   framework_id?: mesos.FrameworkID | undefined;
   /** default: the task's own */
   kill_policy?: mesos.KillPolicy | undefined;
-  /** judge, do nothing */
+  /** only validate the call */
   dry_run?: boolean | undefined;
 }
 export const Call_KillTask: MessageType<Call_KillTask> = messageType('mesoctl.api.v1.Call.KillTask', () => [
@@ -158,14 +162,17 @@ export const Call_KillTask: MessageType<Call_KillTask> = messageType('mesoctl.ap
   { no: 4, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
 ]);
 
-/** Changes what a running task of any framework has. Unset: it stays. Its scheduler hears of it by a status update. */
+/**
+ * Changes the resources of a running task of any framework. Unset resources stay unchanged. The scheduler is notified
+ * by a status update.
+ */
 export interface Call_ResizeTask {
   task_id: mesos.TaskID;
   /** needed where several frameworks have a live task of this id */
   framework_id?: mesos.FrameworkID | undefined;
   cpus?: number | undefined;
   mem_mb?: number | undefined;
-  /** judge, do nothing */
+  /** only validate the call */
   dry_run?: boolean | undefined;
 }
 export const Call_ResizeTask: MessageType<Call_ResizeTask> = messageType('mesoctl.api.v1.Call.ResizeTask', () => [
@@ -177,9 +184,9 @@ export const Call_ResizeTask: MessageType<Call_ResizeTask> = messageType('mesoct
 ]);
 
 /**
- * Everything that people may mean by `reference`. The best of these that fits anything decides: the full id; the name
- * (hostname of agents); the last part of an id ("S9", "0003"); the beginning of an id; its end; an empty reference
- * fits all. `complete`: for completion, what begins like `reference` (ids, last parts, names), in order.
+ * Finds the objects that `reference` may mean. The first rule that matches anything applies: full id, name (hostname
+ * for agents), last id segment ("S9", "0003"), id prefix, id suffix. An empty reference matches all. With `complete`,
+ * returns sorted prefix matches on ids, last segments and names, for shell completion.
  */
 export interface Call_Find {
   kind: Kind;
@@ -187,7 +194,7 @@ export interface Call_Find {
   /** at most 100 */
   limit?: number | undefined;
   complete?: boolean | undefined;
-  /** tasks and offers of this one only */
+  /** limits tasks and offers to this framework */
   framework_id?: mesos.FrameworkID | undefined;
 }
 export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Call.Find', () => [
@@ -198,7 +205,7 @@ export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Cal
   { no: 5, name: "framework_id", label: 'optional', kind: 'message', message: mesos.FrameworkID },
 ]);
 
-/** What there is. */
+/** The kinds of cluster objects. */
 export type Kind = 'UNKNOWN_KIND' | 'AGENTS' | 'FRAMEWORKS' | 'TASKS' | 'OFFERS' | 'ROLES';
 export const Kind: EnumType<Kind> = enumType('mesoctl.api.v1.Kind', { UNKNOWN_KIND: 0, AGENTS: 1, FRAMEWORKS: 2, TASKS: 3, OFFERS: 4, ROLES: 5 }, 'UNKNOWN_KIND');
 
@@ -213,7 +220,7 @@ export interface Response {
   resize_task?: Response_ResizeTask | undefined;
   whoami?: mesoctl_security.WhoAmI | undefined;
   ticket?: mesoctl_security.Ticket | undefined;
-  /** LIST_USERS; SET_USER: that one */
+  /** LIST_USERS: all users; SET_USER: the changed user */
   users?: mesoctl_security.User[] | undefined;
   tokens?: mesoctl_security.Token[] | undefined;
   created_token?: mesoctl_security.CreatedToken | undefined;
@@ -221,7 +228,7 @@ export interface Response {
   nodes?: mesoctl_security.Nodes | undefined;
   store_entries?: mesoctl_store.Entries | undefined;
   store_written?: mesoctl_store.Written | undefined;
-  /** LEASE_TAKE; LEASE_GET: unset when nobody has it */
+  /** for LEASE_TAKE and LEASE_GET; unset if the lease is free */
   lease?: mesoctl_store.Lease | undefined;
   releases?: Response_Releases | undefined;
 }
@@ -247,15 +254,15 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
 ]);
 
 export interface Response_Releases {
-  /** never falls; a master that knows only lower ones refuses the work directory */
+  /** never decreases; a master that supports only lower formats rejects the work directory */
   registry_format: number;
-  /** what it holds now that format 3 has no place for */
+  /** current contents that format 3 cannot store */
   registry_contents?: Response_Releases_Content[] | undefined;
-  /** those that are registered with this leader */
+  /** releases of the agents registered with this leader */
   agents?: Response_AgentRelease[] | undefined;
-  /** have not returned to it yet: their release is not known */
+  /** agents that have not reregistered yet; their release is unknown */
   awaited_agents: number;
-  /** nor is theirs */
+  /** their release is unknown too */
   unreachable_agents: number;
 }
 export const Response_Releases: MessageType<Response_Releases> = messageType('mesoctl.api.v1.Response.Releases', () => [
@@ -272,9 +279,9 @@ export const Response_Releases_Content: EnumType<Response_Releases_Content> = en
 export interface Response_AgentRelease {
   version: string;
   connected: number;
-  /** ran it when their link was lost */
+  /** agents that ran this version when they disconnected */
   disconnected: number;
-  /** of connected ones, at most 3 */
+  /** up to 3 of the connected agents */
   hostnames?: string[] | undefined;
 }
 export const Response_AgentRelease: MessageType<Response_AgentRelease> = messageType('mesoctl.api.v1.Response.AgentRelease', () => [
@@ -285,13 +292,13 @@ export const Response_AgentRelease: MessageType<Response_AgentRelease> = message
 ]);
 
 export interface Response_FrameworkCalls {
-  /** calls from before are not known */
+  /** when recording started */
   since: number;
-  /** there may have been some: the framework is older than the leadership of this master */
+  /** earlier calls may exist, because the framework predates this leader */
   has_earlier: boolean;
-  /** calls since then, however many of them are told */
+  /** number of calls since `since`, including those not listed */
   total: Int64;
-  /** In order of time, the newest last: the last 100 that were carried out, and the last 100 that were not, or not wholly. */
+  /** The last 100 successful calls and the last 100 failed or partly failed calls, oldest first. */
   calls?: Response_SchedulerCall[] | undefined;
 }
 export const Response_FrameworkCalls: MessageType<Response_FrameworkCalls> = messageType('mesoctl.api.v1.Response.FrameworkCalls', () => [
@@ -301,16 +308,19 @@ export const Response_FrameworkCalls: MessageType<Response_FrameworkCalls> = mes
   { no: 4, name: "calls", label: 'repeated', kind: 'message', message: Response_SchedulerCall },
 ]);
 
-/** One call, or several alike that came one after the other: then everything but `count` and `first_time` is of the newest. */
+/**
+ * One call, or a run of similar consecutive calls. Then all fields except `count` and `first_time` describe the
+ * newest.
+ */
 export interface Response_SchedulerCall {
   type: scheduler.Call_Type;
   outcome: Response_SchedulerCall_Outcome;
   time: number;
   count: Int64;
   first_time: number;
-  /** what the call is about */
+  /** the objects that the call refers to */
   named?: Response_Named[] | undefined;
-  /** of its filters */
+  /** from the call's filters */
   refuse_seconds?: number | undefined;
   /** set unless DONE */
   reason?: string | undefined;
@@ -339,7 +349,7 @@ export const Response_SchedulerCall_Outcome: EnumType<Response_SchedulerCall_Out
 export interface Response_Named {
   kind: Response_Named_Kind;
   total: number;
-  /** at most 3 */
+  /** up to 3 ids or names */
   first?: string[] | undefined;
 }
 export const Response_Named: MessageType<Response_Named> = messageType('mesoctl.api.v1.Response.Named', () => [
@@ -354,7 +364,7 @@ export const Response_Named_Kind: EnumType<Response_Named_Kind> = enumType('meso
 export interface Response_Refusal {
   kind: Response_Named_Kind;
   name: string;
-  /** of a task: as in its TASK_ERROR, TASK_DROPPED or TASK_LOST */
+  /** for a task, the message of its TASK_ERROR, TASK_DROPPED or TASK_LOST */
   message: string;
 }
 export const Response_Refusal: MessageType<Response_Refusal> = messageType('mesoctl.api.v1.Response.Refusal', () => [
@@ -367,14 +377,14 @@ export interface Response_Members {
   /** unset: this master is in no cluster yet */
   cluster_id?: string | undefined;
   term: Int64;
-  /** as the asked master knows it */
+  /** as known to the queried master */
   commit_index: Int64;
   last_index: Int64;
-  /** by name */
+  /** sorted by name */
   members?: Response_Member[] | undefined;
-  /** unset: nobody leads, or the address is not known yet */
+  /** unset if there is no leader or its address is unknown */
   leader?: mesos.MasterInfo | undefined;
-  /** when the asked master gave out a whole snapshot; unset: not since it started */
+  /** when this master last served a complete snapshot; unset if not since it started */
   snapshot_saved_at?: number | undefined;
 }
 export const Response_Members: MessageType<Response_Members> = messageType('mesoctl.api.v1.Response.Members', () => [
@@ -388,25 +398,25 @@ export const Response_Members: MessageType<Response_Members> = messageType('meso
 ]);
 
 export interface Response_Member {
-  /** random, made with the member's directory */
+  /** random, generated with the member's work directory */
   id: string;
   name: string;
   raft_address: string;
   role: Response_Member_MemberRole;
   leader: boolean;
-  /** the master that was asked */
+  /** true for the queried master */
   self: boolean;
-  /** with the master that was asked */
+  /** whether it is connected to the queried master */
   connected: boolean;
-  /** its log is durable and equal up to here; known by the leader only */
+  /** highest durably replicated log index; reported only by the leader */
   durable_index?: Int64 | undefined;
-  /** since it was last heard of; known by the leader only */
+  /** time since last contact; reported only by the leader */
   silent_seconds?: number | undefined;
-  /** newest kind of log operation it can apply */
+  /** feature level: the newest kind of log operation that it can apply */
   features?: number | undefined;
-  /** HOST:PORT where it answers clients; unset: not known, or of an older version */
+  /** HOST:PORT of its API; unset if unknown or an older release */
   api_address?: string | undefined;
-  /** of its software; unset: not connected, or one of the two masters is older than this field */
+  /** mesoctl version; unset if disconnected or either master predates this field */
   version?: string | undefined;
 }
 export const Response_Member: MessageType<Response_Member> = messageType('mesoctl.api.v1.Response.Member', () => [
@@ -433,7 +443,7 @@ export interface Response_Info {
   master_info: mesos.MasterInfo;
   api_version: number;
   cluster_name?: string | undefined;
-  /** of the master's software */
+  /** the master's mesoctl version */
   version?: string | undefined;
   started_at?: number | undefined;
   elected_at?: number | undefined;
@@ -452,17 +462,17 @@ export const Response_Info: MessageType<Response_Info> = messageType('mesoctl.ap
 export interface Response_Why {
   /** one sentence with numbers */
   summary: string;
-  /** the first is where to begin; each agent counts once, under the first thing in its way */
+  /** most relevant first; each agent is counted under its first blocking reason */
   reasons?: Response_Reason[] | undefined;
-  /** the one thing to do first */
+  /** the recommended first action */
   first_step?: string | undefined;
-  /** of mesoctl, for it */
+  /** mesoctl commands for `first_step` */
   commands?: string[] | undefined;
-  /** how many were considered */
+  /** number of agents considered */
   agents?: number | undefined;
-  /** of these, how many are free for it now */
+  /** number of those agents that could satisfy the request now */
   available?: number | undefined;
-  /** one by one, the nearest to an offer first, at most `max_findings` */
+  /** individual results, closest to an offer first, at most `max_findings` */
   findings?: Response_Finding[] | undefined;
 }
 export const Response_Why: MessageType<Response_Why> = messageType('mesoctl.api.v1.Response.Why', () => [
@@ -475,23 +485,23 @@ export const Response_Why: MessageType<Response_Why> = messageType('mesoctl.api.
   { no: 7, name: "findings", label: 'repeated', kind: 'message', message: Response_Finding },
 ]);
 
-/** Which numbers are there follows from the code; docs/extension-api.md has the table. */
+/** A reason that blocks offers. `code` determines which fields are set; see docs/extension-api.md. */
 export interface Response_Reason {
-  /** stable, for programs */
+  /** stable, machine-readable code */
   code: string;
   message: string;
-  /** how many agents this holds for */
+  /** number of agents with this reason */
   agents?: number | undefined;
-  /** the numbers below are of this one */
+  /** the closest agent, which the fields below describe */
   best_agent_id?: mesos.AgentID | undefined;
   best_hostname?: string | undefined;
   best_available?: mesos.Resource[] | undefined;
-  /** codes of what else is in the way there, in order */
+  /** codes of further blocking reasons on that agent, in order */
   behind?: string[] | undefined;
-  /** where one agent is asked about: how many frameworks, once for each role */
+  /** in a single-agent query: the number of framework and role pairs */
   frameworks?: number | undefined;
   shortages?: Response_Shortage[] | undefined;
-  /** who uses, holds or may have it */
+  /** frameworks and roles that use, are offered or may claim the resources */
   holders?: Response_Holder[] | undefined;
   role?: string | undefined;
   since?: number | undefined;
@@ -499,22 +509,22 @@ export interface Response_Reason {
   offer_id?: mesos.OfferID | undefined;
   constraint?: string | undefined;
   capability?: string | undefined;
-  /** "framework" or "agent" */
+  /** which side lacks `capability`: "framework" or "agent" */
   lacked_by?: string | undefined;
   state?: string | undefined;
   region?: string | undefined;
   master_region?: string | undefined;
-  /** who is served before, first ones first, at most 5 */
+  /** up to 5 frameworks that get offers earlier, in order */
   ahead?: Response_Standing[] | undefined;
   own?: Response_Standing | undefined;
-  /** the offer is held by the framework that is asked about */
+  /** the queried framework itself holds the offer */
   own_offer?: boolean | undefined;
-  /** frameworks are not ordered but drawn by weight */
+  /** frameworks are picked by weighted random choice instead of sorted */
   drawn?: boolean | undefined;
-  /** offers that the framework holds, in all its roles, and may hold */
+  /** offers that the framework holds across all roles; `max_offers` is its limit */
   outstanding?: number | undefined;
   max_offers?: number | undefined;
-  /** of an agent that one offer holds at most */
+  /** maximum fraction of an agent in one offer */
   fraction?: number | undefined;
 }
 export const Response_Reason: MessageType<Response_Reason> = messageType('mesoctl.api.v1.Response.Reason', () => [
@@ -552,7 +562,7 @@ export interface Response_Shortage {
   wanted: number;
   has: number;
   lacks: number;
-  /** of quota, and what of it is consumed */
+  /** the quota limit; `consumed` is its current usage */
   limit?: number | undefined;
   consumed?: number | undefined;
 }
@@ -573,9 +583,9 @@ export interface Response_Holder {
   offer_id?: mesos.OfferID | undefined;
   /** when the offer was made */
   since?: number | undefined;
-  /** when it is taken back in any case */
+  /** when the offer times out */
   until?: number | undefined;
-  /** when it is taken back if somebody without an offer waits for it */
+  /** when the offer is rescinded if a framework without offers is waiting */
   held_until?: number | undefined;
 }
 export const Response_Holder: MessageType<Response_Holder> = messageType('mesoctl.api.v1.Response.Holder', () => [
@@ -589,9 +599,9 @@ export const Response_Holder: MessageType<Response_Holder> = messageType('mesoct
   { no: 8, name: "held_until", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
-/** A place in fair sharing: `share` is the dominant share, offers included; share / weight decides, least first. */
+/** A rank in fair sharing. `share` is the dominant share including offers. The lowest share / weight goes first. */
 export interface Response_Standing {
-  /** where the order is decided; unset: among the frameworks of one role */
+  /** the role being ranked; unset when ranking the frameworks of one role */
   role?: string | undefined;
   framework_id: mesos.FrameworkID;
   framework_name?: string | undefined;
@@ -606,7 +616,7 @@ export const Response_Standing: MessageType<Response_Standing> = messageType('me
   { no: 5, name: "weight", label: 'required', kind: 'scalar', scalar: 'double' },
 ]);
 
-/** One agent; where one agent is asked about, one framework under one role. */
+/** The result for one agent or, in a single-agent query, for one framework and role. */
 export interface Response_Finding {
   agent_id: mesos.AgentID;
   hostname?: string | undefined;
@@ -628,10 +638,10 @@ export const Response_Finding: MessageType<Response_Finding> = messageType('meso
   { no: 8, name: "behind", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** The kill is on its way (or, dry run, would be); the task's end follows as status updates. */
+/** The kill was sent, or would be in a dry run. Status updates report the result. */
 export interface Response_KillTask {
   task: Task;
-  /** the agent is not connected: it is told when it returns */
+  /** the agent is disconnected and gets the kill when it reconnects */
   waits_for_agent?: boolean | undefined;
 }
 export const Response_KillTask: MessageType<Response_KillTask> = messageType('mesoctl.api.v1.Response.KillTask', () => [
@@ -640,10 +650,10 @@ export const Response_KillTask: MessageType<Response_KillTask> = messageType('me
 ]);
 
 export interface Response_ResizeTask {
-  /** as it is now */
+  /** the task's current state */
   task: Task;
   before: Amounts;
-  /** in a dry run it would have them */
+  /** in a dry run, the resources that it would have */
   after: Amounts;
 }
 export const Response_ResizeTask: MessageType<Response_ResizeTask> = messageType('mesoctl.api.v1.Response.ResizeTask', () => [
@@ -653,11 +663,11 @@ export const Response_ResizeTask: MessageType<Response_ResizeTask> = messageType
 ]);
 
 export interface Response_Find {
-  /** how many fit; `matches` holds at most `limit` of them */
+  /** number of matches, of which at most `limit` are returned */
   total: number;
   /** live ones first, newest first */
   matches?: Response_Match[] | undefined;
-  /** TASKS: agents that have not returned to a new leader, whose tasks it does not know yet */
+  /** TASKS: agents that have not reregistered, whose tasks are still unknown */
   awaited_agents?: number | undefined;
 }
 export const Response_Find: MessageType<Response_Find> = messageType('mesoctl.api.v1.Response.Find', () => [
@@ -666,7 +676,10 @@ export const Response_Find: MessageType<Response_Find> = messageType('mesoctl.ap
   { no: 3, name: "awaited_agents", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** One thing and what it belongs to. `*_detail`, the Mesos API's own picture, only where it is the single match. */
+/**
+ * A matching object and the objects that it belongs to. `*_detail` holds the Mesos API message, only for a unique
+ * match.
+ */
 export interface Response_Match {
   task?: Task | undefined;
   agent?: Agent | undefined;
@@ -706,30 +719,30 @@ export const Amounts: MessageType<Amounts> = messageType('mesoctl.api.v1.Amounts
 export interface Agent {
   agent_id: mesos.AgentID;
   state: Agent_State;
-  /** of the state */
+  /** when the agent entered `state` */
   since?: number | undefined;
-  /** of an unreachable agent: unknown after a change of master */
+  /** unknown for an unreachable agent after a master failover */
   hostname?: string | undefined;
-  /** of its HTTP server */
+  /** address of the agent's HTTP server */
   ip?: string | undefined;
   port?: number | undefined;
-  /** of the Mesos API */
+  /** Mesos API version */
   version?: string | undefined;
   registered_at?: number | undefined;
   attributes?: mesos.Attribute[] | undefined;
   total?: Amounts | undefined;
-  /** of the total, reserved to some role */
+  /** the part of `total` that is reserved for roles */
   reserved?: Amounts | undefined;
   usage?: AgentUsage | undefined;
-  /** of its software; unset: not registered with this master, or the master is older than this field */
+  /** unset if not registered with this master, or the master predates this field */
   mesoctl_version?: string | undefined;
-  /** DEACTIVATED for that alone: what its machine has run out of */
+  /** the exhausted host resource, if that is the only reason for DEACTIVATED */
   full?: string | undefined;
-  /** of the total, only lent */
+  /** the revocable part of `total` */
   revocable?: Amounts | undefined;
-  /** where the machine is */
+  /** fault domain (region and zone) */
   domain?: mesos.DomainInfo | undefined;
-  /** who makes containers there: mesos, docker, lxc; none: it is older than this field, or not here */
+  /** mesos, docker or lxc; empty if the agent is unregistered or predates this field */
   containerizers?: string[] | undefined;
   /** it honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
@@ -758,15 +771,15 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';
 export const Agent_State: EnumType<Agent_State> = enumType('mesoctl.api.v1.Agent.State', { UNKNOWN: 0, ACTIVE: 1, DISCONNECTED: 2, UNREACHABLE: 3, RECOVERED: 4, DRAINING: 5, DRAINED: 6, DEACTIVATED: 7 }, 'UNKNOWN');
 
-/** What changes on an agent with every task and offer. */
+/** An agent's frequently changing task count and resource usage. */
 export interface AgentUsage {
   agent_id: mesos.AgentID;
-  /** live ones */
+  /** number of active tasks */
   tasks?: number | undefined;
-  /** tasks and executors */
+  /** resources of tasks and executors */
   allocated?: Amounts | undefined;
   offered?: Amounts | undefined;
-  /** In use by frameworks that whoever asks may not see, or offered to them; what is left of the total is free. */
+  /** Resources used by or offered to frameworks that the caller may not see. The rest of the total is free. */
   others?: Amounts | undefined;
 }
 export const AgentUsage: MessageType<AgentUsage> = messageType('mesoctl.api.v1.AgentUsage', () => [
@@ -780,7 +793,7 @@ export const AgentUsage: MessageType<AgentUsage> = messageType('mesoctl.api.v1.A
 export interface Framework {
   framework_id: mesos.FrameworkID;
   state: Framework_State;
-  /** of the state */
+  /** when the framework entered `state` */
   since?: number | undefined;
   name?: string | undefined;
   user?: string | undefined;
@@ -791,16 +804,16 @@ export interface Framework {
   webui_url?: string | undefined;
   registered_at?: number | undefined;
   failover_timeout_seconds?: number | undefined;
-  /** disconnected: when it is removed with its tasks */
+  /** when a disconnected framework and its tasks will be removed */
   failover_deadline?: number | undefined;
-  /** it reads its events too slowly to get offers */
+  /** offers are withheld because the scheduler reads events too slowly */
   back_pressured?: boolean | undefined;
   usage?: FrameworkUsage | undefined;
-  /** `task launch --detach` left it behind: nobody is to be connected to it */
+  /** created by `task launch --detach`, so it is expected to be disconnected */
   detached?: boolean | undefined;
-  /** `id@ip:port` of its scheduler, if that is or last was on the old driver; since API version 10 */
+  /** `id@ip:port` if the scheduler last used the v0 driver; since API version 10 */
   driver?: string | undefined;
-  /** that driver was aborted, or its secret is over: it is connected, and gets no offers */
+  /** the driver is connected but gets no offers: it was aborted or its credential is no longer valid */
   deactivated?: boolean | undefined;
 }
 export const Framework: MessageType<Framework> = messageType('mesoctl.api.v1.Framework', () => [
@@ -829,15 +842,15 @@ export const Framework_State: EnumType<Framework_State> = enumType('mesoctl.api.
 
 export interface FrameworkUsage {
   framework_id: mesos.FrameworkID;
-  /** live ones */
+  /** number of active tasks */
   tasks?: number | undefined;
-  /** it holds */
+  /** number of outstanding offers */
   offers?: number | undefined;
   allocated?: Amounts | undefined;
   offered?: Amounts | undefined;
-  /** 0 to 1: largest part of any resource of the cluster */
+  /** its largest fraction (0 to 1) of any cluster resource */
   dominant_share?: number | undefined;
-  /** Since it registered with this master. */
+  /** This counter and the following ones start when the framework registers with this master. */
   offers_sent?: Int64 | undefined;
   offers_accepted?: Int64 | undefined;
   offers_declined?: Int64 | undefined;
@@ -862,33 +875,33 @@ export interface Task {
   task_id: mesos.TaskID;
   state: mesos.TaskState;
   place?: Task_Place | undefined;
-  /** of the state */
+  /** when the task entered `state` */
   since?: number | undefined;
   launched_at?: number | undefined;
   agent_id?: mesos.AgentID | undefined;
-  /** of a command task: its task id */
+  /** equals the task id for a command task */
   executor_id?: mesos.ExecutorID | undefined;
   name?: string | undefined;
   role?: string | undefined;
   resources?: Amounts | undefined;
-  /** where they differ from the resources */
+  /** set only where they differ from `resources` */
   limits?: Amounts | undefined;
-  /** of the newest status */
+  /** from the latest status update */
   reason?: mesos.TaskStatus_Reason | undefined;
   source?: mesos.TaskStatus_Source | undefined;
-  /** of the newest status, at most 512 characters */
+  /** from the latest status update, at most 512 characters */
   message?: string | undefined;
   healthy?: boolean | undefined;
   ip?: string | undefined;
   /** at most 8 */
   ports?: number[] | undefined;
-  /** with a container of its own within that of its executor */
+  /** runs in a nested container of its executor */
   in_group?: boolean | undefined;
-  /** of its own, by name; the first one has the ip. None: that of its machine */
+  /** network names, the first of which has `ip`; empty for the host network */
   networks?: string[] | undefined;
-  /** ports of its machine that lead to it; at most 8 */
+  /** host ports mapped to the task, at most 8 */
   published?: mesos.NetworkInfo_PortMapping[] | undefined;
-  /** of its resources, only lent to it */
+  /** the revocable part of `resources` */
   revocable?: Amounts | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.api.v1.Task', () => [
@@ -925,16 +938,16 @@ export interface Offer {
   agent_id: mesos.AgentID;
   role: string;
   resources?: Amounts | undefined;
-  /** of these, reserved */
+  /** the reserved part of `resources` */
   reserved?: Amounts | undefined;
-  /** of these, revocable */
+  /** the revocable part of `resources` */
   revocable?: Amounts | undefined;
-  /** how many */
+  /** number of ports */
   ports?: number | undefined;
   made_at: number;
-  /** when the master takes it back; unset: never */
+  /** when the offer times out; unset if never */
   expires_at?: number | undefined;
-  /** maintenance of the agent begins */
+  /** when the agent's maintenance starts */
   unavailable_at?: number | undefined;
 }
 export const Offer: MessageType<Offer> = messageType('mesoctl.api.v1.Offer', () => [
@@ -955,18 +968,18 @@ export interface Role {
   name: string;
   weight?: number | undefined;
   frameworks?: number | undefined;
-  /** Of the role and everything below it. */
+  /** This amount and the next two include the role's descendants. */
   allocated?: Amounts | undefined;
   offered?: Amounts | undefined;
   reserved?: Amounts | undefined;
-  /** 0 to 1, of the allocated */
+  /** 0 to 1, based on `allocated` */
   dominant_share?: number | undefined;
-  /** 0 to 1: its part by weight among siblings that want resources */
+  /** 0 to 1: its weighted share among sibling roles that want resources */
   fair_share?: number | undefined;
-  /** quota; unset: none */
+  /** quota guarantee, if any */
   guarantee?: Amounts | undefined;
   limit?: Amounts | undefined;
-  /** unset: none; since API version 5 */
+  /** unset if the role has no quota; since API version 5 */
   quota?: RoleQuota | undefined;
 }
 export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => [
@@ -983,13 +996,13 @@ export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => 
   { no: 11, name: "quota", label: 'optional', kind: 'message', message: RoleQuota },
 ]);
 
-/** A role's quota with what counts towards it, by name of the resource, whatever it is called; of the role and everything below it. */
+/** A role's quota and its usage, including descendant roles. The maps are keyed by resource name. */
 export interface RoleQuota {
   guarantees?: { [key: string]: mesos.Value_Scalar } | undefined;
   limits?: { [key: string]: mesos.Value_Scalar } | undefined;
   /** unreserved resources in use, and all reservations */
   consumed?: { [key: string]: mesos.Value_Scalar } | undefined;
-  /** of what is not reserved: held by frameworks as offers */
+  /** unreserved resources in outstanding offers */
   offered?: { [key: string]: mesos.Value_Scalar } | undefined;
 }
 export const RoleQuota: MessageType<RoleQuota> = messageType('mesoctl.api.v1.RoleQuota', () => [
@@ -999,12 +1012,15 @@ export const RoleQuota: MessageType<RoleQuota> = messageType('mesoctl.api.v1.Rol
   { no: 4, name: "offered", label: 'map', key: 'string', kind: 'message', message: mesos.Value_Scalar },
 ]);
 
-/** Counts since this master was elected, or of what a watcher saw who may not see everything; they only grow. Rates are their differences. */
+/**
+ * Monotonic counters since this master's election. For a subscriber with restricted visibility, they cover only the
+ * events that it saw.
+ */
 export interface Counts {
   offers_sent?: Int64 | undefined;
   offers_accepted?: Int64 | undefined;
   offers_declined?: Int64 | undefined;
-  /** expired ones too */
+  /** includes expired offers */
   offers_rescinded?: Int64 | undefined;
   tasks_launched?: Int64 | undefined;
   tasks_finished?: Int64 | undefined;
@@ -1030,10 +1046,10 @@ export const Counts: MessageType<Counts> = messageType('mesoctl.api.v1.Counts', 
 ]);
 
 /**
- * What SUBSCRIBE is answered with. First SUBSCRIBED, then SNAPSHOTs of bounded size, then SNAPSHOT_END; changes come at any
- * time after SUBSCRIBED, also between SNAPSHOTs. Everything is told as it is now, whole: a receiver puts what it hears in the place
- * of what it knew, and what it did not hear of again by SNAPSHOT_END is no more. Only the usage of agents and frameworks,
- * roles and counts lag behind what they sum up, by a second at most. SUBSCRIBED may come again: then all is told anew.
+ * The events of a SUBSCRIBE stream: SUBSCRIBED, SNAPSHOTs of limited size, then SNAPSHOT_END. Changes may arrive at any
+ * time after SUBSCRIBED, even between SNAPSHOTs. Each object is sent in full and replaces the client's copy. Objects
+ * not received by SNAPSHOT_END no longer exist. Usage, roles and counters lag by up to a second. A repeated SUBSCRIBED
+ * starts a new snapshot.
  */
 export interface Event {
   type: Event_Type;
@@ -1079,14 +1095,14 @@ export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.T
 export interface Event_Subscribed {
   info: Response_Info;
   heartbeat_interval_seconds: number;
-  /** How much the snapshot will hold, about. */
+  /** This field and the next three estimate the number of objects in the snapshot. */
   agents?: number | undefined;
   frameworks?: number | undefined;
   tasks?: number | undefined;
   offers?: number | undefined;
-  /** Whoever subscribed may not see everything: what follows is their part of it, as if it was all. */
+  /** True if the stream is filtered to what the subscriber may see, and presents that as the whole cluster. */
   partial?: boolean | undefined;
-  /** those that their account is bound to; none: rules bind them otherwise */
+  /** roles that the account is restricted to; empty if other rules restrict it */
   roles?: string[] | undefined;
 }
 export const Event_Subscribed: MessageType<Event_Subscribed> = messageType('mesoctl.api.v1.Event.Subscribed', () => [
@@ -1160,8 +1176,8 @@ export type Event_FrameworksUpdated_Reason = 'UNKNOWN' | 'SUBSCRIBED' | 'RESUBSC
 export const Event_FrameworksUpdated_Reason: EnumType<Event_FrameworksUpdated_Reason> = enumType('mesoctl.api.v1.Event.FrameworksUpdated.Reason', { UNKNOWN: 0, SUBSCRIBED: 1, RESUBSCRIBED: 2, DISCONNECTED: 3, CHANGED: 4, RECOVERED: 5 }, 'UNKNOWN');
 
 /**
- * Its tasks are told on their own. What the master keeps as history follows at once, as FRAMEWORKS_UPDATED with the state
- * COMPLETED, and is removed again as FORGOTTEN.
+ * A framework was removed; its tasks have separate events. It reappears immediately in FRAMEWORKS_UPDATED as
+ * COMPLETED, and is removed as FORGOTTEN when evicted from history.
  */
 export interface Event_FrameworkRemoved {
   framework_id: mesos.FrameworkID;
@@ -1191,7 +1207,7 @@ export interface Event_OfferEnded {
   framework_id: mesos.FrameworkID;
   agent_id: mesos.AgentID;
   outcome: Event_OfferEnded_Outcome;
-  /** accepted or declined: for how long the rest is not offered again */
+  /** if accepted or declined: how long the unused resources are filtered */
   refuse_seconds?: number | undefined;
 }
 export const Event_OfferEnded: MessageType<Event_OfferEnded> = messageType('mesoctl.api.v1.Event.OfferEnded', () => [

@@ -5,7 +5,7 @@ import * as agent from './agent.js';
 import * as mesos from './mesos.js';
 
 export interface CheckpointHeader {
-  /** 3 */
+  /** currently 3 */
   version: number;
 }
 export const CheckpointHeader: MessageType<CheckpointHeader> = messageType('mesoctl.checkpoint.v1.CheckpointHeader', () => [
@@ -18,7 +18,7 @@ export interface Agent {
   cluster_id?: string | undefined;
   highest_term?: Int64 | undefined;
   boot_id?: string | undefined;
-  /** while it drains */
+  /** set while the agent is draining */
   drain_config?: mesos.DrainConfig | undefined;
   /** wall clock, Unix milliseconds */
   drain_started_at_ms?: Int64 | undefined;
@@ -40,8 +40,8 @@ export const Framework: MessageType<Framework> = messageType('mesoctl.checkpoint
 ]);
 
 /**
- * An executor that a framework described, and the container it lives in. That of a command task has no row: its task says all. That of the built-in one,
- * whose `executor_info` has no command, is only the frame of the containers of its tasks.
+ * A framework-defined executor and its container. Command executors have no row, because their task has all the
+ * information. The built-in executor has no command in `executor_info` and only encloses its tasks' containers.
  */
 export interface Executor {
   framework_id: mesos.FrameworkID;
@@ -49,11 +49,11 @@ export interface Executor {
   container_id: mesos.ContainerID;
   kill_intent?: KillIntent | undefined;
   executor_info?: mesos.ExecutorInfo | undefined;
-  /** it has a program of its own, to which a task was sent */
+  /** a task was sent to this custom executor */
   got_task?: boolean | undefined;
-  /** the row stays until its tasks are acknowledged */
+  /** the executor has terminated; the row stays until its tasks are acknowledged */
   ended?: boolean | undefined;
-  /** its program has registered by the old driver protocol */
+  /** set if the executor registered with the v0 driver */
   driver?: ExecutorDriver | undefined;
 }
 export const Executor: MessageType<Executor> = messageType('mesoctl.checkpoint.v1.Executor', () => [
@@ -67,11 +67,11 @@ export const Executor: MessageType<Executor> = messageType('mesoctl.checkpoint.v
   { no: 8, name: "driver", label: 'optional', kind: 'message', message: ExecutorDriver },
 ]);
 
-/** Where the agent calls such a program back. */
+/** The address at which the agent reconnects to a v0 executor driver. */
 export interface ExecutorDriver {
   /** id@ip:port */
   pid: string;
-  /** it speaks TLS */
+  /** the driver uses TLS */
   encrypted?: boolean | undefined;
 }
 export const ExecutorDriver: MessageType<ExecutorDriver> = messageType('mesoctl.checkpoint.v1.ExecutorDriver', () => [
@@ -82,34 +82,34 @@ export const ExecutorDriver: MessageType<ExecutorDriver> = messageType('mesoctl.
 export interface Task {
   framework_id: mesos.FrameworkID;
   task_info: mesos.TaskInfo;
-  /** the one that its program runs in; of a group's it has that of the executor as parent */
+  /** the task's container; in a group, a child of the executor's container */
   container_id: mesos.ContainerID;
   /** newest state, acknowledged or not */
   state: mesos.TaskState;
-  /** of a command task or one in a group: else Executor has it */
+  /** for command and group tasks; otherwise stored in Executor */
   kill_intent?: KillIntent | undefined;
   launched_at_ms: Int64;
   /** one per consecutive state, `data` cleared */
   statuses?: mesos.TaskStatus[] | undefined;
-  /** format 2 only: there is a Container then */
+  /** format 2 only: implies that a Container row exists */
   container_started?: boolean | undefined;
-  /** unset: that of a command task, which has its id */
+  /** unset for a command task, whose executor id is the task id */
   executor_id?: mesos.ExecutorID | undefined;
-  /** sent to the program of its executor */
+  /** the task was sent to its executor */
   delivered?: boolean | undefined;
-  /** of the last updates from that program, which may send them again */
+  /** UUIDs of the executor's recent updates, to detect duplicates */
   received_uuids?: Uint8Array[] | undefined;
-  /** of a task that starts with others, or not at all */
+  /** identifies the task group, which launches atomically */
   group?: string | undefined;
-  /** once it runs, if it has a check or a health check */
+  /** set once a task with a check or health check is running */
   checks?: TaskChecks | undefined;
-  /** asked of the program of its executor, which may not have heard it */
+  /** a kill sent to the executor, which may not have received it */
   kill_call?: KillCall | undefined;
-  /** under way; `task_info` has what covers both sizes until it is done */
+  /** resize in progress; `task_info` covers both sizes until it finishes */
   resize?: TaskResize | undefined;
-  /** by the clock of an old driver: up to then it may have spoken of earlier tasks with this id */
+  /** v0 driver updates up to this driver timestamp may concern earlier tasks with this id */
   namesakes_until?: number | undefined;
-  /** set for Docker semantics, once the image is there */
+  /** set for Docker semantics, once the image is available */
   image?: TaskImage | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task', () => [
@@ -132,7 +132,7 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
 ]);
 
-/** What the instructions of its image mean for a task. */
+/** The effects of the image's Dockerfile instructions on a task. */
 export interface TaskImage {
   /** the HEALTHCHECK, if it is in use */
   health_check?: mesos.HealthCheck | undefined;
@@ -150,9 +150,9 @@ export const TaskImage: MessageType<TaskImage> = messageType('mesoctl.checkpoint
   { no: 4, name: "bypassed_entrypoint", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** The task is being given other resources. Nobody knows how far that came when the agent died: the next one begins it again. */
+/** A resize in progress. Its progress is not recorded, so a restarted agent repeats it. */
 export interface TaskResize {
-  /** of the master's order */
+  /** id of the master's request */
   uuid: Uint8Array;
   before?: mesos.Resource[] | undefined;
   after?: mesos.Resource[] | undefined;
@@ -163,23 +163,23 @@ export const TaskResize: MessageType<TaskResize> = messageType('mesoctl.checkpoi
   { no: 3, name: "after", label: 'repeated', kind: 'message', message: mesos.Resource },
 ]);
 
-/** What the program of an executor is told to end one of its tasks. */
+/** A KILL sent to a custom executor for one of its tasks. */
 export interface KillCall {
-  /** unset: that of the task */
+  /** defaults to the task's kill policy */
   policy?: mesos.KillPolicy | undefined;
 }
 export const KillCall: MessageType<KillCall> = messageType('mesoctl.checkpoint.v1.KillCall', () => [
   { no: 1, name: "policy", label: 'optional', kind: 'message', message: mesos.KillPolicy },
 ]);
 
-/** How far the checks of a task have come. What they last told is in its last status. */
+/** The state of a task's checks. Their latest result is in the task's last status. */
 export interface TaskChecks {
-  /** wall clock, Unix milliseconds: delay and grace period count from here */
+  /** start of the delay and grace period, in Unix milliseconds */
   since_ms: Int64;
-  /** of its health check, one after the other, up to now */
+  /** consecutive health check failures */
   failures?: number | undefined;
   has_been_healthy?: boolean | undefined;
-  /** for its health */
+  /** the task was killed for failing its health check */
   killed?: boolean | undefined;
 }
 export const TaskChecks: MessageType<TaskChecks> = messageType('mesoctl.checkpoint.v1.TaskChecks', () => [
@@ -194,11 +194,11 @@ export interface KillIntent {
   cause: KillIntent_Cause;
   /** wall clock, Unix milliseconds */
   started_at_ms: Int64;
-  /** when SIGTERM gives way to cgroup.kill */
+  /** when to escalate from SIGTERM to cgroup.kill */
   deadline_at_ms: Int64;
   /** SIGTERM was sent: a second one would disturb a clean-up */
   signalled?: boolean | undefined;
-  /** what schedulers are told, where the cause does not say it all */
+  /** extra detail for the status update */
   message?: string | undefined;
   /** the container was destroyed because it outlived its grace period */
   grace_expired?: boolean | undefined;
@@ -227,10 +227,7 @@ export const PendingUpdate: MessageType<PendingUpdate> = messageType('mesoctl.ch
   { no: 3, name: "status", label: 'required', kind: 'message', message: mesos.TaskStatus },
 ]);
 
-/**
- * Dynamic reservations and persistent volumes: what the resources of the agent have become since it was configured.
- * Outlives the id of the agent, because the data in the volumes does.
- */
+/** The agent's dynamic reservations and persistent volumes. They outlive the agent id, because the volumes' data does. */
 export interface Resources {
   /** stack format, not allocated */
   resources?: mesos.Resource[] | undefined;
@@ -241,11 +238,11 @@ export const Resources: MessageType<Resources> = messageType('mesoctl.checkpoint
 
 /** An operation on the agent's resources, until its outcome is acknowledged. */
 export interface Operation {
-  /** unset: of an operator */
+  /** unset for an operator's operation */
   framework_id?: mesos.FrameworkID | undefined;
   uuid: Uint8Array;
   info: mesos.Offer_Operation;
-  /** pending: its directories are being made or removed */
+  /** pending while its directories are being created or removed */
   status: mesos.OperationStatus;
 }
 export const Operation: MessageType<Operation> = messageType('mesoctl.checkpoint.v1.Operation', () => [
@@ -266,9 +263,9 @@ export interface Container {
   cgroup?: string | undefined;
   runtime_dir: string;
   sandbox_dir: string;
-  /** launched by a client of the agent's API, for no task */
+  /** set if launched through the agent API instead of for a task */
   client?: ClientContainer | undefined;
-  /** as --containerizers names it; unset: mesos. Others have 0 and "" for what they lack */
+  /** name in --containerizers, default mesos; others store 0 or "" in unused fields */
   containerizer?: string | undefined;
 }
 export const Container: MessageType<Container> = messageType('mesoctl.checkpoint.v1.Container', () => [
@@ -284,17 +281,17 @@ export const Container: MessageType<Container> = messageType('mesoctl.checkpoint
   { no: 10, name: "containerizer", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** What makes a container that of a client. */
+/** A container that was launched through the agent API. */
 export interface ClientContainer {
-  /** as the client asked for it */
+  /** the original request */
   launch: agent.Call_LaunchContainer;
-  /** what is told of it once it has ended */
+  /** the termination result, once it has exited */
   end?: agent.Response_WaitContainer | undefined;
-  /** the container it lives in, as in its own row */
+  /** the enclosing container, by the id in that container's row */
   outer_id?: mesos.ContainerID | undefined;
-  /** whose processes it has */
+  /** the user that its processes run as */
   user?: string | undefined;
-  /** the sandbox that its own lies in */
+  /** the top-level sandbox that contains its sandbox */
   sandbox_top?: string | undefined;
 }
 export const ClientContainer: MessageType<ClientContainer> = messageType('mesoctl.checkpoint.v1.ClientContainer', () => [

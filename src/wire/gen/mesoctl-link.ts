@@ -3,23 +3,23 @@ import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as mesos from './mesos.js';
 
-/** The only thing that travels on a link. */
+/** The envelope of every record on a link. */
 export interface LinkRecord {
   /** first record, agent side to master */
   hello?: Hello | undefined;
-  /** answer to Hello */
+  /** successful response to Hello */
   welcome?: Welcome | undefined;
-  /** answer to Hello, then the connection closes */
+  /** error response to Hello; the connection then closes */
   refused?: Refused | undefined;
   /** agent to master */
   agent?: AgentFrame | undefined;
   /** master to agent */
   master?: MasterFrame | undefined;
-  /** any master to a watching agent, whenever somebody leads */
+  /** any master to a watching agent, after each election */
   leader?: LeaderNotice | undefined;
-  /** master to an agent that has shown a certificate, after Welcome */
+  /** master to an agent with a certificate, after Welcome */
   keys?: KeysNotice | undefined;
-  /** the master with the socket to an agent whose Upgrade has asked to be held */
+  /** relaying master to an agent that opted in to the relay */
   held?: Held | undefined;
   /** leader to an agent with the capability "masters", after Welcome and on each change */
   masters?: MastersNotice | undefined;
@@ -67,11 +67,11 @@ export const LinkRecord: MessageType<LinkRecord> = messageType('mesoctl.link.v1.
   },
 });
 
-/** The master that has the agent's connection is there, and sees to it that the leader hears Hello. */
+/** Heartbeat from the relaying master, which forwards the agent's Hello to the leader. */
 export interface Held {
-  /** if nothing comes for so long, it is not there any more; until a Welcome that is not carried */
+  /** inactivity timeout for the relay; applies until a Welcome without `is_carried` */
   silence_ms: number;
-  /** why the link has ended, while its connection stays: the agent is to say Hello again */
+  /** why the link closed; the connection stays open and the agent must resend Hello */
   anew?: string | undefined;
 }
 export const Held: MessageType<Held> = messageType('mesoctl.link.v1.Held', () => [
@@ -79,16 +79,16 @@ export const Held: MessageType<Held> = messageType('mesoctl.link.v1.Held', () =>
   { no: 2, name: "anew", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** What travels between a standby and the leader ("Upgrade: mesoctl-trunk/1"): the links of many agents. */
+/** A record on the trunk ("Upgrade: mesoctl-trunk/1"), which multiplexes agent links between a standby and the leader. */
 export interface TrunkRecord {
-  /** from 1, without gaps, in the order of Open */
+  /** link number, assigned consecutively from 1 by Open */
   link?: Int64 | undefined;
   open?: TrunkRecord_Open | undefined;
   /** a LinkRecord */
   record?: Uint8Array | undefined;
-  /** why; what is still on its way for this link is dropped */
+  /** closes the link with this reason; records in flight are dropped */
   end?: string | undefined;
-  /** of no link: its sender is there */
+  /** trunk heartbeat, sent without a link number */
   beat?: boolean | undefined;
 }
 export const TrunkRecord: MessageType<TrunkRecord> = messageType('mesoctl.link.v1.TrunkRecord', () => [
@@ -99,13 +99,13 @@ export const TrunkRecord: MessageType<TrunkRecord> = messageType('mesoctl.link.v
   { no: 5, name: "beat", label: 'optional', kind: 'scalar', scalar: 'bool', oneof: "body" },
 ]);
 
-/** The standby has a new link. */
+/** Opens a new link. Sent by the standby. */
 export interface TrunkRecord_Open {
   remote_ip: string;
   is_encrypted: boolean;
-  /** whose certificate the agent has shown */
+  /** node id from the agent's certificate */
   node_id?: string | undefined;
-  /** that has signed it: SHA-256 of its certificate, in hexadecimal */
+  /** hexadecimal SHA-256 fingerprint of the CA that signed that certificate */
   authority?: string | undefined;
 }
 export const TrunkRecord_Open: MessageType<TrunkRecord_Open> = messageType('mesoctl.link.v1.TrunkRecord.Open', () => [
@@ -118,16 +118,16 @@ export const TrunkRecord_Open: MessageType<TrunkRecord_Open> = messageType('meso
 export interface Hello {
   min_version: number;
   max_version: number;
-  /** of the cluster this agent was admitted to, if any */
+  /** the cluster that this agent belongs to, if any */
   cluster_id?: string | undefined;
   capabilities?: string[] | undefined;
   /** reserved for authentication */
   credential?: Uint8Array | undefined;
   /** highest leader term the agent has persisted */
   highest_term?: Int64 | undefined;
-  /** no channels: only to hear of leaders, from whoever does not lead */
+  /** only receive leader notices from a standby, without channels */
   watch?: boolean | undefined;
-  /** the agent follows its cluster to this one, whose terms begin anew: `highest_term` is unset */
+  /** the restored cluster that the agent moves to; terms restart, so `highest_term` is unset */
   successor_id?: string | undefined;
 }
 export const Hello: MessageType<Hello> = messageType('mesoctl.link.v1.Hello', () => [
@@ -149,9 +149,9 @@ export interface Welcome {
   total_ping_timeout_seconds: number;
   /** an agent waits uniform [0, jitter] before its first frame */
   reregister_jitter_ms: number;
-  /** and as long before it dials again when this link has ended: so that not all agents dial at once */
+  /** random delay window before reconnecting, so that agents do not all dial together */
   reconnect_jitter_ms?: number | undefined;
-  /** a standby is between the two */
+  /** a standby relays this link */
   is_carried?: boolean | undefined;
 }
 export const Welcome: MessageType<Welcome> = messageType('mesoctl.link.v1.Welcome', () => [
@@ -168,7 +168,7 @@ export const Welcome: MessageType<Welcome> = messageType('mesoctl.link.v1.Welcom
 export interface LeaderNotice {
   term: Int64;
   address: mesos.Address;
-  /** that it leads */
+  /** the leader's cluster */
   cluster_id?: string | undefined;
 }
 export const LeaderNotice: MessageType<LeaderNotice> = messageType('mesoctl.link.v1.LeaderNotice', () => [
@@ -189,9 +189,9 @@ export const MastersNotice: MessageType<MastersNotice> = messageType('mesoctl.li
   { no: 2, name: "is_partial", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** There is a new authority: get a new certificate. */
+/** The cluster has a new CA, so the agent must renew its certificate. */
 export interface KeysNotice {
-  /** wait uniform [0, this], so that not all come at once */
+  /** renew at a random time within this window, to spread the load */
   within_seconds: number;
 }
 export const KeysNotice: MessageType<KeysNotice> = messageType('mesoctl.link.v1.KeysNotice', () => [
@@ -202,9 +202,9 @@ export interface Refused {
   code: Refused_Code;
   message: string;
   leader?: mesos.Address | undefined;
-  /** of this master; empty: it is in none; unset: it does not know yet, or is of an older release */
+  /** this master's cluster; empty if none, unset if unknown or an older release */
   cluster_id?: string | undefined;
-  /** CLUSTER: its cluster was restored from a snapshot of the agent's, or of one after that */
+  /** CLUSTER: this cluster was restored, directly or indirectly, from the agent's cluster */
   succeeds?: boolean | undefined;
 }
 export const Refused: MessageType<Refused> = messageType('mesoctl.link.v1.Refused', () => [
@@ -290,7 +290,7 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
   },
 });
 
-/** Never sent: the bytes of a LinkRecord, read only as far as to tell whether they are a Reregister, and of which channel. */
+/** A partial view of LinkRecord, used to recognize a Reregister and its channel without decoding it. Never sent. */
 export interface RecordGlance {
   agent?: RecordGlance_Frame | undefined;
 }
@@ -412,7 +412,7 @@ export const MasterFrame: MessageType<MasterFrame> = messageType('mesoctl.link.v
   },
 });
 
-/** A new agent asks for admission; `agent_info.id` is unset. */
+/** Registers a new agent. `agent_info.id` is unset. */
 export interface Register {
   agent_info: mesos.AgentInfo;
   version: string;
@@ -420,19 +420,19 @@ export interface Register {
   checkpointed_resources?: mesos.Resource[] | undefined;
   /** address of the agent's HTTP server */
   ip?: string | undefined;
-  /** of this process alone: tells who asks again from another agent at the same address */
+  /** unique per process; distinguishes a retry from another agent at the same address */
   instance?: string | undefined;
-  /** of its software; `version` is that of the Mesos API */
+  /** the mesoctl release; `version` is the Mesos API version */
   mesoctl_version?: string | undefined;
-  /** as in UpdateAgent */
+  /** see UpdateAgent.full */
   full?: string | undefined;
-  /** of every one, refused ones too; unset: an executor ends with its last task */
+  /** reports every executor exit or rejection; if unset, an executor exits with its last task */
   tells_executor_ends?: boolean | undefined;
-  /** knows ResizeTask */
+  /** supports ResizeTask */
   resizes_tasks?: boolean | undefined;
-  /** revocable, on top of the others; UpdateAgent has them in its total */
+  /** additional revocable resources; UpdateAgent includes them in its total */
   oversubscribed_resources?: mesos.Resource[] | undefined;
-  /** who makes containers there: mesos, docker, lxc; none: the agent is older than this field */
+  /** mesos, docker or lxc; empty if the agent predates this field */
   containerizers?: string[] | undefined;
   /** honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
@@ -453,38 +453,38 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 13, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** A known agent returns with everything it holds; `agent_info.id` is set. */
+/** Reregisters a known agent with its full state. `agent_info.id` is set. */
 export interface Reregister {
   agent_info: mesos.AgentInfo;
   version: string;
   capabilities?: mesos.AgentInfo_Capability[] | undefined;
   checkpointed_resources?: mesos.Resource[] | undefined;
   ip?: string | undefined;
-  /** every task that is not terminal and acknowledged */
+  /** all tasks except those whose terminal update was acknowledged */
   tasks?: mesos.Task[] | undefined;
   /** framework_id set; command executors left out */
   executor_infos?: mesos.ExecutorInfo[] | undefined;
   /** id set */
   frameworks?: mesos.FrameworkInfo[] | undefined;
-  /** every one that is not terminal and acknowledged; uuid set */
+  /** all except acknowledged terminal operations; uuid set */
   operations?: mesos.Operation[] | undefined;
-  /** while it drains */
+  /** set while the agent is draining */
   drain_config?: mesos.DrainConfig | undefined;
-  /** as in Register */
+  /** see Register.instance */
   instance?: string | undefined;
-  /** as in Register */
+  /** the agent's mesoctl release */
   mesoctl_version?: string | undefined;
-  /** as in UpdateAgent */
+  /** see UpdateAgent.full */
   full?: string | undefined;
-  /** as in Register */
+  /** see Register.tells_executor_ends */
   tells_executor_ends?: boolean | undefined;
-  /** as in Register */
+  /** supports ResizeTask */
   resizes_tasks?: boolean | undefined;
-  /** as in Register */
+  /** additional revocable resources */
   oversubscribed_resources?: mesos.Resource[] | undefined;
-  /** as in Register */
+  /** mesos, docker or lxc */
   containerizers?: string[] | undefined;
-  /** as in Register */
+  /** honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
@@ -508,10 +508,10 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Sent whenever one of the two has changed, with both. */
+/** Sent with both fields whenever either changes. */
 export interface UpdateAgent {
   total_resources?: mesos.Resource[] | undefined;
-  /** what the machine has run out of: it takes no tasks; unset: nothing */
+  /** the exhausted host resource, if any; while set, the agent accepts no tasks */
   full?: string | undefined;
 }
 export const UpdateAgent: MessageType<UpdateAgent> = messageType('mesoctl.link.v1.UpdateAgent', () => [
@@ -550,15 +550,18 @@ export const StatusUpdate: MessageType<StatusUpdate> = messageType('mesoctl.link
   },
 });
 
-/** Answer to ResizeTask, and told again when the agent registers before the master has heard it: what the task has from now on. */
+/**
+ * The response to ResizeTask, with the task's resulting resources. Resent after reregistration if the master has not
+ * received it.
+ */
 export interface TaskResized {
   framework_id: mesos.FrameworkID;
   task_id: mesos.TaskID;
-  /** of the order */
+  /** id of the ResizeTask request */
   uuid: Uint8Array;
-  /** none: the agent does not have the task */
+  /** empty if the agent does not have the task */
   resources?: mesos.Resource[] | undefined;
-  /** why it was not given what was ordered */
+  /** why the resize failed */
   failure?: string | undefined;
 }
 export const TaskResized: MessageType<TaskResized> = messageType('mesoctl.link.v1.TaskResized', () => [
@@ -598,7 +601,7 @@ export const Pong: MessageType<Pong> = messageType('mesoctl.link.v1.Pong', () =>
 export type Unregister = Record<never, never>;
 export const Unregister: MessageType<Unregister> = messageType('mesoctl.link.v1.Unregister', () => []);
 
-/** Answer to Register and Reregister. */
+/** The response to a successful Register or Reregister. */
 export interface Registered {
   agent_id: mesos.AgentID;
   master_info: mesos.MasterInfo;
@@ -613,7 +616,7 @@ export const Registered: MessageType<Registered> = messageType('mesoctl.link.v1.
   { no: 4, name: "forbids_root", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** The agent must kill its tasks and end (gone, machine down, refused). */
+/** The agent must kill its tasks and exit, because it was marked gone, its machine is down or it was rejected. */
 export interface Shutdown {
   message: string;
 }
@@ -622,8 +625,8 @@ export const Shutdown: MessageType<Shutdown> = messageType('mesoctl.link.v1.Shut
 ]);
 
 /**
- * Answer to Reregister: the agent is not taken back as it is, and whatever it runs runs on. It asks again later, unless another
- * process is this agent. Releases that do not know the frame skip it and ask again.
+ * Rejects a Reregister without killing tasks. The agent retries later, unless another process has its id
+ * (`is_duplicate`). Older agents ignore this frame and retry.
  */
 export interface TurnedAway {
   message: string;
@@ -634,7 +637,7 @@ export const TurnedAway: MessageType<TurnedAway> = messageType('mesoctl.link.v1.
   { no: 2, name: "is_duplicate", label: 'required', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** `connected` false: the master does not hold this agent as registered; register again. */
+/** If `connected` is false, the master does not consider this agent registered, and it must reregister. */
 export interface Ping {
   connected: boolean;
 }
@@ -695,17 +698,17 @@ export const KillTask: MessageType<KillTask> = messageType('mesoctl.link.v1.Kill
 ]);
 
 /**
- * The task is to have `resources` instead of those that it has. The master counts both, as far as they differ, until it hears what became of it:
- * by TaskResized, or by the next Reregister, which names both as long as the agent does not know it either.
+ * Replaces a task's resources. The master accounts for the larger of both sizes until it learns the result, from
+ * TaskResized or the next Reregister. A Reregister covers both sizes while the resize is still in progress.
  */
 export interface ResizeTask {
   framework_id: mesos.FrameworkID;
   task_id: mesos.TaskID;
-  /** names the order */
+  /** request id */
   uuid: Uint8Array;
   /** with allocation_info */
   resources?: mesos.Resource[] | undefined;
-  /** only whether it could be: nothing changes */
+  /** only check whether the resize is possible */
   dry_run?: boolean | undefined;
 }
 export const ResizeTask: MessageType<ResizeTask> = messageType('mesoctl.link.v1.ResizeTask', () => [
@@ -745,7 +748,7 @@ export const AcknowledgeUpdate: MessageType<AcknowledgeUpdate> = messageType('me
   },
 });
 
-/** Tasks the master holds and the agent did not report; unknown ones are answered TASK_DROPPED. */
+/** Tasks that the master knows but the agent did not report. The agent sends TASK_DROPPED for unknown ones. */
 export interface ReconcileTasks {
   tasks?: ReconcileTasks_Task[] | undefined;
 }
@@ -800,13 +803,13 @@ export const UpdateFramework: MessageType<UpdateFramework> = messageType('mesoct
 ]);
 
 /**
- * The master has counted its effect already. The agent carries it out, makes resources and outcome durable together, then
- * answers by OperationUpdate until that is acknowledged. One that it has (the same uuid) is not carried out again.
+ * An operation that the master has already accounted for. The agent applies it, persists resources and outcome
+ * atomically, and resends OperationUpdate until it is acknowledged. A repeated uuid is not applied again.
  */
 export interface ApplyOperation {
-  /** unset: of an operator */
+  /** unset for an operator's operation */
   framework_id?: mesos.FrameworkID | undefined;
-  /** names the operation between master and agent */
+  /** identifies the operation between master and agent */
   uuid: Uint8Array;
   /** resources in the stack format, with allocation_info only if offered */
   info: mesos.Offer_Operation;
@@ -819,11 +822,11 @@ export const ApplyOperation: MessageType<ApplyOperation> = messageType('mesoctl.
 
 export interface OperationUpdate {
   framework_id?: mesos.FrameworkID | undefined;
-  /** of the operation */
+  /** identifies the operation */
   uuid: Uint8Array;
-  /** terminal; its uuid names the update: retried until acknowledged */
+  /** terminal, with its own uuid; retried until acknowledged */
   status: mesos.OperationStatus;
-  /** of the agent, with the operation's effect */
+  /** the agent's resources after the operation */
   total_resources?: mesos.Resource[] | undefined;
 }
 export const OperationUpdate: MessageType<OperationUpdate> = messageType('mesoctl.link.v1.OperationUpdate', () => [
@@ -833,7 +836,10 @@ export const OperationUpdate: MessageType<OperationUpdate> = messageType('mesoct
   { no: 4, name: "total_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
 ]);
 
-/** Forwarded from the scheduler if the operation has an id, else by the master itself. The agent may forget the operation. */
+/**
+ * Lets the agent delete the operation. Forwarded from the scheduler if the operation has an id, and otherwise sent by
+ * the master itself.
+ */
 export interface AcknowledgeOperation {
   operation_uuid: Uint8Array;
   status_uuid: Uint8Array;
@@ -843,7 +849,7 @@ export const AcknowledgeOperation: MessageType<AcknowledgeOperation> = messageTy
   { no: 2, name: "status_uuid", label: 'required', kind: 'scalar', scalar: 'bytes' },
 ]);
 
-/** Operations the master holds and the agent did not report; unknown ones are answered OPERATION_DROPPED. */
+/** Operations that the master knows but the agent did not report. The agent sends OPERATION_DROPPED for unknown ones. */
 export interface ReconcileOperations {
   operations?: ReconcileOperations_Operation[] | undefined;
 }
@@ -863,8 +869,8 @@ export const ReconcileOperations_Operation: MessageType<ReconcileOperations_Oper
 ]);
 
 /**
- * The agent kills what it runs, each task with at most this time of grace, and takes no new tasks until it registers
- * again without being told so. Durable before the first signal.
+ * The agent kills its tasks within the configured grace period, and accepts no new ones until it reregisters without
+ * receiving this message. The drain is persisted before the first signal.
  */
 export interface DrainAgent {
   config: mesos.DrainConfig;

@@ -3,16 +3,16 @@ import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as mesoctl_raft from './mesoctl-raft.js';
 
-/** The only thing that travels between masters. */
+/** The envelope of every record between masters. */
 export interface PeerRecord {
   /** first record of either end */
   hello?: Hello | undefined;
-  /** then the connection closes */
+  /** rejects the peer; the connection then closes */
   refused?: Refused | undefined;
-  /** again, because it changed */
+  /** the sender's status, resent when it changes */
   introduction?: Introduction | undefined;
   keep_alive?: KeepAlive | undefined;
-  /** Bootstrap: how directories become members. */
+  /** Cluster bootstrap and admission of new members. */
   prepare?: Prepare | undefined;
   promise?: Promise | undefined;
   found?: Found | undefined;
@@ -61,11 +61,11 @@ export const PeerRecord: MessageType<PeerRecord> = messageType('mesoctl.peer.v1.
 export interface Hello {
   min_version: number;
   max_version: number;
-  /** the same at all members */
+  /** shared by all members */
   credential?: Uint8Array | undefined;
-  /** random, of this process: tells a restarted member from a second one */
+  /** random per process; distinguishes a restarted member from a duplicate */
   instance?: Uint8Array | undefined;
-  /** always set; optional so that other versions can still be refused by number */
+  /** always set; optional so that a version mismatch can still be decoded and reported */
   introduction?: Introduction | undefined;
 }
 export const Hello: MessageType<Hello> = messageType('mesoctl.peer.v1.Hello', () => [
@@ -79,14 +79,14 @@ export const Hello: MessageType<Hello> = messageType('mesoctl.peer.v1.Hello', ()
 export interface Introduction {
   member: mesoctl_raft.Member;
   standing: mesoctl_raft.Standing;
-  /** of PROMISED and MEMBER */
+  /** set if `standing` is PROMISED or MEMBER */
   cluster_id?: string | undefined;
   peers_digest?: string | undefined;
-  /** newest operation of the replicated log that it can apply */
+  /** feature level: the newest kind of log operation that it can apply */
   features: number;
-  /** HOST:PORT where it answers clients */
+  /** HOST:PORT of its API */
   api_address?: string | undefined;
-  /** of its software */
+  /** its mesoctl version */
   version?: string | undefined;
 }
 export const Introduction: MessageType<Introduction> = messageType('mesoctl.peer.v1.Introduction', () => [
@@ -100,9 +100,9 @@ export const Introduction: MessageType<Introduction> = messageType('mesoctl.peer
 ]);
 
 export interface Refused {
-  /** No enum: a code that an older member does not know must not hide the message. */
+  /** A Code, sent as an integer so that an older member can still read the message of an unknown code. */
   code: number;
-  /** for people */
+  /** human-readable reason */
   message: string;
 }
 export const Refused: MessageType<Refused> = messageType('mesoctl.peer.v1.Refused', () => [
@@ -196,7 +196,7 @@ export const Entry: MessageType<Entry> = messageType('mesoctl.peer.v1.Entry', ()
 export interface AppendResponse {
   term: Int64;
   prev_index: Int64;
-  /** absent: refused */
+  /** highest matching index; unset if the append was rejected */
   match?: Int64 | undefined;
   hint_index: Int64;
   hint_term: Int64;
@@ -233,7 +233,7 @@ export interface VoteRequest {
   term: Int64;
   last_index: Int64;
   last_term: Int64;
-  /** the leader asked for it */
+  /** the election is part of a leadership transfer */
   transfer: boolean;
 }
 export const VoteRequest: MessageType<VoteRequest> = messageType('mesoctl.peer.v1.VoteRequest', () => [
@@ -271,7 +271,7 @@ export const ReadIndex: MessageType<ReadIndex> = messageType('mesoctl.peer.v1.Re
 export interface ReadIndexResponse {
   term: Int64;
   request_id: Int64;
-  /** absent: refused */
+  /** unset if the request was rejected */
   index?: Int64 | undefined;
 }
 export const ReadIndexResponse: MessageType<ReadIndexResponse> = messageType('mesoctl.peer.v1.ReadIndexResponse', () => [

@@ -15,11 +15,11 @@ export const Member: MessageType<Member> = messageType('mesoctl.raft.v1.Member',
 ]);
 
 export interface Configuration {
-  /** 1; a member that meets a newer one stops */
+  /** currently 1; a member stops if it sees a newer version */
   version: number;
   members?: Member[] | undefined;
   voters?: string[] | undefined;
-  /** the voters before the change that is under way */
+  /** the old voters during a joint-consensus change */
   outgoing?: string[] | undefined;
   learners?: string[] | undefined;
 }
@@ -57,12 +57,12 @@ export const HardState: MessageType<HardState> = messageType('mesoctl.raft.v1.Ha
   { no: 3, name: "commit", label: 'required', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** The newest index that is no longer in the log. */
+/** The last log entry that was compacted away. */
 export interface Base {
   index: Int64;
   term: Int64;
   configuration: Configuration;
-  /** of the origin of a restored directory alone: the cluster that the snapshot is from */
+  /** only in the origin of a restored directory: the snapshot's source cluster */
   cluster_id?: string | undefined;
 }
 export const Base: MessageType<Base> = messageType('mesoctl.raft.v1.Base', () => [
@@ -72,11 +72,11 @@ export const Base: MessageType<Base> = messageType('mesoctl.raft.v1.Base', () =>
   { no: 4, name: "cluster_id", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** What the state machine has taken in. */
+/** The last log entry applied to the state machine. */
 export interface Applied {
   index: Int64;
   term: Int64;
-  /** of the entry that what everybody may know came from; 0: nothing is known */
+  /** term of the entry that produced the notice published to all members; 0 if none */
   notice_term: Int64;
 }
 export const Applied: MessageType<Applied> = messageType('mesoctl.raft.v1.Applied', () => [
@@ -85,7 +85,7 @@ export const Applied: MessageType<Applied> = messageType('mesoctl.raft.v1.Applie
   { no: 3, name: "notice_term", label: 'required', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** What the database says of itself; must agree with its user_version and its schema. */
+/** The database's format record, which must match its user_version and schema. */
 export interface Format {
   format: number;
   /** CRC-32 of all CREATE statements */
@@ -100,9 +100,9 @@ export interface Identity {
   member_id: string;
   name: string;
   standing: Standing;
-  /** of PROMISED and MEMBER */
+  /** set if `standing` is PROMISED or MEMBER */
   cluster_id?: string | undefined;
-  /** of PROMISED */
+  /** set if `standing` is PROMISED */
   promised?: Configuration | undefined;
 }
 export const Identity: MessageType<Identity> = messageType('mesoctl.raft.v1.Identity', () => [
@@ -116,18 +116,18 @@ export const Identity: MessageType<Identity> = messageType('mesoctl.raft.v1.Iden
 export type Standing = 'UNKNOWN_STANDING' | 'EMPTY' | 'PROMISED' | 'MEMBER';
 export const Standing: EnumType<Standing> = enumType('mesoctl.raft.v1.Standing', { UNKNOWN_STANDING: 0, EMPTY: 1, PROMISED: 2, MEMBER: 3 });
 
-/** Behind the database in a snapshot file. */
+/** Metadata that follows the database in a snapshot file. */
 export interface SnapshotTrailer {
-  /** 1 */
+  /** currently 1 */
   version: number;
   cluster_id: string;
   index: Int64;
   term: Int64;
   configuration: Configuration;
-  /** of the tables */
+  /** format version of the database tables */
   format: number;
   database_bytes: Int64;
-  /** as in Applied */
+  /** see Applied.notice_term */
   notice_term: Int64;
 }
 export const SnapshotTrailer: MessageType<SnapshotTrailer> = messageType('mesoctl.raft.v1.SnapshotTrailer', () => [

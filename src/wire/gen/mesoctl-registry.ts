@@ -7,7 +7,7 @@ import * as mesos from './mesos.js';
 import * as quota from './quota.js';
 
 export interface Entry {
-  /** 1 */
+  /** currently 1 */
   version: number;
   /** the leader's wall clock, Unix milliseconds */
   stamped_at_ms: Int64;
@@ -20,7 +20,7 @@ export const Entry: MessageType<Entry> = messageType('mesoctl.registry.v1.Entry'
   { no: 3, name: "operations", label: 'repeated', kind: 'message', message: Operation },
 ]);
 
-/** The bytes of an Entry, for a leader that has encoded its operations already. */
+/** Wire-compatible with Entry, for operations that are already encoded. */
 export interface EncodedEntry {
   version: number;
   stamped_at_ms: Int64;
@@ -45,7 +45,7 @@ export interface Operation {
   update_framework?: UpdateFramework | undefined;
   disconnect_framework?: DisconnectFramework | undefined;
   remove_framework?: RemoveFramework | undefined;
-  /** since level 2, as all but update_weights below */
+  /** since feature level 2, like the following operations except update_weights */
   drain_agent?: DrainAgent | undefined;
   mark_agent_drained?: MarkAgentDrained | undefined;
   deactivate_agent?: DeactivateAgent | undefined;
@@ -55,9 +55,9 @@ export interface Operation {
   stop_maintenance?: StopMaintenance | undefined;
   update_weights?: UpdateWeights | undefined;
   update_quota?: UpdateQuota | undefined;
-  /** since level 3 */
+  /** since feature level 3 */
   change_records?: ChangeRecords | undefined;
-  /** since level 4, as the next two */
+  /** since feature level 4, like the next two */
   write_store?: WriteStore | undefined;
   take_lease?: TakeLease | undefined;
   end_lease?: EndLease | undefined;
@@ -238,7 +238,7 @@ export const DisconnectFramework: MessageType<DisconnectFramework> = messageType
   { no: 2, name: "disconnected_at", label: 'required', kind: 'message', message: mesos.TimeInfo },
 ]);
 
-/** Leaves a bounded tombstone. */
+/** Removes a framework and leaves a tombstone. The number of tombstones is limited. */
 export interface RemoveFramework {
   framework_id: mesos.FrameworkID;
   removed_at: mesos.TimeInfo;
@@ -248,7 +248,10 @@ export const RemoveFramework: MessageType<RemoveFramework> = messageType('mesoct
   { no: 2, name: "removed_at", label: 'required', kind: 'message', message: mesos.TimeInfo },
 ]);
 
-/** Agents of the next four are admitted or unreachable. Draining deactivates; again, it takes the new config. */
+/**
+ * Drains and deactivates an agent; repeating it replaces the config. This operation and the next three need an admitted
+ * or unreachable agent.
+ */
 export interface DrainAgent {
   agent_id: mesos.AgentID;
   config: mesos.DrainConfig;
@@ -258,7 +261,7 @@ export const DrainAgent: MessageType<DrainAgent> = messageType('mesoctl.registry
   { no: 2, name: "config", label: 'required', kind: 'message', message: mesos.DrainConfig },
 ]);
 
-/** Only of one that is DRAINING. */
+/** Valid only for a DRAINING agent. */
 export interface MarkAgentDrained {
   agent_id: mesos.AgentID;
 }
@@ -273,7 +276,7 @@ export const DeactivateAgent: MessageType<DeactivateAgent> = messageType('mesoct
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
 ]);
 
-/** Ends a drain, too. */
+/** Reactivates an agent and clears its drain state. */
 export interface ReactivateAgent {
   agent_id: mesos.AgentID;
 }
@@ -281,7 +284,7 @@ export const ReactivateAgent: MessageType<ReactivateAgent> = messageType('mesoct
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
 ]);
 
-/** In the place of the schedule before; no windows: none. */
+/** Replaces the maintenance schedule. A schedule without windows clears it. */
 export interface UpdateSchedule {
   schedule: maintenance.Schedule;
 }
@@ -289,7 +292,7 @@ export const UpdateSchedule: MessageType<UpdateSchedule> = messageType('mesoctl.
   { no: 1, name: "schedule", label: 'required', kind: 'message', message: maintenance.Schedule },
 ]);
 
-/** All of them or none: DRAINING ones become DOWN. */
+/** Atomically moves DRAINING machines to DOWN. */
 export interface StartMaintenance {
   machine_ids?: mesos.MachineID[] | undefined;
 }
@@ -297,7 +300,7 @@ export const StartMaintenance: MessageType<StartMaintenance> = messageType('meso
   { no: 1, name: "machine_ids", label: 'repeated', kind: 'message', message: mesos.MachineID },
 ]);
 
-/** All of them or none: DOWN ones are UP again and leave the schedule. */
+/** Atomically moves DOWN machines to UP and removes them from the schedule. */
 export interface StopMaintenance {
   machine_ids?: mesos.MachineID[] | undefined;
 }
@@ -305,7 +308,7 @@ export const StopMaintenance: MessageType<StopMaintenance> = messageType('mesoct
   { no: 1, name: "machine_ids", label: 'repeated', kind: 'message', message: mesos.MachineID },
 ]);
 
-/** Of these roles; one without guarantees and limits has no quota any more. */
+/** Sets the quota of the listed roles. A config without guarantees and limits removes it. */
 export interface UpdateQuota {
   quota_configs?: quota.QuotaConfig[] | undefined;
 }
@@ -313,7 +316,7 @@ export const UpdateQuota: MessageType<UpdateQuota> = messageType('mesoctl.regist
   { no: 1, name: "quota_configs", label: 'repeated', kind: 'message', message: quota.QuotaConfig },
 ]);
 
-/** Of these roles; 1 is the weight of every other. */
+/** Sets the weights of the listed roles. The default weight is 1. */
 export interface UpdateWeights {
   weight_infos?: mesos.WeightInfo[] | undefined;
 }
@@ -321,11 +324,11 @@ export const UpdateWeights: MessageType<UpdateWeights> = messageType('mesoctl.re
   { no: 1, name: "weight_infos", label: 'repeated', kind: 'message', message: mesos.WeightInfo },
 ]);
 
-/** Of small documents that the registry keeps without reading them. All changes are made or none: refused if one of `expected` is not as it says. */
+/** Atomically changes small records that are opaque to the registry. Rejected unless every `expected` record matches. */
 export interface ChangeRecords {
-  /** without a value: deleted */
+  /** a record without a value is deleted */
   changes?: StoredRecord[] | undefined;
-  /** without a value: there is none */
+  /** a record without a value must not exist */
   expected?: StoredRecord[] | undefined;
 }
 export const ChangeRecords: MessageType<ChangeRecords> = messageType('mesoctl.registry.v1.ChangeRecords', () => [
@@ -344,18 +347,18 @@ export const StoredRecord: MessageType<StoredRecord> = messageType('mesoctl.regi
   { no: 3, name: "value", label: 'optional', kind: 'scalar', scalar: 'bytes' },
 ]);
 
-/** The record of kind "driver", by FrameworkID: the old scheduler driver that is connected for it. */
+/** The v0 scheduler driver of a framework. Stored as kind "driver", keyed by FrameworkID. */
 export interface StoredDriver {
   pid: string;
-  /** whom it takes for the master: it hears no other */
+  /** the only master UPID from which the driver accepts messages */
   master_pid: string;
   encrypted?: boolean | undefined;
-  /** how it said who it is; "none": it did not */
+  /** authentication method, or "none" */
   proof: string;
   principal?: string | undefined;
   /** id of a token, never a secret */
   credential?: string | undefined;
-  /** where its messages come from */
+  /** source address of its messages */
   remote_ip: string;
 }
 export const StoredDriver: MessageType<StoredDriver> = messageType('mesoctl.registry.v1.StoredDriver', () => [
@@ -368,12 +371,12 @@ export const StoredDriver: MessageType<StoredDriver> = messageType('mesoctl.regi
   { no: 7, name: "remote_ip", label: 'required', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Of frameworks' own documents. Whoever writes to a namespace first owns it, as long as it holds anything. */
+/** Writes to the frameworks' key-value store. The first writer owns a namespace until it is empty. */
 export interface WriteStore {
   namespace: string;
-  /** of different keys; all of them or none */
+  /** distinct keys, applied atomically */
   changes?: mesoctl_store.Change[] | undefined;
-  /** refused unless that is its token */
+  /** rejected unless this is the lease's current token */
   lease?: LeaseKey | undefined;
   writer: StoreWriter;
   limits: StoreLimits;
@@ -386,7 +389,10 @@ export const WriteStore: MessageType<WriteStore> = messageType('mesoctl.registry
   { no: 5, name: "limits", label: 'required', kind: 'message', message: StoreLimits },
 ]);
 
-/** Whether the one before is over is the leader's judgement: refused unless its token is `instead_of` (0: there is none). */
+/**
+ * Acquires a lease, if its current token equals `instead_of` (0 for no lease). The leader decides whether the previous
+ * lease has expired.
+ */
 export interface TakeLease {
   namespace: string;
   name: string;
@@ -408,7 +414,7 @@ export const TakeLease: MessageType<TakeLease> = messageType('mesoctl.registry.v
   { no: 8, name: "limits", label: 'required', kind: 'message', message: StoreLimits },
 ]);
 
-/** Does nothing if that is not its token any more. */
+/** Releases a lease. Does nothing if the token is no longer current. */
 export interface EndLease {
   lease: LeaseKey;
   writer: StoreWriter;
@@ -431,7 +437,7 @@ export const LeaseKey: MessageType<LeaseKey> = messageType('mesoctl.registry.v1.
 
 export interface StoreWriter {
   principal?: string | undefined;
-  /** whoever owns the namespace */
+  /** may write regardless of the namespace's owner */
   may_all?: boolean | undefined;
 }
 export const StoreWriter: MessageType<StoreWriter> = messageType('mesoctl.registry.v1.StoreWriter', () => [
@@ -439,7 +445,7 @@ export const StoreWriter: MessageType<StoreWriter> = messageType('mesoctl.regist
   { no: 2, name: "may_all", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Those of the leader: every member must come to the same answer. */
+/** The leader's limits. They are part of the entry so that all members reach the same result. */
 export interface StoreLimits {
   namespace_bytes: Int64;
   total_bytes: Int64;
@@ -455,7 +461,7 @@ export const StoreLimits: MessageType<StoreLimits> = messageType('mesoctl.regist
   { no: 5, name: "leases", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** Between the main thread and the log's thread of one master: what the store holds is in nobody's memory. */
+/** A query from a master's main thread to its Raft thread. The store is not cached in memory. */
 export interface StoreQuestion {
   read?: mesoctl_store.Read | undefined;
   lease?: mesoctl_store.GetLease | undefined;
@@ -472,13 +478,13 @@ export const StoreQuestion: MessageType<StoreQuestion> = messageType('mesoctl.re
 ]);
 
 export interface StoreAnswer {
-  /** of the namespace; unset: there is none */
+  /** the namespace's owner, if any */
   owner?: string | undefined;
   entries?: mesoctl_store.Entries | undefined;
   lease?: mesoctl_store.Lease | undefined;
   leases?: HeldLease[] | undefined;
   namespaces?: StoreNamespace[] | undefined;
-  /** of the database */
+  /** database format version */
   format?: number | undefined;
 }
 export const StoreAnswer: MessageType<StoreAnswer> = messageType('mesoctl.registry.v1.StoreAnswer', () => [
@@ -492,7 +498,7 @@ export const StoreAnswer: MessageType<StoreAnswer> = messageType('mesoctl.regist
 
 export interface StoreNamespace {
   name: string;
-  /** of keys and values */
+  /** total size of keys and values */
   bytes: Int64;
   keys: number;
   leases: number;
@@ -513,11 +519,11 @@ export const HeldLease: MessageType<HeldLease> = messageType('mesoctl.registry.v
   { no: 2, name: "ttl_ms", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** On their way from the log's thread to the main thread of every master. */
+/** Record changes that each master's Raft thread sends to its main thread. */
 export interface Records {
-  /** without a value: deleted */
+  /** a record without a value was deleted */
   records?: StoredRecord[] | undefined;
-  /** others are no more */
+  /** this is the complete set, so unlisted records no longer exist */
   is_all?: boolean | undefined;
 }
 export const Records: MessageType<Records> = messageType('mesoctl.registry.v1.Records', () => [
@@ -525,7 +531,7 @@ export const Records: MessageType<Records> = messageType('mesoctl.registry.v1.Re
   { no: 2, name: "is_all", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** The state machine's answer to an entry: one result for each operation. */
+/** The state machine's results for an entry, one per operation. */
 export interface Results {
   results?: Results_Result[] | undefined;
 }
@@ -537,9 +543,9 @@ export interface Results_Result {
   ok: boolean;
   /** why it was refused */
   message?: string | undefined;
-  /** of what it wrote to the store */
+  /** revision of a store write */
   revision?: Int64 | undefined;
-  /** refused to whoever asked, not as things are */
+  /** rejected for lack of permission, not because of the current state */
   forbidden?: boolean | undefined;
 }
 export const Results_Result: MessageType<Results_Result> = messageType('mesoctl.registry.v1.Results.Result', () => [
@@ -549,12 +555,12 @@ export const Results_Result: MessageType<Results_Result> = messageType('mesoctl.
   { no: 4, name: "forbidden", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Everything the registry holds, on its way from the log's thread to the leader's main thread. */
+/** The full registry state, which the Raft thread sends to the leader's main thread. */
 export interface State {
-  /** pieces: each mesos.v1.AgentInfo as it is stored, one after the other */
+  /** chunks of concatenated, encoded mesos.v1.AgentInfo messages */
   agents?: Uint8Array[] | undefined;
   frameworks?: State_Framework[] | undefined;
-  /** oldest first, as the next two */
+  /** oldest first, like the next two lists */
   unreachable?: State_Marked[] | undefined;
   gone?: State_Marked[] | undefined;
   tombstones?: State_Marked[] | undefined;
@@ -563,9 +569,9 @@ export interface State {
   machines?: mesos.MachineInfo[] | undefined;
   schedule?: maintenance.Schedule | undefined;
   quotas?: quota.QuotaConfig[] | undefined;
-  /** in the order of `agents`, as the next */
+  /** in the order of `agents` */
   agent_ids?: string[] | undefined;
-  /** bytes */
+  /** encoded size of each agent, in the same order */
   agent_sizes?: number[] | undefined;
 }
 export const State: MessageType<State> = messageType('mesoctl.registry.v1.State', () => [

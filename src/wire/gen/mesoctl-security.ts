@@ -2,14 +2,14 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 
-/** What an account may do (docs/security.md). */
+/** An account's access level (docs/security.md). */
 export type Level = 'UNKNOWN_LEVEL' | 'VIEW' | 'OPERATE' | 'ADMIN' | 'FRAMEWORK';
 export const Level: EnumType<Level> = enumType('mesoctl.security.v1.Level', { UNKNOWN_LEVEL: 0, VIEW: 1, OPERATE: 2, ADMIN: 3, FRAMEWORK: 4 });
 
 export type NodeRole = 'UNKNOWN_ROLE' | 'MASTER' | 'AGENT';
 export const NodeRole: EnumType<NodeRole> = enumType('mesoctl.security.v1.NodeRole', { UNKNOWN_ROLE: 0, MASTER: 1, AGENT: 2 });
 
-/** Where a field of this type is unset, nothing changes; where it is set, these are all. None: any. */
+/** A list that replaces the stored one. An unset field changes nothing, and an empty list means unrestricted. */
 export interface Names {
   names?: string[] | undefined;
 }
@@ -20,9 +20,9 @@ export const Names: MessageType<Names> = messageType('mesoctl.security.v1.Names'
 export interface User {
   name: string;
   level: Level;
-  /** of frameworks, and of what is reserved; none: any */
+  /** allowed roles for frameworks and reservations; empty means any */
   roles?: string[] | undefined;
-  /** users on agents; none: any, root included */
+  /** allowed task users; empty means any, including root */
   run_as?: string[] | undefined;
   has_password?: boolean | undefined;
   created_at?: number | undefined;
@@ -39,9 +39,9 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
 ]);
 
 export interface Token {
-  /** the part of the token that is no secret */
+  /** the public part of the token */
   id: string;
-  /** One of the two. */
+  /** Exactly one of `user` and `join` is set. */
   user?: string | undefined;
   /** a join token for nodes of this role */
   join?: NodeRole | undefined;
@@ -51,11 +51,11 @@ export interface Token {
   created_by?: string | undefined;
   /** unset: never */
   expires_at?: number | undefined;
-  /** of a join token; unset: any number */
+  /** remaining uses of a join token; unset if unlimited */
   uses_left?: number | undefined;
   /** AgentID that the node may take over */
   replaces_agent?: string | undefined;
-  /** old drivers can show it, too */
+  /** also usable by v0 drivers */
   driver?: boolean | undefined;
 }
 export const Token: MessageType<Token> = messageType('mesoctl.security.v1.Token', () => [
@@ -77,9 +77,9 @@ export interface Authority {
   /** PEM */
   certificate: string;
   valid_until: number;
-  /** new certificates are of this one */
+  /** this CA issues new certificates */
   signs?: boolean | undefined;
-  /** the one before it vouches for it: clients that know that one know this one */
+  /** cross-signed by the previous CA, so its clients trust this one too */
   vouched?: boolean | undefined;
 }
 export const Authority: MessageType<Authority> = messageType('mesoctl.security.v1.Authority', () => [
@@ -95,14 +95,14 @@ export interface Node {
   /** UUID */
   id: string;
   hostname?: string | undefined;
-  /** as it was seen last */
+  /** last known address */
   address?: string | undefined;
-  /** of its certificate */
+  /** certificate expiry */
   valid_until?: number | undefined;
   agent_id?: string | undefined;
   connected?: boolean | undefined;
   revoked_at?: number | undefined;
-  /** fingerprint of the newest authority that it is known to believe */
+  /** fingerprint of the newest CA that the node is known to trust */
   authority?: string | undefined;
 }
 export const Node: MessageType<Node> = messageType('mesoctl.security.v1.Node', () => [
@@ -117,19 +117,19 @@ export const Node: MessageType<Node> = messageType('mesoctl.security.v1.Node', (
   { no: 9, name: "authority", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** `POST /api/mesoctl/v1/join` and `/renew`, JSON. */
+/** The JSON body of `POST /api/mesoctl/v1/join` and `/renew`. */
 export interface JoinRequest {
-  /** to join */
+  /** the join token; unset for a renewal */
   token?: string | undefined;
-  /** to join */
+  /** the role to join as; unset for a renewal */
   kind?: NodeRole | undefined;
   /** PEM */
   public_key: string;
-  /** host names it goes by */
+  /** host names requested for the certificate */
   names?: string[] | undefined;
-  /** of a master that is to be added to the others */
+  /** Raft member name of a joining master */
   member_name?: string | undefined;
-  /** and where they reach it */
+  /** Raft address of a joining master */
   raft_address?: string | undefined;
 }
 export const JoinRequest: MessageType<JoinRequest> = messageType('mesoctl.security.v1.JoinRequest', () => [
@@ -142,15 +142,15 @@ export const JoinRequest: MessageType<JoinRequest> = messageType('mesoctl.securi
 ]);
 
 export interface JoinAnswer {
-  /** all are PEM */
+  /** PEM, like all certificates and keys here */
   certificate: string;
-  /** newest first */
+  /** trusted CA certificates, newest first */
   authorities?: string[] | undefined;
-  /** for masters, of the one that signs */
+  /** private key of the signing CA; masters only */
   authority_key?: string | undefined;
   /** HOST:PORT of their APIs */
   masters?: string[] | undefined;
-  /** by which older authorities vouch for newer ones, newest first; for clients */
+  /** cross-signed CA certificates to present to clients, newest first */
   vouchers?: string[] | undefined;
 }
 export const JoinAnswer: MessageType<JoinAnswer> = messageType('mesoctl.security.v1.JoinAnswer', () => [
@@ -161,7 +161,7 @@ export const JoinAnswer: MessageType<JoinAnswer> = messageType('mesoctl.security
   { no: 5, name: "vouchers", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** What the registry keeps of a node that was given a certificate. Its name there is its UUID. */
+/** The registry record of a node that has a certificate, keyed by its UUID. */
 export interface NodeRecord {
   role: NodeRole;
   /** digest of its public key */
@@ -170,9 +170,9 @@ export interface NodeRecord {
   address?: string | undefined;
   valid_until?: number | undefined;
   revoked_at?: number | undefined;
-  /** fingerprint; of the newest that it believes */
+  /** fingerprint of the newest CA that the node trusts */
   authority?: string | undefined;
-  /** that it was given with its certificate */
+  /** number of CAs sent with its certificate */
   authorities?: number | undefined;
 }
 export const NodeRecord: MessageType<NodeRecord> = messageType('mesoctl.security.v1.NodeRecord', () => [
@@ -186,18 +186,18 @@ export const NodeRecord: MessageType<NodeRecord> = messageType('mesoctl.security
   { no: 8, name: "authorities", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** Of an authority; its name is its fingerprint. There are none before the first rotation. */
+/** The registry record of a CA, keyed by its fingerprint. None exist before the first rotation. */
 export interface AuthorityRecord {
   /** PEM */
   certificate: string;
   created_at: number;
-  /** Its key, for masters that have the key of the authority before it. */
+  /** The private key, encrypted with the previous CA's key. */
   sealed_key?: Uint8Array | undefined;
-  /** fingerprint */
+  /** fingerprint of the CA whose key decrypts `sealed_key` */
   sealed_by?: string | undefined;
-  /** its certificates count no more */
+  /** its certificates are no longer trusted */
   retired?: boolean | undefined;
-  /** PEM: a certificate for its key, by the authority before it; unset: that one does not vouch for it */
+  /** PEM certificate cross-signed by the previous CA, if any */
   voucher?: string | undefined;
 }
 export const AuthorityRecord: MessageType<AuthorityRecord> = messageType('mesoctl.security.v1.AuthorityRecord', () => [
@@ -209,10 +209,10 @@ export const AuthorityRecord: MessageType<AuthorityRecord> = messageType('mesoct
   { no: 6, name: "voucher", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Somebody who still comes without TLS, or without saying who they are, while `--security optional` allows it. */
+/** A client that still connects without TLS or authentication, as `--security optional` allows. */
 export interface OpenClient {
   address: string;
-  /** what it asked for last */
+  /** its latest request */
   what: string;
   seen_at: number;
   encrypted?: boolean | undefined;
@@ -229,17 +229,20 @@ export const OpenClient: MessageType<OpenClient> = messageType('mesoctl.security
 ]);
 
 export interface WhoAmI {
-  /** unset: nobody known */
+  /** unset for an anonymous caller */
   principal?: string | undefined;
-  /** unset: no account of the cluster */
+  /** unset if the caller has no account */
   level?: Level | undefined;
   roles?: string[] | undefined;
   run_as?: string[] | undefined;
-  /** of what was shown */
+  /** expiry of the presented credential */
   expires_at?: number | undefined;
   /** "off", "optional" or "required" */
   security: string;
-  /** By --acls they may not run and see all tasks, as far as their account lets them. Who does that for others, such as the services, asks here. */
+  /**
+   * True if --acls further restrict which tasks the caller may run or see. For services that act on the caller's
+   * behalf.
+   */
   ruled?: boolean | undefined;
 }
 export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoAmI', () => [
@@ -252,7 +255,7 @@ export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoA
   { no: 7, name: "ruled", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** For one agent: its bearer is known there as the caller is here. */
+/** Requests a ticket that authenticates the caller at one agent. */
 export interface GetTicket {
   agent_id: string;
 }
@@ -271,13 +274,13 @@ export const Ticket: MessageType<Ticket> = messageType('mesoctl.security.v1.Tick
 
 export interface SetUser {
   name: string;
-  /** it must be new; else it must be there */
+  /** if true, the user must not exist; otherwise it must */
   create?: boolean | undefined;
-  /** needed for a new one */
+  /** required for a new user */
   level?: Level | undefined;
   roles?: Names | undefined;
   run_as?: Names | undefined;
-  /** "": none any more */
+  /** an empty string removes the password */
   password?: string | undefined;
 }
 export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.SetUser', () => [
@@ -290,7 +293,7 @@ export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.Se
 ]);
 
 export interface DeleteUser {
-  /** with all its tokens */
+  /** the user's tokens are deleted too */
   name: string;
 }
 export const DeleteUser: MessageType<DeleteUser> = messageType('mesoctl.security.v1.DeleteUser', () => [
@@ -298,7 +301,7 @@ export const DeleteUser: MessageType<DeleteUser> = messageType('mesoctl.security
 ]);
 
 export interface ListTokens {
-  /** unset: own ones; admins: all */
+  /** defaults to the caller's tokens, or all tokens for an admin */
   user?: string | undefined;
 }
 export const ListTokens: MessageType<ListTokens> = messageType('mesoctl.security.v1.ListTokens', () => [
@@ -306,15 +309,15 @@ export const ListTokens: MessageType<ListTokens> = messageType('mesoctl.security
 ]);
 
 export interface CreateToken {
-  /** One of the two; neither: for the caller. */
+  /** Set at most one of `user` and `join`. By default, creates an access token for the caller. */
   user?: string | undefined;
   join?: NodeRole | undefined;
-  /** 0: it never expires; unset: 90 days for access, 1 day to join as agent, 1 hour as master */
+  /** 0 never expires; defaults: 90 days (access), 1 day (agent join), 1 hour (master join) */
   ttl_seconds?: number | undefined;
-  /** of a join token; 0: any number; unset: 1 for masters and with replaces_agent, any for other agents */
+  /** join token use limit, 0 for none; defaults to 1 for masters and with replaces_agent, otherwise none */
   uses?: number | undefined;
   replaces_agent?: string | undefined;
-  /** an access token that old drivers can show, too, by CRAM-MD5 */
+  /** makes the access token usable by v0 drivers through CRAM-MD5 */
   driver?: boolean | undefined;
 }
 export const CreateToken: MessageType<CreateToken> = messageType('mesoctl.security.v1.CreateToken', () => [
@@ -327,7 +330,7 @@ export const CreateToken: MessageType<CreateToken> = messageType('mesoctl.securi
 ]);
 
 export interface CreatedToken {
-  /** the whole token; shown this once */
+  /** the complete token, returned only once */
   secret: string;
   token: Token;
 }
@@ -366,10 +369,10 @@ export const RevokeNode: MessageType<RevokeNode> = messageType('mesoctl.security
   { no: 1, name: "node", label: 'required', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Without `finish` a new authority is made, and old ones count until all nodes know it; with it they count no more. */
+/** Starts a rotation by creating a new CA; old CAs stay trusted until all nodes have it. `finish` retires the old CAs. */
 export interface RotateAuthority {
   finish?: boolean | undefined;
-  /** the authority so far does not vouch for the new one: its key may be known to others */
+  /** do not cross-sign with the old CA, whose key may be compromised */
   distrust?: boolean | undefined;
 }
 export const RotateAuthority: MessageType<RotateAuthority> = messageType('mesoctl.security.v1.RotateAuthority', () => [
@@ -377,10 +380,10 @@ export const RotateAuthority: MessageType<RotateAuthority> = messageType('mesoct
   { no: 2, name: "distrust", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
 ]);
 
-/** What the registry keeps of an account, as the record `user` of its name. */
+/** An account in the registry. Stored as kind `user`, keyed by name. */
 export interface StoredUser {
   user: User;
-  /** random: its tokens name it, and so do not outlive it under another account of the same name */
+  /** random id that tokens refer to, so that they are invalid for a recreated account */
   account: string;
   password?: StoredPassword | undefined;
 }
@@ -390,15 +393,15 @@ export const StoredUser: MessageType<StoredUser> = messageType('mesoctl.security
   { no: 3, name: "password", label: 'optional', kind: 'message', message: StoredPassword },
 ]);
 
-/** As scrypt makes it. */
+/** An scrypt password hash. */
 export interface StoredPassword {
   salt: Uint8Array;
   hash: Uint8Array;
-  /** N */
+  /** scrypt N */
   cost: number;
-  /** r */
+  /** scrypt r */
   block_size: number;
-  /** p */
+  /** scrypt p */
   parallelism: number;
 }
 export const StoredPassword: MessageType<StoredPassword> = messageType('mesoctl.security.v1.StoredPassword', () => [
@@ -409,18 +412,18 @@ export const StoredPassword: MessageType<StoredPassword> = messageType('mesoctl.
   { no: 5, name: "parallelism", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** What the registry keeps of a token, as the record `token` of its id. */
+/** A token in the registry. Stored as kind `token`, keyed by id. */
 export interface StoredToken {
   token: Token;
   /** SHA-256 of its secret */
   digest: Uint8Array;
-  /** of an access token */
+  /** access tokens: the owner's StoredUser.account */
   account?: string | undefined;
-  /** of a session: SHA-256 of the key that the page has */
+  /** sessions: SHA-256 of the key that the browser holds */
   key_digest?: Uint8Array | undefined;
-  /** of a session: id of the access token that it ends with; unset: a password */
+  /** sessions: id of the access token that it depends on; unset after a password login */
   opened_with?: string | undefined;
-  /** of one for drivers: whoever has these can come as a driver, and in no other way */
+  /** driver tokens: CRAM-MD5 keys, which can authenticate a driver but nothing else */
   cram_keys?: Uint8Array[] | undefined;
 }
 export const StoredToken: MessageType<StoredToken> = messageType('mesoctl.security.v1.StoredToken', () => [

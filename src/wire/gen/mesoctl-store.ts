@@ -2,12 +2,12 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 
-/** By keys, or all that begins with `prefix`; neither: all. In the order of the bytes of the keys. */
+/** Reads the given keys, the keys with `prefix`, or by default all keys, in byte order. */
 export interface Read {
   namespace: string;
   keys?: string[] | undefined;
   prefix?: string | undefined;
-  /** only keys behind this one: goes on where an answer ended */
+  /** pagination cursor: return only keys after this one */
   after?: string | undefined;
   /** at most 1000 */
   limit?: number | undefined;
@@ -28,9 +28,9 @@ export const Read: MessageType<Read> = messageType('mesoctl.store.v1.Read', () =
 
 export interface Entry {
   key: string;
-  /** unset: it was left out, or there is none any more */
+  /** unset for `keys_only` or a deleted key */
   value?: Uint8Array | undefined;
-  /** of the write that it came with */
+  /** revision of the write that set the value */
   revision: Int64;
 }
 export const Entry: MessageType<Entry> = messageType('mesoctl.store.v1.Entry', () => [
@@ -39,12 +39,12 @@ export const Entry: MessageType<Entry> = messageType('mesoctl.store.v1.Entry', (
   { no: 3, name: "revision", label: 'required', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** What there is. An answer holds about 1 MiB. */
+/** One page of entries, of about 1 MiB at most. */
 export interface Entries {
   entries?: Entry[] | undefined;
-  /** ask again with `after` */
+  /** more entries remain; read again with `after` */
   more?: boolean | undefined;
-  /** of the whole store when it was read */
+  /** the store's revision at the time of the read */
   revision: Int64;
   /** set for `with_capacity` */
   capacity?: Capacity | undefined;
@@ -67,11 +67,11 @@ export const Capacity: MessageType<Capacity> = messageType('mesoctl.store.v1.Cap
   { no: 2, name: "keys", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-/** All changes or none. */
+/** Applies all changes atomically. */
 export interface Write {
   namespace: string;
   changes?: Change[] | undefined;
-  /** NAMESPACE/NAME/TOKEN: refused once somebody else has it */
+  /** fencing token NAMESPACE/NAME/TOKEN; rejected if another holder has the lease */
   lease?: string | undefined;
 }
 export const Write: MessageType<Write> = messageType('mesoctl.store.v1.Write', () => [
@@ -80,12 +80,12 @@ export const Write: MessageType<Write> = messageType('mesoctl.store.v1.Write', (
   { no: 3, name: "lease", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** One of `value` and `delete`. */
+/** Set exactly one of `value` and `delete`. */
 export interface Change {
   key: string;
   value?: Uint8Array | undefined;
   delete?: boolean | undefined;
-  /** refused unless the key has it; 0: unless there is no such key */
+  /** required revision of the key; 0 means that it must not exist */
   if_revision?: Int64 | undefined;
 }
 export const Change: MessageType<Change> = messageType('mesoctl.store.v1.Change', () => [
@@ -111,7 +111,7 @@ export const Watch: MessageType<Watch> = messageType('mesoctl.store.v1.Watch', (
   { no: 2, name: "prefix", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Of the stream that answers STORE_WATCH. */
+/** An event of the STORE_WATCH stream. */
 export interface Event {
   type: Event_Type;
   entries?: Entry[] | undefined;
@@ -124,14 +124,17 @@ export const Event: MessageType<Event> = messageType('mesoctl.store.v1.Event', (
 export type Event_Type = 'UNKNOWN' | 'ENTRIES' | 'SNAPSHOT_END' | 'CHANGED' | 'HEARTBEAT';
 export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.store.v1.Event.Type', { UNKNOWN: 0, ENTRIES: 1, SNAPSHOT_END: 2, CHANGED: 3, HEARTBEAT: 4 });
 
-/** With `token`: a renewal; holder, value and time stay as they were. Without: takes it if nobody has it, or the same holder. */
+/**
+ * With `token`, renews the lease and keeps its holder, value and TTL. Otherwise acquires it if it is free or has the
+ * same holder.
+ */
 export interface TakeLease {
   namespace: string;
   name: string;
   holder?: string | undefined;
   /** 2,000 to 60,000 */
   ttl_ms?: number | undefined;
-  /** told to whoever asks */
+  /** returned by LEASE_GET */
   value?: string | undefined;
   token?: Int64 | undefined;
 }
@@ -168,7 +171,7 @@ export interface Lease {
   holder: string;
   value?: string | undefined;
   ttl_ms: number;
-  /** larger each time that it is taken */
+  /** fencing token, which increases with each acquisition */
   token: Int64;
 }
 export const Lease: MessageType<Lease> = messageType('mesoctl.store.v1.Lease', () => [

@@ -1,6 +1,6 @@
 /**
- * The shape of a call of the agent's API: a type, its payload, container ids, and what a container may be asked to be.
- * See docs/protocol.md#agent-calls. Whether containers exist is for the agent to say.
+ * Stateless validation of agent API calls: type, payload, container ids and container settings. The agent checks
+ * whether containers exist. See docs/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as agent from '../gen/agent.js';
@@ -57,7 +57,9 @@ const NESTED_CALLS: ReadonlySet<agent.Call_Type> = new Set<agent.Call_Type>([
   'REMOVE_NESTED_CONTAINER',
 ]);
 
-/** Why `call` cannot be a call, as `Failed to validate agent::Call: ...`; undefined when it can. UNKNOWN passes (501). */
+/**
+ * Returns a `Failed to validate agent::Call: ...` rejection if the call is invalid. UNKNOWN passes and later gets 501.
+ */
 export function validateAgentCall(call: agent.Call): Rejection | undefined {
   return failedCall('agent', validateCallShape(call, PAYLOADS) ?? payloadComplaint(call));
 }
@@ -94,7 +96,7 @@ function containerComplaint(call: agent.Call): Rejection | undefined {
   );
 }
 
-/** Standalone containers own plain resources only; below the second level a container lives off its parent. */
+/** Standalone containers may use only plain resources. Containers below the second level share their parent's. */
 function launchComplaint(launch: agent.Call_LaunchContainer): Rejection | undefined {
   const invalid = validateLimits(launch.limits);
   if (invalid !== undefined) return invalid;

@@ -1,4 +1,4 @@
-/** The shape of a call of an agent's extension API. Source: mesoctl/agent.proto. */
+/** Stateless validation of the agent's extension API calls (mesoctl/agent.proto). */
 import type { Rejection } from '../../base/rejection.js';
 import type * as api from '../gen/mesoctl-agent.js';
 import { expecting, failedCall, type PayloadTable, validateCallShape } from './call-shape.js';
@@ -13,7 +13,7 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   READ_OUTPUT: 'read_output',
 };
 
-/** Why `call` cannot be a call; undefined when it can. UNKNOWN passes (501). */
+/** Returns a rejection if the call is invalid. UNKNOWN passes and later gets 501. */
 export function validateAgentExtensionCall(call: api.Call): Rejection | undefined {
   const isNameless = call.type === 'PULL_IMAGE' && call.pull_image?.name === '';
   return failedCall('mesoctl', isNameless ? expecting('pull_image.name') : validateCallShape(call, PAYLOADS));

@@ -1,13 +1,13 @@
 /**
- * What all calls have in common: a type, and the payload that goes with it. Says nothing about what is in the payload.
- * A type of UNKNOWN passes: the endpoint answers it with 501 (docs/protocol.md#requests-and-answers, check 9).
+ * Checks that a call has a type and the matching payload field, without inspecting the payload. UNKNOWN passes, and the
+ * endpoint responds with 501 (docs/protocol.md#requests-and-answers, check 9).
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 
-/** The call type's payload field; null: the call needs none. */
+/** Maps each call type to its required payload field, or to null if it needs none. */
 export type PayloadTable<Type extends string, Call> = Readonly<Record<Type, (keyof Call & string) | null>>;
 
-/** Type and payload of `call`, in this order. */
+/** Checks that the call has a type, then that it has that type's payload. */
 export function validateCallShape<Type extends string, Call extends { type?: Type | undefined }>(
   call: Call,
   payloads: PayloadTable<Type, Call>,
@@ -16,7 +16,7 @@ export function validateCallShape<Type extends string, Call extends { type?: Typ
   return validatePayload(call, call.type, payloads);
 }
 
-/** Only the payload of a call whose type is known to be set. */
+/** Checks that the payload field for `type` is present. */
 export function validatePayload<Type extends string, Call extends object>(
   call: Call,
   type: Type,
@@ -26,18 +26,18 @@ export function validatePayload<Type extends string, Call extends object>(
   return field !== null && call[field] === undefined ? expecting(field) : undefined;
 }
 
-/** The complaint about a field that is not there. */
+/** Returns the rejection for a missing field. */
 export function expecting(path: string): Rejection {
   return reject('invalid', `Expecting '${path}' to be present`);
 }
 
-/** `Failed to validate scheduler::Call: ...`: the first words that clients and operators know. */
+/** Adds the Mesos prefix, such as `Failed to validate scheduler::Call: `, to a rejection. */
 export function failedCall(package_: string, rejection: Rejection | undefined): Rejection | undefined {
   if (rejection === undefined) return undefined;
   return reject(rejection.code, `Failed to validate ${package_}::Call: ${rejection.message}`);
 }
 
-/** Ids of updates and operations travel as the 16 bytes of a UUID. */
+/** Checks that the id of an update or operation is a 16-byte UUID. */
 export function validateUuid(uuid: Uint8Array, path: string): Rejection | undefined {
   return uuid.length === 16
     ? undefined

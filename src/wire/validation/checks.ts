@@ -1,4 +1,4 @@
-/** Checks and health checks of tasks. See docs/protocol.md#commands-and-containers. */
+/** Validates task checks and health checks. See docs/protocol.md#commands-and-containers. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
 import { validateCommandInfo } from './command.js';
@@ -14,7 +14,7 @@ export function validateCheck(check: mesos.CheckInfo): Rejection | undefined {
   );
 }
 
-/** A health check whose type old frameworks left out must have been completed before. */
+/** The caller must first fill in the type, which old frameworks omit. */
 export function validateHealthCheck(check: mesos.HealthCheck): Rejection | undefined {
   return (
     healthCheckMemberComplaint(check) ??
@@ -80,7 +80,7 @@ function schemeComplaint(what: string, scheme: string | undefined): Rejection | 
 
 function secondsComplaint(what: string, seconds: Readonly<Record<string, number | undefined>>): Rejection | undefined {
   for (const [name, value] of Object.entries(seconds)) {
-    // NaN is not at least zero either.
+    // The negated comparison also rejects NaN.
     if (value !== undefined && !(value >= 0))
       return reject('invalid', `${what} is invalid: '${name}' must not be negative`);
   }

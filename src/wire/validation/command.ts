@@ -1,14 +1,14 @@
-/** Commands, their environment and secrets. See docs/protocol.md#commands-and-containers. */
+/** Validates commands, their environment and secrets. See docs/protocol.md#commands-and-containers. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
 
-/** A command as part of a task, executor, check or container. Whether it can be run is for the agent to say. */
+/** Validates the command of a task, executor, check or container. The agent determines whether it can run. */
 export function validateCommandInfo(command: mesos.CommandInfo): Rejection | undefined {
   return command.environment === undefined ? undefined : validateEnvironment(command.environment);
 }
 
-/** Each variable has a value or a secret, as its type says. */
+/** Checks that each variable has the value or secret that its type requires. */
 export function validateEnvironment(environment: mesos.Environment): Rejection | undefined {
   for (const variable of environment.variables ?? []) {
     const complaint = variableComplaint(variable);
@@ -37,7 +37,7 @@ function nulComplaint(secret: mesos.Secret): string | undefined {
   return secret.value?.data.includes(0) === true ? 'a secret in an environment must not contain a NUL byte' : undefined;
 }
 
-/** Why `secret` is not one; undefined when it is. */
+/** Returns an error message if `secret` is invalid. */
 export function secretComplaint(secret: mesos.Secret): string | undefined {
   switch (secret.type) {
     case 'REFERENCE':
