@@ -1,7 +1,7 @@
-/** A file of its own, so that a package that is missing fails an import that can be caught. */
+/** Test-loads SQLite. It is a separate module so that a missing package fails a dynamic import, which can be caught. */
 import Sqlite from 'better-sqlite3';
 
-/** The native part is loaded with the first database. Throws what keeps it from that. */
+/** Opens a database to force the native addon to load. Throws the loader's error. */
 export function probeSqlite(): void {
   new Sqlite(':memory:').close();
 }

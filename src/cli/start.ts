@@ -12,13 +12,13 @@ export { compile, scripts } from '../base/system/cached-code.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Runs the command line. Ends the process. */
+/** Runs the CLI and exits the process. */
 export async function start(): Promise<never> {
   hideToken();
   describeAccount(process.env);
   const load = (path: string) => loadFile(join(ROOT, 'dist', path));
   if (process.argv[2] === '__complete') {
-    // Between two keystrokes there is no time to load the command framework.
+    // Completion must respond between keystrokes, so it skips loading oclif.
     const { completeMain } = load('cli/completion/main.cjs') as typeof completion;
     return completeMain(process.argv.slice(3));
   }

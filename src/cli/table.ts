@@ -3,11 +3,11 @@ import { padEndTo, padStartTo, sanitize, widthOf } from '../views/text/width.js'
 
 export interface TableHead {
   readonly head: string;
-  /** Numbers. */
+  /** Right alignment, for numeric columns. */
   readonly align: 'right';
 }
 
-/** The head and the lines, cells padded to their column; an empty cell is `-`, so that awk keeps its fields. */
+/** Returns the header and the rows as padded lines. Empty cells are `-`, so that awk sees every field. */
 export function formatTable(
   heads: readonly (string | TableHead)[],
   rows: readonly (readonly string[])[],

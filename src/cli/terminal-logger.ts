@@ -1,6 +1,6 @@
 /**
- * The log of a daemon for people: time, level, message, fields, one line each on stderr. Programs get JSON (`createLogger`);
- * which of the two is decided by whether stderr is a terminal.
+ * Human-readable daemon log: one line on stderr with the time, level, message and fields. If stderr is not a terminal,
+ * daemons log JSON instead (`createLogger`).
  */
 
 import { inspect } from 'node:util';
@@ -28,7 +28,7 @@ export interface TerminalLoggerOptions {
   readonly nowMs: () => number;
 }
 
-/** JSON for programs, lines for people. */
+/** Returns a text logger if stderr is a terminal, and otherwise a JSON logger. */
 export function createDaemonLogger(name: string, level: LogLevel): Logger {
   if (process.stderr.isTTY !== true) return createLogger({ name, level });
   return createTerminalLogger({

@@ -1,6 +1,6 @@
 /**
- * What is said about words that are no command: the nearest command there is, never a question and nothing on stdout. oclif
- * calls the default export (`oclif.hooks` of package.json); help calls `unknownCommand`.
+ * Reports an unknown command and suggests the closest one, without prompting or writing to stdout. oclif calls the
+ * default export (`oclif.hooks` in package.json), and help calls `unknownCommand`.
  */
 
 import { mistakesIn } from '../base/text/nearest.js';
@@ -18,7 +18,7 @@ const onCommandNotFound: Hook<'command_not_found'> = ({ id, config }) => {
 };
 export default onCommandNotFound;
 
-/** The error for `words`, which may go on with arguments of the command that was meant. */
+/** Builds the error for `words`, which may include the arguments of the intended command. */
 export function unknownCommand(words: readonly string[], config: Interfaces.Config): Errors.CLIError {
   const commands = config.commands.filter(({ hidden }) => hidden !== true).map(({ id }) => id.split(':'));
   const whole = commands.find((command) => command.every((word, i) => word === words[i]));
@@ -45,7 +45,7 @@ export function unknownCommand(words: readonly string[], config: Interfaces.Conf
   });
 }
 
-/** oclif takes the words behind a command that has no arguments for a longer command. */
+/** Reports extra arguments. oclif treats words after a command without arguments as part of its name. */
 function tooManyWords(
   command: readonly string[],
   extra: readonly string[],

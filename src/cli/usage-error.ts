@@ -1,6 +1,6 @@
 /**
- * What oclif's parser throws, as our errors are: one line, the flag that was probably meant, and the help that explains it as a
- * command to paste. Looks at what an error carries, never at its text.
+ * Rewrites oclif's parser errors as one line with the closest flag and a help command. Errors are classified by their
+ * properties, never by their text.
  */
 
 import { findNearest } from '../base/text/nearest.js';
@@ -9,16 +9,16 @@ import { splitAtDoubleDash } from './arguments.js';
 import { Errors } from './oclif.js';
 
 export interface UsedCommand {
-  /** `task:list` */
+  /** The oclif command ID, such as `task:list`. */
   readonly id: string | undefined;
   readonly flagNames: readonly string[];
   /** See `needsCommand`. */
   readonly needsCommand?: boolean | undefined;
-  /** What was typed. */
+  /** The arguments that the user typed. */
   readonly argv?: readonly string[] | undefined;
 }
 
-/** Whether a command is nothing without one to run behind `--`. */
+/** Whether the usage string requires a command after `--`. */
 export function needsCommand(usage: string | readonly string[]): boolean {
   return usage.includes('[flags] -- COMMAND [ARG...]');
 }
@@ -47,7 +47,7 @@ function messageFor(error: Errors.CLIError, flagNames: readonly string[], argv: 
     .replaceAll(/:?\s*\n\s*/g, ': ');
 }
 
-/** The parser complains of their values first, which it takes for arguments. */
+/** Finds unknown flags. The parser would first report their values as unexpected arguments. */
 function unknownFlagsIn(argv: readonly string[], flagNames: readonly string[]): readonly string[] {
   const known = new Set(flagNames.flatMap((name) => [`--${name}`, `--no-${name}`]));
   return splitAtDoubleDash(argv)

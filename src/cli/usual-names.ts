@@ -1,10 +1,10 @@
 /**
- * Commands as people know them from other tools (`logs web`, `get tasks`, `ps -q`), brought into ours before the parser sees
- * them: as aliases of oclif they would be in help, manual and completion. What we have no command for is answered with the one
- * that comes nearest in meaning, not in letters. Pure.
+ * Translates commands familiar from other tools (`logs web`, `get tasks`, `ps -q`) before parsing. As oclif aliases
+ * they would clutter help, man pages and completion. For words without an equivalent, it suggests the commands that are
+ * closest in meaning.
  */
 
-/** Nouns in the plural, and those of others. */
+/** Noun aliases: plurals and the terms of other tools. */
 const NOUNS: Readonly<Record<string, string>> = {
   apps: 'app',
   jobs: 'job',
@@ -21,7 +21,7 @@ const NOUNS: Readonly<Record<string, string>> = {
 };
 const OWN_NOUNS: ReadonlySet<string> = new Set(Object.values(NOUNS));
 
-/** Whole commands under another name; what follows is theirs. */
+/** Aliases for whole commands. The remaining arguments are passed through. */
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   ls: ['task', 'list'],
   ps: ['task', 'list'],
@@ -45,7 +45,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   'cluster-info': ['master', 'show'],
 };
 
-/** What follows a noun, under another name; '' stands for any noun. */
+/** Verb aliases by noun. The key '' applies to all nouns. */
 const VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': { ls: 'list', inspect: 'show', describe: 'show', status: 'show' },
   app: { ps: 'list', get: 'show', info: 'show', log: 'logs' },
@@ -54,7 +54,7 @@ const VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   agent: { start: 'join', cordon: 'deactivate', uncordon: 'reactivate' },
 };
 
-/** What `get` and `describe` may be about besides nouns that have a list. */
+/** Subjects of `get` and `describe` other than the standard nouns. */
 const OTHER_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   quota: ['quota', 'list'],
   maintenance: ['maintenance', 'show'],
@@ -63,7 +63,7 @@ const OTHER_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
 
 const DEPLOY = ['mesoctl app deploy FILE'];
 
-/** Words that stand for nothing we run, and what does that work. */
+/** Words that run no command, with the commands to suggest instead. */
 const MEANT: Readonly<Record<string, readonly string[]>> = {
   get: ['mesoctl task list', 'mesoctl agent list'],
   describe: ['mesoctl task show TASK'],
@@ -82,7 +82,10 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   cron: ['mesoctl job schedule NAME --cron PATTERN -- COMMAND'],
 };
 
-/** The same for the verbs of a noun. Only a verb that itself asks for a deletion leads to a command that deletes. */
+/**
+ * Suggestions for the unknown verbs of each noun. A command that deletes is suggested only for a verb that means
+ * deletion.
+ */
 const MEANT_VERBS: Readonly<Record<string, typeof MEANT>> = {
   task: {
     ...MEANT,
@@ -118,14 +121,17 @@ function each(words: readonly string[], commands: readonly string[]): typeof MEA
   return Object.fromEntries(words.map((word) => [word, commands]));
 }
 
-/** Commands that do what `start` or `task rm` does elsewhere; undefined: nobody knows it. */
+/**
+ * Returns suggested equivalents for another tool's command, such as `start` or `task rm`, or undefined if there are
+ * none.
+ */
 export function commandsMeantBy([noun = '', verb]: readonly string[]): readonly string[] | undefined {
   const verbs = verb !== undefined && Object.hasOwn(MEANT_VERBS, noun) ? MEANT_VERBS[noun] : undefined;
   const [table, word] = verbs === undefined ? [MEANT, noun] : [verbs, verb ?? ''];
   return Object.hasOwn(table, word) ? table[word] : undefined;
 }
 
-/** `ps`, `tasks`, `agents show x`, `offer ls`, `get agents`: as our own words. */
+/** Rewrites aliases such as `ps`, `tasks`, `agents show x`, `offer ls` and `get agents` to mesoctl commands. */
 export function translateUsualNames(argv: readonly string[]): readonly string[] {
   const [first = '', second, ...rest] = argv;
   if (first === 'help' && second !== undefined) return ['help', ...(commandCalled(second) ?? [second]), ...rest];
@@ -144,13 +150,13 @@ export function translateUsualNames(argv: readonly string[]): readonly string[] 
   return isBarePlural && !isHelp(second) ? [noun, 'list', ...argv.slice(1)] : [noun, ...argv.slice(1)];
 }
 
-/** For completion, where the words after these are still to come. */
+/** Expands only whole-command aliases. Completion uses it because its command line is unfinished. */
 export function translateCommand(words: readonly string[]): readonly string[] {
   const command = commandCalled(words[0] ?? '');
   return command === undefined ? words : [...command, ...words.slice(1)];
 }
 
-/** `get tasks`, `get agent node-17`, `describe task web`, `describe web`. */
+/** Translates kubectl-style commands: `get tasks`, `get agent node-17`, `describe task web`, `describe web`. */
 function translateGet([verb = '', subject, ...rest]: readonly string[]): readonly string[] {
   if (subject === undefined || subject.startsWith('-')) return [verb, ...(subject === undefined ? [] : [subject])];
   if (Object.hasOwn(OTHER_SUBJECTS, subject)) return [...(OTHER_SUBJECTS[subject] ?? []), ...rest];
@@ -160,7 +166,9 @@ function translateGet([verb = '', subject, ...rest]: readonly string[]): readonl
   return [noun, isOne || verb === 'describe' ? 'show' : 'list', ...rest];
 }
 
-/** `-q` of other `ps` prints ids only, `-a` those that have ended too, which are in our list anyway. */
+/**
+ * Translates the flags of `ps`: `-q` prints only IDs, and `-a` is dropped because terminated tasks are always listed.
+ */
 function idsOnly(flags: readonly string[]): readonly string[] {
   return flags.flatMap((flag) => {
     if (!/^-[aq]+$/.test(flag)) return flag === '--all' ? [] : [flag];

@@ -1,4 +1,7 @@
-/** Whether a terminal shows block characters, as setlocale(3) reads it: the first of the three variables that is set. Pure. */
+/**
+ * Whether the locale uses UTF-8, so that block characters can be shown. As in setlocale(3), the first variable that is
+ * set decides.
+ */
 export function isUtf8({ LC_ALL, LC_CTYPE, LANG }: NodeJS.ProcessEnv): boolean {
   return /utf-?8/i.test([LC_ALL, LC_CTYPE, LANG].find((value) => value !== undefined && value !== '') ?? '');
 }

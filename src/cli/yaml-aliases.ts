@@ -12,13 +12,13 @@ interface Size {
   chars: number;
 }
 
-/** `offset`: the position in the text; undefined if the error concerns the whole file. */
+/** Throws an error at the text position `offset`, which is undefined if the error concerns the whole file. */
 type Fail = (offset: number | undefined, why: string) => never;
 
-/** What aliases may add to one file. This is enough for 100 apps that share 10,000 variables. */
+/** Limit on how much alias expansion may add to one file. It allows 100 apps that share 10,000 variables. */
 const MAX_ADDED: Readonly<Size> = { nodes: 3_000_000, chars: 128 * 2 ** 20 };
 
-/** `documents`: all documents of one file, which share the limits. */
+/** Resolves the aliases in all documents of one file, which share the limits. */
 export function resolveAliases(documents: readonly Document[], fail: Fail): void {
   const resolver = new AliasResolver(fail);
   for (const document of documents) resolver.resolveDocument(document);

@@ -1,4 +1,4 @@
-/** YAML and JSON as people write and paste it; what cannot be read is told with its line and column. Pure. */
+/** Parses hand-written or pasted YAML and JSON, and reports errors with their line and column. */
 
 import { MesoError } from '../base/error.js';
 import { type Document, isScalar, LineCounter, parseAllDocuments, parseDocument } from './yaml.js';
@@ -9,22 +9,22 @@ export interface YamlText {
   readonly lines: LineCounter;
 }
 
-/** The document has no aliases: each is replaced by its node. `file`: what people call it. Throws BAD_INPUT. */
+/** Parses one document and resolves its aliases. `file` names the source in BAD_INPUT errors. */
 export function parseYamlText(text: string, file: string): YamlText {
-  // Pages and chats put blanks that do not break into what is copied from them; YAML takes them for letters.
+  // Text copied from web pages and chats contains non-breaking spaces, which YAML does not treat as whitespace.
   const written = parseYaml(text.replaceAll('\u00A0', ' '), file, { uniqueKeys: false });
   resolveIn([written.document], { file, lines: written.lines });
   return written;
 }
 
-/** All documents that hold something; maps take in others by `<<`, and aliases are replaced by their nodes. Throws BAD_INPUT. */
+/** Parses all non-empty documents, with `<<` merge keys enabled and aliases resolved. Throws BAD_INPUT. */
 export function parseYamlTexts(text: string, file: string): readonly YamlText[] {
   const lines = new LineCounter();
   const options = { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false };
-  // Files that are joined by `cat` each bring their byte order mark; the parser would take it for a letter.
+  // Files joined with `cat` may each have a byte order mark, which the parser would treat as content.
   const unmarked = text.replaceAll('\n\uFEFF', '\n');
   const documents = parseAllDocuments(unmarked.replaceAll('\u00A0', ' '), options);
-  // An empty text is no document at all.
+  // Empty input has no documents.
   if (!Array.isArray(documents)) return [];
   for (const { errors } of documents)
     for (const error of errors) throw faultAt({ file, lines }, error.pos[0], error.message);
@@ -33,7 +33,7 @@ export function parseYamlTexts(text: string, file: string): readonly YamlText[] 
   return documents.filter((document) => !isEmpty(document)).map((document) => ({ document, lines }));
 }
 
-/** Every letter as it stands, for whoever writes the document back. `merge`: maps take in others by `<<`. */
+/** Parses a document without normalizing it, so that it can be written back. `merge` enables `<<` merge keys. */
 export function parseYaml(text: string, file: string, { merge = false, uniqueKeys = true } = {}): YamlText {
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines, merge, prettyErrors: false, uniqueKeys });
@@ -43,14 +43,14 @@ export function parseYaml(text: string, file: string, { merge = false, uniqueKey
   throw faultAt({ file, lines }, error.pos[0], why);
 }
 
-/** This also checks that keys are unique. */
+/** Resolves aliases and checks that keys are unique. */
 function resolveIn(documents: readonly Document[], source: Parameters<typeof faultAt>[0]): void {
   resolveAliases(documents, (offset, why) => {
     throw offset === undefined ? new MesoError('BAD_INPUT', `${source.file}: ${why}`) : faultAt(source, offset, why);
   });
 }
 
-/** `cluster.yaml line 3, column 5: ...` */
+/** Builds a BAD_INPUT error for a text offset, such as `cluster.yaml line 3, column 5: ...`. */
 export function faultAt(
   { file, lines }: { readonly file: string; readonly lines: LineCounter },
   offset: number,

@@ -1,6 +1,6 @@
 /**
- * Reads a scenario: the file (YAML or JSON) or what flags say, then the changes of `--set`, then the recorded work that it
- * names. The only part of the command that touches files before there is a result. Throws BAD_INPUT, NOT_FOUND for files.
+ * Reads a scenario file (YAML or JSON), validates the document after `--set` has been applied, and loads its trace
+ * files. All file input of `simulate` happens here. Throws BAD_INPUT, or NOT_FOUND for a missing file.
  */
 import { dirname, resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -12,18 +12,18 @@ import { parseTrace, type TraceRow } from './recorded-trace.js';
 import { type Complaint, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
 import { type ScenarioDocument, scenarioSchema } from './scenario-schema.js';
 
-/** A scenario as it is written, before it is checked. */
+/** A scenario before validation. */
 export interface RawScenario {
   readonly document: unknown;
   readonly source: ScenarioSource;
-  /** Where the files are that it names. */
+  /** Base directory for the paths in the scenario. */
   readonly directory: string;
 }
 
-/** `path`: `-` is stdin. */
+/** Reads and parses a scenario file, or stdin if `path` is `-`. */
 export async function readScenarioFile(path: string): Promise<RawScenario> {
   const file = path === '-' ? 'stdin' : path;
-  // Not as /dev/stdin: a socket cannot be opened again.
+  // Opening /dev/stdin would fail if stdin is a socket.
   const text = await told(file, () => (path === '-' ? readText(process.stdin) : readTextFile(path)));
   const { document, lines } = parseYamlText(text, file);
   if (document.contents === null)
@@ -32,7 +32,7 @@ export async function readScenarioFile(path: string): Promise<RawScenario> {
   return { document: plainOf(document, file), source: { file, lineOf }, directory: path === '-' ? '.' : dirname(path) };
 }
 
-/** A node that has no plain value is an error of the file. */
+/** Converts a YAML document to plain values, reporting a failure as BAD_INPUT. */
 function plainOf(document: Document, file: string): unknown {
   try {
     return document.toJS();
@@ -41,11 +41,11 @@ function plainOf(document: Document, file: string): unknown {
   }
 }
 
-/** Checks it, reads what it names, fills in defaults. */
+/** Validates a scenario, reads its trace files and applies defaults. */
 export async function loadScenario({ document, source, directory }: RawScenario): Promise<BuiltScenario> {
   const parsed = scenarioSchema.safeParse(document);
   if (!parsed.success) {
-    // A misspelt field is the likelier cause than the one that is missing because of it.
+    // Report unknown keys first, because a misspelt field is the likely cause of a missing one.
     const issues = parsed.error.issues.toSorted((left, right) => rank(left.code) - rank(right.code));
     throw scenarioError(issues.map(complaintOf), source);
   }
@@ -77,7 +77,7 @@ async function readTraces(
   return traces;
 }
 
-/** Errors of the file system in our words. */
+/** Runs `read` and converts file system errors to NOT_FOUND or BAD_INPUT. */
 async function told(name: string, read: () => Promise<string>): Promise<string> {
   try {
     return await read();
@@ -88,7 +88,7 @@ async function told(name: string, read: () => Promise<string>): Promise<string> 
   }
 }
 
-/** Of the field, or of the nearest thing around it that the file has. */
+/** Returns the line of a field, or of its nearest ancestor that exists in the file. */
 function lineOfField(contents: unknown, path: FieldPath, lines: LineCounter): number | undefined {
   let at = contents as Node | null | undefined;
   let position = at?.range?.[0];

@@ -1,6 +1,7 @@
 /**
- * Recorded work from a file: one job or one task a row, as CSV with a head line (also as spreadsheets save it) or as a JSON array of objects. Columns: `at`,
- * `tasks`, `length`, `resources`; a file of lengths needs `length` only. Times are durations, bare numbers are seconds. Pure.
+ * Parses a workload trace with one job or task per row: CSV with a header (including spreadsheet exports) or a JSON
+ * array of objects. The columns are `at`, `tasks`, `length` and `resources`; a trace of task lengths needs only
+ * `length`. Times are durations, and bare numbers are seconds.
  */
 import { z } from 'zod';
 import { MesoError } from '../../base/error.js';
@@ -10,7 +11,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import { parseJsonText } from '../../wire/json.js';
 import { duration, taskResources } from './scenario-schema.js';
 
-/** Times in milliseconds. */
+/** One row of a trace. Times are in milliseconds. */
 export type TraceRow = z.infer<typeof rowSchema>;
 
 const rowSchema = z.strictObject({
@@ -22,7 +23,7 @@ const rowSchema = z.strictObject({
 const COLUMNS = Object.keys(rowSchema.shape);
 const MAX_ROWS = 10_000_000;
 
-/** Every row has the `required` columns. Throws BAD_INPUT with file and line. */
+/** Parses a trace whose rows must all have the `required` columns. Throws BAD_INPUT with the file and line. */
 export function parseTrace(
   text: string,
   file: string,
@@ -84,12 +85,12 @@ function rawOfCsv(text: string, file: string): readonly RawRow[] {
   });
 }
 
-/** Spreadsheets add empty cells at the end. */
+/** Counts a row's cells, ignoring the trailing empty ones that spreadsheets add. */
 function widthOf({ cells }: CsvRow): number {
   return cells.findLastIndex((cell) => cell !== '') + 1;
 }
 
-/** Where semicolons separate, the comma is that of decimals; large numbers may come as 1.25E+03. */
+/** Normalizes spreadsheet numbers: decimal commas in semicolon-separated files, and exponents such as 1.25E+03. */
 function plainNumber(cell: string, separator: string): string {
   const number = separator === ';' ? cell.replace(/^(\d+),(\d+)(?=\D*$)/, '$1.$2') : cell;
   return /^\d+(\.\d+)?e[+-]?\d{1,2}$/i.test(number) ? String(Number(number)) : number;

@@ -1,6 +1,6 @@
 /**
- * `mesoctl simulate`: reads the scenario, runs it in slices so that the user sees how far it is and can stop it, prints what came
- * of it. Time of this machine is only asked for to slice; no result depends on it.
+ * Implements `mesoctl simulate`: reads the scenario, runs it and prints the results. It runs in time slices, so that it
+ * can show progress and be interrupted. Wall-clock time affects only the slicing, never the results.
  */
 import { writeFile } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
@@ -35,14 +35,14 @@ export interface Surroundings {
   readonly console: Console;
   readonly nowMs: () => number;
   readonly env: NodeJS.ProcessEnv;
-  /** Of the cluster whose agents are to be taken; undefined: the scenario has its own. */
+  /** Session with the cluster whose agents are simulated. Undefined if the scenario defines its own. */
   readonly session: Pick<Session, 'client' | 'timeoutMs'> | undefined;
 }
 
-/** Of a line in a pipe. */
+/** Line width when stdout is not a terminal. */
 const PIPE_WIDTH = 120;
 const AGENT_FLAGS = ['agents', 'agent-resources'] as const;
-/** Work between two looks at the clock. */
+/** How long to simulate before yielding to the event loop. */
 const SLICE_MS = 100;
 const SLICES = 2000;
 

@@ -1,4 +1,4 @@
-/** What is wrong in a scenario, in words: the file and line, the path of the field, what is wanted there. Pure. */
+/** Formats scenario validation errors with the file, line, field path and expected value. */
 import { MesoError } from '../../base/error.js';
 
 export type FieldPath = readonly (string | number)[];
@@ -8,19 +8,19 @@ export interface Complaint {
   readonly message: string;
 }
 
-/** Where scenarios come from, for errors. */
+/** The origin of a scenario, used to locate errors. */
 export interface ScenarioSource {
-  /** `cluster.yaml`; undefined: made of flags. */
+  /** File name, such as `cluster.yaml`. Undefined for a scenario generated from flags. */
   readonly file: string | undefined;
-  /** Line of the field or, of one that is missing, of what it is missing in; undefined: not known. */
+  /** Returns the line of a field, or of its parent if the field is missing. Undefined if unknown. */
   lineOf(path: FieldPath): number | undefined;
-  /** The flag that says it, if one does. */
+  /** Returns the flag that set a field, if any. */
   flagOf?(path: FieldPath): string | undefined;
 }
 
 const MAX_TOLD = 3;
 
-/** `frameworks[0].tasks.length` */
+/** Formats a field path, such as `frameworks[0].tasks.length`. */
 export function formatPath(path: FieldPath): string {
   return path.map((part, i) => (typeof part === 'number' ? `[${part}]` : i === 0 ? part : `.${part}`)).join('');
 }
@@ -37,7 +37,7 @@ export function scenarioError(complaints: readonly Complaint[], source: Scenario
   });
 }
 
-/** One flag makes many fields: it is named once. */
+/** Keeps only the first error per flag, because one flag sets many fields. */
 function withoutEchoes(complaints: readonly Complaint[], { flagOf }: ScenarioSource): readonly Complaint[] {
   const seen = new Set<string>();
   return complaints.filter(({ path }) => {

@@ -1,7 +1,6 @@
 /**
- * The shape of a scenario file: what may stand where, and what is wrong where something else does. Durations become
- * milliseconds, resources are read; what needs other files or looks at several places at once is left to build-scenario.ts.
- * Pure.
+ * Zod schema of a scenario file. It converts durations to milliseconds and parses resources. Checks across fields or
+ * files are in build-scenario.ts.
  */
 import { z } from 'zod';
 import { isRejection } from '../../base/rejection.js';
@@ -15,7 +14,7 @@ import { validateRole } from '../../wire/validation/roles.js';
 
 const MAX_AGENTS = 1_000_000;
 const MAX_FRAMEWORKS = 100_000;
-/** Tasks of one job; each may need a place for its input. */
+/** Maximum number of tasks per job. Each may need a stored input location. */
 const MAX_TASKS = 10_000_000;
 
 /** An object that takes these fields and no others. */
@@ -33,7 +32,7 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape) {
   });
 }
 
-/** What `read` makes of the value, or its complaint. */
+/** Builds a schema from a function that returns either the parsed value or an error message in `complaint`. */
 function readAs<Read>(read: (value: unknown) => Read | { readonly complaint: string }) {
   return z.unknown().transform((value, context): Read => {
     const made = read(value);
@@ -43,7 +42,7 @@ function readAs<Read>(read: (value: unknown) => Read | { readonly complaint: str
   });
 }
 
-/** `90s`, `10mins`; a bare number is seconds. Becomes milliseconds. */
+/** A duration such as `90s` or `10mins`, parsed into milliseconds. A bare number means seconds. */
 export const duration = readAs<number>((value) => {
   if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value * 1000;
   if (typeof value !== 'string') return { complaint: 'a duration is wanted, for example 90s, or seconds as a number' };
@@ -54,7 +53,7 @@ export const duration = readAs<number>((value) => {
 const positiveDuration = duration.refine((ms) => ms > 0, 'it must be longer than 0');
 
 export const resources = readAs<Resources>((value) => {
-  // Those of a live cluster are no text.
+  // Resources from a live cluster are already parsed.
   if (value instanceof Resources) return value;
   if (typeof value !== 'string') return { complaint: 'resources are wanted, for example cpus:4;mem:8192' };
   const parsed = Resources.parse(value);
@@ -88,7 +87,7 @@ const name = z
 const wholeNumber = (max: number) =>
   z.int('a whole number is wanted').min(1, 'at least 1 is wanted').max(max, `at most ${max} is possible`);
 
-/** By name, as numbers or as `quota set` takes them: `{ cpus: 4, mem: 8G }`. */
+/** Amounts by resource name, as numbers or in `quota set` syntax: `{ cpus: 4, mem: 8G }`. */
 const amounts = z
   .record(z.string(), z.union([z.number().min(0), z.string()], 'an amount is wanted, at least 0'))
   .transform((given, context) => {
@@ -105,7 +104,7 @@ const resourceName = z.string().superRefine((resource, context) => {
   if (misspelt !== undefined) context.addIssue({ code: 'custom', message: misspelt.message });
 });
 
-/** Exactly one of the fields. */
+/** An object schema that requires exactly one of its fields. */
 function oneOf<Shape extends z.ZodRawShape>(shape: Shape) {
   const names = Object.keys(shape).join(', ');
   return fields(shape).superRefine((value, context) => {
@@ -114,7 +113,7 @@ function oneOf<Shape extends z.ZodRawShape>(shape: Shape) {
   });
 }
 
-/** A plain value is always that one; else an object that names the distribution. */
+/** Schema of a probability distribution. A plain value is shorthand for a constant. */
 function distribution<Value extends z.ZodType<number>>(value: Value) {
   const shape = oneOf({
     constant: value.optional(),

@@ -1,13 +1,13 @@
 /**
- * `--set frameworks.*.scheduler.delay=5s`: changes one field of a scenario before it is checked, so that "what if" needs no
- * second file. Names and numbers of the list join by points, `*` is all of a list. Pure.
+ * Applies overrides such as `--set frameworks.*.scheduler.delay=5s` before validation, so that a variation needs no
+ * second file. A path joins keys and list indexes with dots, and `*` selects all elements of a list.
  */
 import { parse } from 'yaml';
 import { MesoError } from '../../base/error.js';
 
 type Container = Record<string, unknown>;
 
-/** A changed copy. Throws BAD_INPUT. */
+/** Returns a copy of `document` with the assignments applied. Throws BAD_INPUT. */
 export function setFields(document: unknown, assignments: readonly string[]): unknown {
   const copy = structuredClone(document);
   for (const assignment of assignments) {

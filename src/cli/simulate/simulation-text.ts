@@ -1,6 +1,6 @@
 /**
- * A simulation as people read it: how full the cluster was, who had how much against the ideal, how long tasks waited. Tables
- * are as wide as the terminal at most; names give way first. Pure.
+ * Formats a simulation as text: utilization, actual and ideal shares, and task wait times. Tables fit the terminal, and
+ * names are shortened first.
  */
 import { formatCount, formatCounted, formatShare, formatSpan } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
@@ -12,14 +12,14 @@ import { formatTable, type TableHead } from '../table.js';
 import { areaChart } from './area-chart.js';
 
 export interface TextOptions {
-  /** Cells of a line. */
+  /** Line width in terminal cells. */
   readonly width: number;
   readonly unicode: boolean;
   readonly description: string | undefined;
 }
 
 const CHART_ROWS = 6;
-/** More frameworks or roles than this are told of in a line. */
+/** Maximum number of frameworks or roles in a table. The rest are counted in one line. */
 const MAX_ROWS = 20;
 const NAME_WIDTH = 18;
 const MIN_SPARK = 8;
@@ -65,7 +65,7 @@ function headLines(result: SimulationResult, { description }: TextOptions): read
   return [`${sanitize(name)}: ${parts.join(', ')}`, ...(about === '' ? [] : [sanitize(about)])];
 }
 
-/** Of the resource that was used most. */
+/** Charts the resource with the highest mean utilization. */
 function utilisation({ resources, durationMs }: SimulationResult, { width, unicode }: TextOptions): readonly string[] {
   const [first, ...others] = resources;
   if (first === undefined || first.series.length < 2) return [];
@@ -132,7 +132,7 @@ function workTable(rows: readonly Named[], { width }: TextOptions): readonly str
 interface WorkColumn {
   readonly head: string | TableHead;
   readonly cellOf: (row: Named) => string;
-  /** Where there is no room the highest goes first; 0 stays. */
+  /** Columns with the highest rank are dropped first to fit the width. Rank 0 is never dropped. */
   readonly rank: number;
 }
 
@@ -203,7 +203,7 @@ interface SparkRow {
   readonly top: number;
 }
 
-/** The table, and behind it what there is room for of each series. */
+/** Formats a table and appends a sparkline to each row if there is enough width. */
 function withSparks(
   heads: Parameters<typeof formatTable>[0],
   rows: readonly SparkRow[],

@@ -1,4 +1,4 @@
-/** What `mesoctl simulate` needs of the machine: the console, a clock for its progress, and a master if one is named. */
+/** Provides `mesoctl simulate` with a console, a clock for progress, and a session if a cluster was named. */
 import { systemClock } from '../../base/system/clock.js';
 import { withSession } from '../cluster/session.js';
 import { openConsole } from '../console.js';

@@ -1,4 +1,4 @@
-/** `store set` and `store delete`: each is one write, all of it or nothing, and is not sent twice. */
+/** Implements `store set` and `store delete`. Each is a single atomic write that is never retried. */
 import { MesoError } from '../../base/error.js';
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { Change } from '../../wire/gen/mesoctl-store.js';
@@ -36,7 +36,7 @@ export async function setValue(
   return 0;
 }
 
-/** Returns the exit status. Throws NOT_FOUND where one of them is not there. */
+/** Deletes the keys and returns the exit status. Throws NOT_FOUND if any of them does not exist. */
 export async function deleteKeys(
   { keys: given, namespace }: Keys,
   flags: ChangeStoreFlags,
@@ -68,7 +68,10 @@ interface Keys {
   readonly keys: readonly string[];
 }
 
-/** Asks before several keys, and before those of apps and jobs: their scheduler stumbles only when it next reads them. */
+/**
+ * Prompts before changing several keys, or any key of apps and jobs. Their scheduler would notice damage only on its
+ * next read.
+ */
 async function mayChange(
   what: string,
   { keys, namespace }: Keys,
@@ -82,7 +85,7 @@ async function mayChange(
   return await confirm({ text, items: keys, hasDryRun: false }, { ...flags, noInput: flags['no-input'] }, session);
 }
 
-/** Stops reading at what is too much: it may have no end. */
+/** Reads the value, and stops at the size limit because the input may be endless. */
 async function readValue(input: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   let size = 0;
@@ -97,7 +100,7 @@ async function readValue(input: AsyncIterable<Uint8Array>): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
-/** Resolves with the revision. */
+/** Writes the changes and returns the new revision. */
 async function write(namespace: string, changes: Change[], { client, timeoutMs }: StoreSession): Promise<number> {
   const call = { type: 'STORE_WRITE', store_write: { namespace, changes } } as const;
   const { store_written: written } = await client.callExtension(call, { timeoutMs });

@@ -1,4 +1,7 @@
-/** `store list` and `store show`: what frameworks keep in the masters. A value goes to stdout as it is. */
+/**
+ * Implements `store list` and `store show` for the masters' key-value store, which holds framework state. Values are
+ * printed unchanged.
+ */
 
 import { isUtf8 } from 'node:buffer';
 import { MesoError } from '../../base/error.js';
@@ -17,7 +20,7 @@ export interface StoreKey {
   readonly key: string;
 }
 
-/** What would steer a terminal. */
+/** Control characters that a terminal would interpret. */
 const CONTROL = /[^\P{Cc}\t\n]/u;
 
 export async function listKeys(
@@ -39,7 +42,7 @@ export async function listKeys(
   return console.print(`${lines.join('\n')}\n`);
 }
 
-/** Throws NOT_FOUND. */
+/** Prints the value of a key. Throws NOT_FOUND. */
 export async function showValue(
   { json, key, namespace }: StoreKey & { readonly json: boolean },
   session: StoreSession,
@@ -64,7 +67,7 @@ export async function showValue(
   return console.hint(`${size}, revision ${revision}`);
 }
 
-/** All of them, in as many answers as it takes. */
+/** Reads all matching entries, following pagination. */
 export function readEntries(read: Read, { client, timeoutMs }: StoreSession): Promise<readonly Entry[]> {
   return withinTimeout(timeoutMs, `what is in ${read.namespace}`, async (signal) => {
     const all: Entry[] = [];

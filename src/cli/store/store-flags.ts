@@ -1,4 +1,4 @@
-/** Arguments and flags of commands about the store of the masters. */
+/** Arguments and flags of the `store` commands. */
 import { Args, Flags } from '../oclif.js';
 
 export const namespaceArgs = {

@@ -1,4 +1,4 @@
-/** `task attach`: the user's own terminal becomes that of a task, until the task ends or the user leaves it. */
+/** Implements `task attach`: connects the user's terminal to a task until it terminates or the user detaches. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -14,7 +14,7 @@ export interface AttachOptions extends TaskReference {
   readonly input: boolean;
 }
 
-/** Returns the exit status: the task's own, or 0 for who leaves before. */
+/** Returns the task's exit status, or 0 if the user detaches first. */
 export async function attachToTask(options: AttachOptions, session: Session): Promise<number> {
   const task = await findContainer(options, session);
   const interrupts = new Interrupts(1);
@@ -48,7 +48,7 @@ export async function attachToTask(options: AttachOptions, session: Session): Pr
   }
 }
 
-/** A task has streams if it was launched with a terminal or with input. */
+/** Explains a failed attach. Only a task launched with a terminal or with stdin can be attached to. */
 function explainFailure(error: unknown, { hostname, taskId }: TaskContainer): unknown {
   if (!(error instanceof MesoError) || error.details.status !== 500) return tooOldError(error, hostname) ?? error;
   return new MesoError('REFUSED', `${taskId} was launched without a terminal: there is nothing to attach to`, {

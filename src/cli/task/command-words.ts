@@ -1,9 +1,9 @@
-/** What follows `--`, as a command. Pure. */
+/** Converts the arguments after `--` into a Mesos command. */
 import type * as mesos from '../../wire/gen/mesos.js';
 
 /**
- * Several words are a program and its arguments, as they are. A single word with blanks cannot be meant as the name of a
- * program: it is a command line, and a shell reads it. Without words the image says what to run.
+ * Several words are a program and its literal arguments. A single word that contains whitespace is a shell command.
+ * With no words, the image's default command runs.
  */
 export function commandOf(words: readonly string[]): mesos.CommandInfo {
   const [first] = words;

@@ -1,11 +1,11 @@
-/** Finds Ctrl-p Ctrl-q in what is typed, in however many pieces it comes. A Ctrl-p that nothing follows waits for the next key. Pure. */
+/** Detects the detach sequence Ctrl-p Ctrl-q across input chunks. A trailing Ctrl-p is held back until the next key. */
 const CTRL_P = 0x10;
 const CTRL_Q = 0x11;
 
 export class DetachKeys {
   #isHeld = false;
 
-  /** What the program gets, and whether the user leaves after that. */
+  /** Returns the input to forward, and whether to detach afterwards. */
   push(typed: Buffer): { readonly data: Buffer; readonly leaves: boolean } {
     const bytes = this.#isHeld ? Buffer.concat([Buffer.of(CTRL_P), typed]) : typed;
     const at = bytes.indexOf(Buffer.of(CTRL_P, CTRL_Q));

@@ -1,8 +1,8 @@
 /**
- * A task of `task launch --detach` has a framework of its own that nobody is connected to. When the task was killed the framework
- * is torn down at once, so that nothing is left when the command ends; of one that ends by itself the master does it later.
+ * Tears down the framework of a killed `task launch --detach` task, so that nothing remains when the command exits. If
+ * the task exits on its own, the master removes the framework later.
  *
- * Invariant: only frameworks that carry our label as detached, that nobody is connected to, and without a live task.
+ * Invariant: a framework is torn down only if it has the detached label, is disconnected and has no live task.
  */
 
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
@@ -14,7 +14,7 @@ import type { KillTarget } from './kill-targets.js';
 
 const TASKS_ASKED = 100;
 
-/** Of tasks that are over. */
+/** Tears down the detached frameworks of the terminated tasks in `over`. */
 export async function endDetachedFrameworks(over: readonly KillTarget[], session: Session): Promise<void> {
   const ids = new Set(over.map(({ task }) => task.framework_id.value));
   await withinTimeout(session.timeoutMs, 'the end of the framework', async (signal) => {
@@ -27,7 +27,7 @@ async function endIfDetached(id: mesos.FrameworkID, { client }: Session, signal:
   const [match] = matches;
   if (match?.framework?.framework_id.value !== id.value || !isDetached(match)) return;
   const tasks = await client.find({ kind: 'TASKS', reference: '', framework_id: id, limit: TASKS_ASKED }, { signal });
-  // Live ones come first.
+  // Live tasks are listed first, so a truncated result cannot hide them.
   const isIdle = (tasks.matches ?? []).every(({ task }) => task === undefined || isOver(task));
   if (isIdle) await client.teardown(id, { signal });
 }

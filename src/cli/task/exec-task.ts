@@ -1,4 +1,7 @@
-/** `task exec`: runs a program in the container of a task, joined to the user's own streams, and ends as it does. */
+/**
+ * Implements `task exec`: runs a program in a task's container, connected to the user's streams, and exits with its
+ * status.
+ */
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -18,7 +21,7 @@ import { findContainer, type TaskContainer, type TaskReference, tooOldError } fr
 export interface ExecOptions extends TaskReference {
   /** The command; several words are a program and its arguments. */
   readonly words: readonly string[];
-  /** Words between the task and `--`, or without one. */
+  /** Extra arguments before `--`, or all extra arguments if `--` is missing. They cause a usage error. */
   readonly misplaced: readonly string[];
   readonly interactive: boolean;
   readonly tty: boolean;
@@ -27,14 +30,14 @@ export interface ExecOptions extends TaskReference {
 }
 
 export interface ProgramOptions extends Pick<ExecOptions, 'interactive' | 'tty' | 'user' | 'words'> {
-  /** Default: to our own streams, whose reader may go away. */
+  /** Receives the output. The default writes to this process's streams and handles a closed pipe. */
   readonly write?: Output['write'] | undefined;
 }
 
 const SIGINT = 2;
-/** A task that is killed gets the second, and after its grace period the first; so does all that runs in it. */
+/** SIGKILL and SIGTERM, which all processes in a container receive when its task is killed. */
 const SIGNALS_OF_THE_END: readonly number[] = [9, 15];
-/** The first Ctrl-C is the program's, the second ours. */
+/** The first Ctrl-C goes to the program, and the second stops this command. */
 const INTERRUPT_STAGES = 2;
 const AGENT_TIMEOUT_MS = 10_000;
 const NEWS_LOOKS = 10;
@@ -78,7 +81,7 @@ export async function runInContainer(
   }
 }
 
-/** Without `--` nobody could tell whose the flags are. */
+/** Requires the command to follow `--`. Otherwise its flags could not be distinguished from mesoctl's. */
 export function checkWords(
   { misplaced, reference, words }: Pick<ExecOptions, 'misplaced' | 'reference' | 'words'>,
   noun: 'task' | 'app' = 'task',
@@ -114,7 +117,7 @@ function jobOf(
   };
 }
 
-/** Returns the signal to leave: a second Ctrl-C, or a first of anything else. */
+/** Forwards the first Ctrl-C to the program. The returned signal aborts on a second Ctrl-C or on any other signal. */
 function passOnInterrupt(interrupts: Interrupts, interruptProgram: () => Promise<unknown>): AbortSignal {
   const leave = new AbortController();
   interrupts.stage(0).addEventListener('abort', () => {
@@ -152,7 +155,10 @@ async function exitStatusOf(
   return signal === 0 ? status >> 8 : 128 + signal;
 }
 
-/** What kills a program without its doing is most often the end of the task, of which the master hears a moment later. */
+/**
+ * Reports whether the task has terminated, the usual reason for a killed program. It polls briefly, because the
+ * master's update lags.
+ */
 async function tellOfTask(taskId: string, { client, console }: Pick<Session, 'client' | 'console'>): Promise<void> {
   for (let look = 0; look < NEWS_LOOKS; look++) {
     const found = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }).catch(() => undefined);

@@ -40,7 +40,7 @@ export async function findTask(source: TaskSource, reference: string, options: F
   } catch (error) {
     const isOfServices = parseTaskId(reference) !== undefined || runIdOf(reference) !== undefined;
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || !isOfServices) throw error;
-    // The master's answer stands if the scheduler is unavailable or refuses the caller.
+    // Keep the master's NOT_FOUND if the scheduler is unavailable or refuses the caller.
     const task = await findForgotten(source, reference, options).catch(() => undefined);
     if (task === undefined) throw error;
     const request = { kind: 'AGENTS', reference: task.agent_id?.value ?? '', limit: 1 } as const;

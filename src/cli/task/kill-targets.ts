@@ -1,4 +1,4 @@
-/** Which tasks `task kill` is about: named one by one, or all that fit a filter. Nothing is killed here. */
+/** Resolves the targets of `task kill` from references or a filter, without killing anything. */
 import { MesoError } from '../../base/error.js';
 import { taskStateWord } from '../../views/facts/task.js';
 import { sanitize } from '../../views/text/width.js';
@@ -18,26 +18,29 @@ export interface KillTarget {
   readonly task: api.Task;
   readonly hostname: string;
   readonly frameworkName: string;
-  /** What was written was only the beginning or end of its id; undefined: it was named, or fits the filter. */
+  /** The reference, if it matched only a prefix or suffix of the task ID. Undefined for an exact match or a filter. */
   readonly guessedFrom?: string | undefined;
 }
 
 export interface KillRequest {
-  /** As the user wrote them; `-` lines are in already. */
+  /** The user's references, with `-` already expanded. */
   readonly references: readonly Reference[];
   readonly filter: string | undefined;
   readonly framework: string | undefined;
 }
 
-/** A table on stdin, or the list of another cluster, is wrong in every line. */
+/** Maximum number of errors to print. Piping in a table, or another cluster's IDs, fails on every line. */
 const MAX_TOLD = 10;
 
-/** In the order given, each once. Rejects if one of the references is not exactly one task: nothing is killed then. */
+/**
+ * Returns the distinct targets in the given order. Rejects if any reference does not match exactly one task, so nothing
+ * is killed.
+ */
 export function findTargets(request: KillRequest, session: Session): Promise<readonly KillTarget[]> {
   return request.filter === undefined ? findNamed(request, session) : findFitting(request.filter, session);
 }
 
-/** `web.7f3a RUNNING node-17` */
+/** Describes a task, such as `web.7f3a RUNNING node-17`. */
 export function describeTarget({ task, hostname }: KillTarget): string {
   return sanitize([task.task_id.value, taskStateWord(task.state), hostname].filter((word) => word !== '').join(' '));
 }
@@ -82,8 +85,8 @@ async function findNamedTask(
 }
 
 /**
- * Whether it is what the task is called: its id, the last part of that, its name. Another task's id may begin like the id of
- * one that is over and forgotten (`web.1`, `web.10`): a part of an id is a guess.
+ * Whether `text` is exactly the task's ID, the ID's last segment, or its name. Any other match is a guess: once `web.1`
+ * is evicted, that reference is a prefix of `web.10`.
  */
 function isNameOf(text: string, { task_id, name }: api.Task): boolean {
   return text === task_id.value || text === name || text === task_id.value.split(/[-./]/).at(-1);
@@ -98,7 +101,7 @@ async function findFitting(filter: string, session: Session): Promise<readonly K
     .map(({ task, hostname, frameworkName }) => ({ key: keyOf(task), task, hostname, frameworkName }));
 }
 
-/** Several failures in one, by the code of the first; equal ones once. */
+/** Merges failures into one error with the code of the first, removing duplicate messages. */
 export function joinFailures(failures: readonly unknown[]): unknown {
   const [first, ...others] = failures;
   if (others.length === 0 || !(first instanceof MesoError)) return first;

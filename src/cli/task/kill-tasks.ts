@@ -1,8 +1,8 @@
 /**
- * `task kill`: tells tasks of any framework to end, and waits until they have. The order matters: the stream is open before
- * the first kill is sent, so that no end can be missed.
+ * Implements `task kill`: kills tasks of any framework and waits until they terminate. The event stream is opened
+ * before the first kill, so that no termination is missed.
  *
- * Invariant: nothing is sent before every task is found and, where it takes one, the question is answered.
+ * Invariant: no kill is sent before all tasks are resolved and any prompt is confirmed.
  */
 
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
@@ -28,22 +28,22 @@ import { type TaskEnd, TaskEnds } from './task-ends.js';
 
 export interface KillOptions extends ConfirmOptions, KillRequest {
   readonly dryRun: boolean;
-  /** Until the tasks have ended; false: until the orders are on their way. */
+  /** Whether to wait for termination. If false, the command returns once the kills are sent. */
   readonly wait: boolean;
   readonly json: boolean;
 }
 
-/** docs/schemas/task-kill.json */
+/** JSON output for one task, specified by docs/schemas/task-kill.json. */
 interface KillResult {
   readonly id: string;
   readonly framework_id: string;
   readonly framework_name: string | null;
-  /** Of the task when it was last heard of. */
+  /** The task's last known state. */
   readonly state: string;
   readonly hostname: string | null;
-  /** It runs no more. */
+  /** Whether the task has terminated. */
   readonly ended: boolean;
-  /** Its agent is not connected: it is told when it returns. */
+  /** True if the agent is disconnected. The kill is delivered when it reconnects. */
   readonly waits_for_agent: boolean;
   readonly dry_run: boolean;
 }
@@ -73,7 +73,7 @@ export async function killTasks(options: KillOptions, session: Session): Promise
   return 0;
 }
 
-/** One task typed by name needs no question, unless its context asks for one; a part of an id is no name. */
+/** Prompts for confirmation, except for a single, exactly named task in a context that does not require it. */
 async function mayKill(targets: readonly KillTarget[], options: KillOptions, session: Session): Promise<boolean> {
   if (options.dryRun || targets.length === 0) return true;
   const guesses = targets.filter(({ guessedFrom }) => guessedFrom !== undefined);
@@ -88,7 +88,7 @@ async function mayKill(targets: readonly KillTarget[], options: KillOptions, ses
   );
 }
 
-/** `"web.1" is only a part of web.10. ` */
+/** Warns about partial matches, such as `"web.1" is only a part of web.10. ` */
 function describeGuesses([first, ...others]: readonly KillTarget[]): string {
   if (first === undefined) return '';
   const more =
@@ -112,18 +112,21 @@ async function judgeKills(
 
 const WAITS = ', once its agent is back';
 
-/** What became of the orders, by the keys of their tasks. */
+/** Results of the kill requests, by task key. */
 interface SentKills {
-  /** Their agent is not connected. */
+  /** Tasks whose agent is disconnected. */
   readonly waits: ReadonlySet<string>;
-  /** Why the master takes no order for them. */
+  /** The master's error for each rejected kill. */
   readonly refused: ReadonlyMap<string, unknown>;
 }
 
-/** One task that is out of reach must not leave the others unattended. */
+/** Error codes that concern a single task and must not abort the wait for the others. */
 const OF_ONE_TASK: ReadonlySet<MesoErrorCode> = new Set(['REFUSED', 'NOT_FOUND']);
 
-/** Sends them all. A task that ended meanwhile is what was wanted. Rejects with what concerns more than one task. */
+/**
+ * Sends all kills, treating an already terminated task as a success. Rejects on errors that are not specific to one
+ * task.
+ */
 async function sendKills(targets: readonly KillTarget[], { client }: Session, dryRun: boolean): Promise<SentKills> {
   const waits = new Set<string>();
   const refused = new Map<string, unknown>();
@@ -147,7 +150,7 @@ async function sendKills(targets: readonly KillTarget[], { client }: Session, dr
   return { waits, refused };
 }
 
-/** Between the look at it and the order. */
+/** Whether the task terminated between the lookup and the kill request. */
 async function hasEnded({ task }: KillTarget, client: Session['client']): Promise<boolean> {
   const { framework_id, task_id } = task;
   const { matches = [] } = await client.find({ kind: 'TASKS', reference: task_id.value, framework_id, limit: 1 });
@@ -155,14 +158,14 @@ async function hasEnded({ task }: KillTarget, client: Session['client']): Promis
   return now === undefined || now.task_id.value !== task_id.value || isOver(now);
 }
 
-/** Killing twice does no harm, but whether it is needed the user must see first. */
+/** Suggests checking the task after a lost response. Repeating a kill is harmless, but that is the user's decision. */
 function unknownOutcomeOf(error: unknown, { task }: KillTarget): unknown {
   if (!(error instanceof MesoError) || error.code !== 'OUTCOME_UNKNOWN') return error;
   const { value: id } = task.task_id;
   return outcomeUnknown(`the kill of ${id}`, error, sh`mesoctl task show ${id}`);
 }
 
-/** The kills that were sent and the ends that are waited for. */
+/** Sends the kills and waits for the tasks to terminate. */
 class Killing {
   readonly #targets: ReadonlyMap<string, KillTarget>;
   readonly #options: KillOptions;
@@ -172,7 +175,7 @@ class Killing {
   readonly #results = new Map<string, KillResult>();
   #refused: ReadonlyMap<string, unknown> = new Map();
   #isSent = false;
-  /** What made us leave before the end. */
+  /** Number of the signal that interrupted the wait, if any. */
   signal: number | undefined;
 
   constructor(targets: readonly KillTarget[], options: KillOptions, session: Session) {
@@ -230,7 +233,7 @@ class Killing {
         console.say(lostText(event.error.message, event.retryInMs));
         continue;
       }
-      // One that may run is enough: agents are still to come, and the next heartbeat asks for the others.
+      // If one missing task may still run, agents are still reregistering. Recheck the others at the next heartbeat.
       let mayRun = false;
       for (const end of this.#ends.take(event)) {
         mayRun ||= event.tasks_removed === undefined && (await this.#mayRun(end));
@@ -243,7 +246,7 @@ class Killing {
     }
   }
 
-  /** A new leader does not know it yet. */
+  /** Whether a missing task may still be running on an agent that has not reregistered with a new leader. */
   async #mayRun({ key, task }: TaskEnd): Promise<boolean> {
     const target = this.#targets.get(key);
     if (task !== undefined || target === undefined) return false;

@@ -1,19 +1,19 @@
-/** The last lines of a log without reading all of it: from further and further before its end, until there are enough. */
+/** Reads the last lines of a log by fetching an increasingly large tail until it has enough. */
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
 
 export interface LastLines {
   readonly data: readonly Uint8Array[];
-  /** Goes on right after them. */
+  /** A follower positioned directly after the returned lines. */
   readonly follower: LogFollower;
 }
 
 const FIRST_BYTES = 64 * 1024;
 const GROWTH = 8;
 const LINE_END = 0x0a;
-/** A writer that is faster than we are does not keep us. */
+/** Read limit, so that a task that writes faster than it is read cannot block the command forever. */
 const MAX_STEPS = 4_096;
 
-/** `lines`: 0 gives none. What follows the last line end counts as a line. */
+/** Returns the last `lines` lines, or none for 0. Text after the final newline counts as a line. */
 export async function lastLines(source: FileSource, name: string, lines: number): Promise<LastLines> {
   for (let lastBytes = lines === 0 ? 0 : FIRST_BYTES; ; lastBytes *= GROWTH) {
     const follower = new LogFollower(source, name, { lastBytes });
@@ -35,7 +35,7 @@ async function readToEnd(follower: LogFollower): Promise<readonly Uint8Array[]> 
   return data;
 }
 
-/** Where the last `lines` lines begin; undefined: there are not that many. */
+/** Returns where the last `lines` lines start, or undefined if there are not enough. */
 function startOfLastLines(
   data: readonly Uint8Array[],
   lines: number,

@@ -1,6 +1,6 @@
 /**
- * Copies a task's stdout and stderr to ours while it runs, and what is left of them when it ended. An agent that cannot be
- * reached for a while costs delay, not bytes.
+ * Streams a task's stdout and stderr while it runs, and drains them after it terminates. A temporarily unreachable
+ * agent delays output but does not lose it.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -12,19 +12,19 @@ import { AttachedLog } from './attached-log.js';
 
 export interface LogRelayOptions {
   readonly agent: AgentFiles;
-  /** As `sandboxPath` makes it. */
+  /** The sandbox path, as returned by `sandboxPath`. */
   readonly sandbox: string;
-  /** Default: both. */
+  /** The streams to copy. Defaults to both. */
   readonly names?: readonly ('stdout' | 'stderr')[] | undefined;
-  /** Followers that have read some already; the others begin at the beginning. */
+  /** Existing followers to resume. Streams without one are read from the start. */
   readonly starts?: Readonly<Partial<Record<'stdout' | 'stderr', LogFollower>>> | undefined;
   /** True for the client that launched the task. The task then waits for it instead of losing output. */
   readonly isAttached?: boolean | undefined;
-  /** How many read at the same time, each of which then looks less often. Default 1. */
+  /** Number of concurrent relays, by default 1. With more relays, each polls less often. */
   readonly readers?: number | undefined;
-  /** Resolves when the bytes may be followed by more. */
+  /** Consumes a chunk and resolves when it is ready for the next. */
   readonly write: (stream: 'stdout' | 'stderr', data: Uint8Array) => Promise<void>;
-  /** Says what is missing from the output. */
+  /** Receives warnings about missing output. */
   readonly warn: (text: string) => void;
   /** Called if the agent keeps denying access. Without it, the relay retries until the task ends. */
   readonly onDenied?: ((error: MesoError) => void) | undefined;
@@ -32,11 +32,11 @@ export interface LogRelayOptions {
 
 const LIVELY_POLL_MS = 60;
 const IDLE_POLL_MS = 250;
-/** So many are no burden to anybody. */
+/** Up to this many relays poll at the full rate. */
 const FREE_READERS = 5;
-/** After that long without output we look less often. */
+/** Time without output after which polling slows down. */
 const LIVELY_FOR_MS = 2_000;
-/** What an unreachable agent gets to hand out the rest of the output of a task that ended. */
+/** How long to retry an unreachable agent for the remaining output of a terminated task. */
 const DRAIN_DEADLINE_MS = 15_000;
 /** An agent that is recovering may deny access for a moment. */
 const MAX_DENIALS = 5;
@@ -49,24 +49,24 @@ export class LogRelay {
   readonly #copies: Promise<unknown>;
   #hasLost = false;
 
-  /** Begins at once. */
+  /** Starts copying immediately. */
   constructor(options: LogRelayOptions) {
     this.#options = options;
     this.#copies = Promise.all((options.names ?? ['stdout', 'stderr']).map((name) => this.#copy(name)));
   }
 
-  /** Something that the task wrote is missing. */
+  /** Whether any of the task's output is missing. */
   get hasLost(): boolean {
     return this.#hasLost;
   }
 
-  /** The task ended: resolves when all that it wrote is out, or after saying what could not be had. */
+  /** Call this when the task has terminated. Resolves when all output is written or reported as missing. */
   async drain(): Promise<void> {
     this.#ended.abort();
     await this.#copies;
   }
 
-  /** Stops where it is. */
+  /** Stops without reading the remaining output. */
   async stop(): Promise<void> {
     this.#leaving.abort();
     await this.drain();

@@ -1,4 +1,7 @@
-/** Where a task's output and our own talk go. A reader that went away ends the task, as SIGPIPE would, and so does a full disk. */
+/**
+ * Writes a task's output and mesoctl's own messages. A closed pipe or a full disk interrupts the command like SIGPIPE,
+ * which kills a task that it launched.
+ */
 import { escapeControls } from '../../base/text/sanitize.js';
 import { type Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
 import { lostOutput } from '../lost-output.js';
@@ -10,7 +13,7 @@ export interface Output {
 
 export function openOutput(interrupts: Interrupts): Output {
   let isClosed = false;
-  // A terminal that is lent to a program begins no line by itself.
+  // In raw mode, a newline needs an explicit carriage return.
   const say = (line: string) =>
     void process.stderr.write(`mesoctl: ${escapeControls(line)}${process.stdin.isRaw ? '\r' : ''}\n`);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

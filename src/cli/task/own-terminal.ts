@@ -1,4 +1,7 @@
-/** The user's terminal while a program elsewhere has it: keys and output go through as they are, and it knows the size that it has here. */
+/**
+ * Hands the local terminal to a remote program: input and output pass through unchanged, and size changes are
+ * forwarded.
+ */
 import type { SessionInput } from '../../client/container-session.js';
 import { runAttached } from '../../runtime/process/run-attached.js';
 
@@ -8,29 +11,32 @@ export interface TerminalSize {
 }
 
 export interface LoanOptions {
-  /** Of every key, Ctrl-C included; else they do here what they always do. */
+  /** Whether to forward all keys, including Ctrl-C. Otherwise they keep their local meaning. */
   readonly hasKeys: boolean;
-  /** It has painted before, for somebody else. */
+  /** Whether to force a redraw, because the program drew its screen before this client attached. */
   readonly paintsAnew: boolean;
 }
 
-/** Two sizes that follow at once are one change for a program, and that is none. */
+/** Delay between the two resizes that force a redraw. Without it, the program would see no net change. */
 const REPAINT_MS = 50;
 
-/** undefined: nothing that we write to is a terminal. */
+/** Returns the size of stdout or stderr, or undefined if neither is a terminal. */
 export function sizeOfTerminal(): TerminalSize | undefined {
   const screen = [process.stdout, process.stderr].find(({ isTTY }) => isTTY);
   return screen && { rows: screen.rows, columns: screen.columns };
 }
 
-/** What a program must know of the terminal that shows it: how to paint, and which characters. */
+/** Returns the environment variables that describe the local terminal's type and encoding. */
 export function variablesOfTerminal(env: NodeJS.ProcessEnv = process.env): Readonly<Record<string, string>> {
   const locale = [env.LC_ALL, env.LC_CTYPE, env.LANG].find((value) => value !== undefined && value !== '');
   const encoding = /utf-?8/i.test(locale ?? '') ? { LC_CTYPE: 'C.UTF-8' } : {};
   return { TERM: env.TERM ?? 'xterm', ...encoding };
 }
 
-/** Returns what gives it back. Node does that, too, when the process ends. */
+/**
+ * Configures the terminal for the remote program and returns a function that restores it. Node also restores it on
+ * exit.
+ */
 export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }: LoanOptions): Promise<() => void> {
   const { stdin, stdout } = process;
   const onResize = () => {
@@ -39,7 +45,7 @@ export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }:
   };
   if (hasKeys && stdin.isTTY) {
     stdin.setRawMode(true);
-    // Node leaves it that a new line begins at the left, which is for the program's own terminal to decide.
+    // Node's raw mode still translates newlines on output, which is the remote terminal's job.
     await runAttached('stty', ['-opost'], process.env).ended.catch(() => undefined);
   }
   stdout.on('resize', onResize);
@@ -51,7 +57,7 @@ export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }:
   };
 }
 
-/** Programs do when their size changes. */
+/** Forces a redraw by briefly changing the terminal size. */
 function askToRepaint(input: SessionInput, tellSize: () => void): NodeJS.Timeout | undefined {
   const size = sizeOfTerminal();
   if (size === undefined) return undefined;

@@ -1,7 +1,4 @@
-/**
- * Joins the user's own streams to those of a program in a container: what is typed or piped in goes there, what it writes comes out here,
- * each at the pace of the slower side.
- */
+/** Connects the user's standard streams to a program in a container, with backpressure in both directions. */
 import {
   type OutputCall,
   openOutput,
@@ -18,31 +15,34 @@ import { TerminalModes } from './terminal-modes.js';
 export interface SessionJob {
   readonly address: SessionPlace;
   readonly containerId: mesos.ContainerID;
-  /** Launches the program, or looks at one that runs. */
+  /** The agent call that launches the program or attaches to a running one. */
   readonly call: OutputCall;
-  /** Of the program. */
+  /** Whether the remote program has a terminal. */
   readonly hasTerminal: boolean;
-  /** `none`: the program's input is left alone; `closed`: it ends at once. */
+  /**
+   * What to do with the program's stdin: forward the user's (`passed-on`), close it at once, or leave it untouched
+   * (`none`).
+   */
   readonly input: 'passed-on' | 'closed' | 'none';
-  /** Its terminal may show something that we have not seen; default false. */
+  /** Whether to force a redraw, because the program may have drawn its screen earlier. Defaults to false. */
   readonly paintsAnew?: boolean | undefined;
-  /** Ctrl-p Ctrl-q leaves; default true. */
+  /** Whether Ctrl-p Ctrl-q detaches. Defaults to true. */
   readonly canDetach?: boolean | undefined;
   readonly write: Output['write'];
-  /** Its output comes. */
+  /** Called when the output stream is connected. */
   readonly onJoined?: (() => void) | undefined;
-  /** Somebody else gives the input: ours is for nobody. */
+  /** Called if another client holds the program's stdin, so this client's input is discarded. */
   readonly onInputTaken?: (() => void) | undefined;
-  /** Aborted by the user. */
+  /** Aborted when the user interrupts the session. */
   readonly leave: AbortSignal;
 }
 
 export type SessionOutcome = 'ended' | 'detached' | 'left';
 
-/** End of file, as typed. */
+/** The terminal's end-of-file character. */
 const CTRL_D = Buffer.of(4);
 
-/** Throws what the agent refuses with, and CONNECTION_LOST where it is lost. */
+/** Runs the session. Throws the agent's rejection, or CONNECTION_LOST. */
 export async function relaySession(job: SessionJob): Promise<SessionOutcome> {
   const over = new AbortController();
   const signal = AbortSignal.any([job.leave, over.signal]);
@@ -57,7 +57,7 @@ export async function relaySession(job: SessionJob): Promise<SessionOutcome> {
     job.input === 'none'
       ? undefined
       : new SessionInput(job.address, job.containerId, (why) => {
-          // That it is lost shows in the output as well.
+          // A lost connection is reported through the output stream instead.
           if (why === 'taken') job.onInputTaken?.();
         });
   const loan = { hasKeys: job.input === 'passed-on', paintsAnew: job.paintsAnew === true };
@@ -77,7 +77,7 @@ export async function relaySession(job: SessionJob): Promise<SessionOutcome> {
   }
 }
 
-/** Until there is no more, or the user has enough. */
+/** Copies output until the stream closes or the user detaches or interrupts. */
 async function show(
   output: AsyncGenerator<SessionOutput>,
   { leave, write }: SessionJob,
@@ -96,12 +96,15 @@ async function show(
     }
     return 'ended';
   })();
-  // It fails when the connection is closed after the user has left.
+  // Ignore the error caused by closing the connection after the user has left.
   copied.catch(() => undefined);
   return Promise.race([left, copied]);
 }
 
-/** Input alone, for a program whose output is had elsewhere. `onFailure`: it does not get all of it. Returns what stops it. */
+/**
+ * Forwards only stdin, for a program whose output is read elsewhere. Calls `onFailure` if input is lost. Returns a stop
+ * function.
+ */
 export function passOnInput(address: SessionPlace, containerId: mesos.ContainerID, onFailure: () => void): () => void {
   const input = new SessionInput(address, containerId, onFailure);
   const stopReading = feed(input, { hasTerminal: false, input: 'passed-on' });
@@ -111,7 +114,7 @@ export function passOnInput(address: SessionPlace, containerId: mesos.ContainerI
   };
 }
 
-/** Returns what stops it. */
+/** Forwards stdin to `input` and returns a stop function. */
 function feed(
   input: SessionInput,
   { hasTerminal, input: kind }: Pick<SessionJob, 'hasTerminal' | 'input'>,

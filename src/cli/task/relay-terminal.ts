@@ -1,13 +1,13 @@
-/** The terminal of a task outlives the agent: whoever uses it goes on with the next one. */
+/** Relays a task's terminal and reconnects after an agent restart, which the terminal survives. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import { relaySession, type SessionJob, type SessionOutcome } from './relay-session.js';
 
-/** An agent that is gone, on its way, or not done with its recovery. */
+/** Errors from an agent that is down, starting or still recovering. */
 const PASSING: ReadonlySet<MesoErrorCode> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'NO_LEADER']);
 const RETRY_MS = 500;
 
-/** Throws what the agent refuses with, and CONNECTION_LOST where it could not be had at all. */
+/** Throws the agent's rejection, or CONNECTION_LOST if the first connection fails. */
 export async function relayTerminal(job: SessionJob, say: (line: string) => void): Promise<SessionOutcome> {
   const connection = { wasThere: false, isLost: false };
   const onJoined = () => {

@@ -1,4 +1,7 @@
-/** `task resize`: a running task gets more or less cpus and memory. The master judges it and answers when the task has it. */
+/**
+ * Implements `task resize`: changes a running task's CPUs and memory. The master validates the change and responds once
+ * it is applied.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -19,7 +22,7 @@ export interface ResizeFlags extends SessionFlags {
   readonly json: boolean;
 }
 
-/** docs/schemas/task-resize.json */
+/** JSON output, specified by docs/schemas/task-resize.json. */
 interface ResizeResult {
   readonly id: string;
   readonly framework_id: string;
@@ -91,7 +94,7 @@ function sizeOf({ cpus = 0, mem_mb = 0 }: api.Amounts): Size {
   return { cpus, mem_mb };
 }
 
-/** `web.7f3a: cpus 1 to 2, mem 0.5G to 2G` */
+/** Describes the change, such as `web.7f3a: cpus 1 to 2, mem 0.5G to 2G`. */
 function describe({ after, before, dry_run, id }: ResizeResult): string {
   const changes = (['cpus', 'mem'] as const).flatMap((name) => {
     const [old, now] = name === 'mem' ? [before.mem_mb, after.mem_mb] : [before.cpus, after.cpus];

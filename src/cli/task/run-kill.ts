@@ -1,4 +1,4 @@
-/** `task kill` from its command line: which tasks are meant, checked before anything is sent. */
+/** Validates the arguments of `task kill` before running the command. */
 import { MesoError } from '../../base/error.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { expandReferences } from '../references.js';

@@ -11,7 +11,7 @@ import type { Agent, Task } from '../../wire/gen/mesoctl-api.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
-/** The most that one FIND returns. */
+/** Maximum number of matches that FIND returns. */
 const MAX_AGENTS = 100;
 const AGENT_TIMEOUT_MS = 3_000;
 const AWAY: ReadonlySet<Agent['state']> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED'] as const);

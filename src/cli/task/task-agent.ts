@@ -1,8 +1,8 @@
-/** The agent of a task, as the master knows it. */
+/** Looks up a task's agent on the master. */
 import type { Agent, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { type Session, withinTimeout } from '../cluster/session.js';
 
-/** Of one that is away, too; undefined: it is forgotten, or there never was one. */
+/** Returns the agent even if it is unreachable. Undefined if it was removed or the task never had one. */
 export async function findAgentOf(
   { agent, task }: Response_Match,
   { client, timeoutMs }: Pick<Session, 'client' | 'timeoutMs'>,

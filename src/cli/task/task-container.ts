@@ -1,4 +1,4 @@
-/** The container of a running task, and the agent that has it: where `task exec` and `task attach` go. */
+/** Locates a running task's container and agent for `task exec` and `task attach`. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -19,7 +19,7 @@ export interface TaskContainer {
   readonly hostname: string;
   readonly address: ReachedAgent;
   readonly containerId: mesos.ContainerID;
-  /** Of the task itself. */
+  /** Whether the task was launched with a terminal. */
   readonly hasTerminal: boolean;
   readonly task: Task;
 }
@@ -29,7 +29,7 @@ export interface TaskReference {
   readonly framework: string | undefined;
 }
 
-/** Throws NOT_FOUND, AMBIGUOUS, REFUSED for a task that does not run, AGENT_UNREACHABLE. */
+/** Throws NOT_FOUND, AMBIGUOUS, AGENT_UNREACHABLE, or REFUSED if the task is not running. */
 export async function findContainer({ framework, reference }: TaskReference, session: Session): Promise<TaskContainer> {
   const match = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
@@ -56,10 +56,13 @@ export async function findContainer({ framework, reference }: TaskReference, ses
   return { taskId, hostname, address: reachAgent(session.client, place), containerId, hasTerminal, task };
 }
 
-/** The first release looks at how the answer is to be written before it looks at the call, and knows no streams. */
+/**
+ * Statuses from agents that lack the call. The first release checks the Accept header first and returns 406 for
+ * streams.
+ */
 const ANSWERS_OF_OLD_AGENTS: readonly unknown[] = [501, 406];
 
-/** Of a call that an agent of an older version does not know; undefined: it failed for another reason. */
+/** Returns an upgrade error if the agent is too old for the call, and undefined for other failures. */
 export function tooOldError(error: unknown, hostname: string): MesoError | undefined {
   if (!(error instanceof MesoError) || !ANSWERS_OF_OLD_AGENTS.includes(error.details.status)) return undefined;
   return new MesoError('REFUSED', `the agent on ${hostname} is too old for this: it must be upgraded first`, {

@@ -1,4 +1,4 @@
-/** Waits for the end of a task, as the master tells it. */
+/** Waits until the master reports that a task has terminated. */
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -9,12 +9,12 @@ import { lostText } from '../list/follow.js';
 import { TaskEnds } from './task-ends.js';
 import { outcomeOf, type TaskOutcome } from './task-outcome.js';
 
-/** Between two looks for a task whose agent may not have come to a new leader yet. */
+/** Poll interval for a task whose agent may not have reregistered with a new leader yet. */
 const LOOK_AGAIN_MS = 1_000;
-/** Tasks whose ids begin or end alike. */
+/** Maximum number of matches to fetch, since FIND also matches ID prefixes and suffixes. */
 const MAX_ALIKE = 10;
 
-/** Resolves when the task has ended or the user has; undefined: the master does not know the task any more. */
+/** Resolves with the terminated task, or with undefined if interrupted or if the master no longer knows it. */
 export async function endOf(task: Task, session: EndSession, interrupt: AbortSignal): Promise<Task | undefined> {
   if (isOver(task)) return task;
   while (!interrupt.aborted) {
@@ -29,7 +29,7 @@ export async function endOf(task: Task, session: EndSession, interrupt: AbortSig
 
 type EndSession = Pick<Session<Pick<OperatorClient, 'find' | 'watch'>>, 'client' | 'console'>;
 
-/** undefined: the master has no such task, or the user has left. */
+/** Watches the event stream for the termination. Returns undefined if the task is missing or the user interrupts. */
 async function nextEnd(task: Task, { client, console }: EndSession, interrupt: AbortSignal): Promise<Task | undefined> {
   const ends = new TaskEnds([task]);
   for await (const event of client.watch({ kinds: ['TASKS'] }, interrupt)) {
@@ -43,7 +43,10 @@ async function nextEnd(task: Task, { client, console }: EndSession, interrupt: A
   return undefined;
 }
 
-/** A leader hears of tasks from their agents: until all have come back, one that it does not know may run. */
+/**
+ * Looks up a task and whether it may still be running (`isAwaited`). An unknown task may be, until all agents have
+ * reregistered.
+ */
 export async function lookFor(
   { framework_id, task_id }: Task,
   { client }: { readonly client: Pick<OperatorClient, 'find'> },
@@ -61,7 +64,7 @@ export async function lookFor(
   }
 }
 
-/** How it ended, as an exit status. */
+/** Waits for the task to terminate and converts its state into an exit status. */
 export async function findOutcome(task: Task, session: Session, interrupt: AbortSignal): Promise<TaskOutcome> {
   const { message, reason, state, task_id } = (await endOf(task, session, interrupt)) ?? task;
   return outcomeOf({ message, reason, state, task_id });

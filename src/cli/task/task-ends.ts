@@ -1,6 +1,6 @@
 /**
- * Notices the ends of some tasks in the extension's event stream, over lost connections and new masters: each snapshot tells
- * what is, and a task that a whole snapshot does not hold is no more. Pure.
+ * Detects the termination of a set of tasks in the extension event stream, across reconnections and failovers. A task
+ * that is missing from a complete snapshot is considered gone.
  */
 
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -15,7 +15,7 @@ export interface TaskKey {
 
 export interface TaskEnd {
   readonly key: string;
-  /** undefined: the master does not know it any more. */
+  /** The terminated task, or undefined if the master no longer knows it. */
   readonly task: api.Task | undefined;
 }
 
@@ -25,7 +25,7 @@ export function keyOf({ framework_id, task_id }: TaskKey): string {
 
 export class TaskEnds {
   readonly #pending: Set<string>;
-  /** In the last snapshot, or since. */
+  /** Keys of the tasks seen in or since the latest snapshot. */
   #seen = new Set<string>();
   #isWhole = false;
 
@@ -33,22 +33,25 @@ export class TaskEnds {
     this.#pending = new Set(Array.from(tasks, keyOf));
   }
 
-  /** Keys of tasks that have not ended, in the order given. */
+  /** Keys of the tasks that have not terminated, in the given order. */
   get pending(): ReadonlySet<string> {
     return this.#pending;
   }
 
-  /** It was missed too early: the next heartbeat misses it again, unless it came. */
+  /**
+   * Resumes waiting for a task that was reported missing too early. The next heartbeat reports it again unless it has
+   * appeared.
+   */
   expect(key: string): void {
     this.#pending.add(key);
   }
 
-  /** Its end is not waited for any more. */
+  /** Stops waiting for a task. */
   drop(key: string): void {
     this.#pending.delete(key);
   }
 
-  /** Which of the tasks have ended by this event, each told once. */
+  /** Processes an event and returns the tasks that it shows as terminated. Each is returned once. */
   take(event: Event): readonly TaskEnd[] {
     const ends: TaskEnd[] = [];
     if (event.type === 'SUBSCRIBED') {

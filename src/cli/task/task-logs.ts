@@ -1,6 +1,6 @@
 /**
- * `task logs`: stdout and stderr of a task from its agent, while it runs and after, as long as the sandbox is there. stdout
- * carries the bytes of the log and nothing else.
+ * Implements `task logs`: reads a task's stdout and stderr from its agent for as long as the sandbox exists. stdout
+ * carries only log data.
  */
 import { sh } from '../../base/text/shell-word.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
@@ -27,14 +27,14 @@ export interface LogOptions {
   readonly framework: string | undefined;
   readonly names: readonly LogName[];
   readonly follow: boolean;
-  /** Only that many lines of what there is now; undefined: all. */
+  /** Number of existing lines to print from the end of the log. Undefined prints all. */
   readonly tail: number | undefined;
 }
 
 /** Returns the exit status. */
 export async function showLogs(options: LogOptions, session: LogSession): Promise<number> {
   const interrupts = new Interrupts(1);
-  // One stream alone is data, whichever it is; both keep their names.
+  // A single selected log always goes to stdout. If both are selected, each goes to its own stream.
   const output = openOutput(interrupts);
   const write =
     options.names.length > 1 ? output.write : (_: LogName, data: Uint8Array) => output.write('stdout', data);
@@ -47,7 +47,7 @@ export async function showLogs(options: LogOptions, session: LogSession): Promis
   }
 }
 
-/** Both, unless one is asked for. */
+/** Returns the streams that the flags select, or both by default. */
 export function logNamesOf(flags: { readonly stdout: boolean; readonly stderr: boolean }): readonly LogName[] {
   const names = (['stdout', 'stderr'] as const).filter((name) => flags[name]);
   return names.length === 0 ? ['stdout', 'stderr'] : names;
@@ -56,15 +56,15 @@ export function logNamesOf(flags: { readonly stdout: boolean; readonly stderr: b
 export interface LogTarget {
   readonly write: (name: LogName, data: Uint8Array) => Promise<void>;
   readonly interrupt: AbortSignal;
-  /** Talk, which --quiet silences. */
+  /** Prints a status message, unless --quiet is set. */
   readonly say: (line: string) => void;
-  /** Whoever waits for the end of the task tells it. */
+  /** True if the caller reports the task's termination itself. */
   readonly isEndTold?: boolean | undefined;
   /** Set by the client that launched the task. The task waits for this client, and `onLoss` reports missing output. */
   readonly attachment?: { onLoss(): void } | undefined;
 }
 
-/** Of one of several tasks as well. Resolves when all is written, or `interrupt` aborted. */
+/** Writes one task's logs to `target`, and may run for several tasks at once. Resolves when done or interrupted. */
 export async function readLogs(options: LogOptions, session: LogSession, target: LogTarget): Promise<void> {
   const { follow, framework, reference } = options;
   const sandbox = await openSandbox({ reference, framework, subject: 'logs', canWait: follow }, session);
@@ -81,7 +81,7 @@ interface LogJob extends LogOptions, LogTarget {
   readonly session: Session;
 }
 
-/** What there is at this moment; a task that goes on writing does not keep us. */
+/** Copies the logs up to their current size, even if the task keeps writing. */
 async function copyLogs(job: LogJob): Promise<void> {
   const { sandbox, names, tail, interrupt } = job;
   const source = sourceOf(sandbox, interrupt);
@@ -98,7 +98,7 @@ async function copyLogs(job: LogJob): Promise<void> {
   }
 }
 
-/** Nothing at all leaves people wondering: many programs write to the other stream only. */
+/** Suggests the other stream if the selected one is empty, because many programs write to only one. */
 async function hintAtOther({ names, sandbox, session }: LogJob, source: FileSource): Promise<void> {
   const [name, ...more] = names;
   if (name === undefined || more.length > 0) return;
@@ -122,7 +122,7 @@ async function copyAll({ write, say, interrupt }: LogJob, source: FileSource, na
   }
 }
 
-/** Of the file and its rotated parts. */
+/** Returns the total size of a log, including its rotated files. */
 function sizeOf(files: readonly mesos.FileInfo[], name: LogName): number {
   return files.reduce((sum, { path, size }) => {
     const base = path.slice(path.lastIndexOf('/') + 1);
@@ -132,7 +132,7 @@ function sizeOf(files: readonly mesos.FileInfo[], name: LogName): number {
   }, 0);
 }
 
-/** Until the task has ended and all that it wrote is out. */
+/** Follows the logs until the task has terminated and all its output is written. */
 async function followLogs(job: LogJob): Promise<void> {
   const { sandbox, names, tail, write, say, interrupt, session } = job;
   const starts: Partial<Record<LogName, LogFollower>> = {};

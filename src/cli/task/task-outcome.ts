@@ -1,4 +1,4 @@
-/** How the end of a task becomes the end of the command that ran it: exit status and, where it needs one, an error. Pure. */
+/** Converts a task's terminal status into the command's exit status and an optional error message. */
 import { findProcessEnd } from '../../client/task-end.js';
 import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -6,15 +6,15 @@ import type * as mesos from '../../wire/gen/mesos.js';
 export interface TaskOutcome {
   /** The task's own status, 128 plus the signal that ended it, or 125 when it could not be run. */
   readonly exitStatus: number;
-  /** What the exit status alone does not tell; undefined: nothing to say. */
+  /** An explanation, if the exit status alone is not enough. */
   readonly problem?: string | undefined;
-  /** Not all that it wrote came out here. */
+  /** True if some of the task's output was not delivered. */
   readonly isOutputLost?: boolean | undefined;
 }
 
 const COULD_NOT_RUN = 125;
 const SIGKILL_STATUS = 137;
-/** The agent ended the task itself; its process had no say in it. */
+/** Reasons that mean the agent killed the task for exceeding a limit. */
 const LIMITATIONS: ReadonlySet<mesos.TaskStatus_Reason> = new Set<mesos.TaskStatus_Reason>([
   'REASON_CONTAINER_LIMITATION',
   'REASON_CONTAINER_LIMITATION_DISK',
@@ -31,7 +31,7 @@ export function outcomeOf(status: mesos.TaskStatus): TaskOutcome {
   if (end === undefined)
     return { exitStatus: status.state === 'TASK_KILLED' ? SIGKILL_STATUS : COULD_NOT_RUN, problem };
   const exitStatus = end.kind === 'signaled' ? 128 + end.signal : end.exitStatus;
-  // A task that was killed and ended with 0 has still not done what it was launched for.
+  // A killed task has not completed its work, even if it exited with 0.
   return status.state === 'TASK_KILLED'
     ? { exitStatus: exitStatus === 0 ? SIGKILL_STATUS : exitStatus, problem }
     : { exitStatus, ...(failureCauseOf(status) && { problem }) };

@@ -1,27 +1,27 @@
-/** What a program has changed in the terminal that shows it, so that somebody can set it back when the program does not. Pure. */
+/** Tracks the terminal modes that a program changes, so that they can be reset if the program does not reset them. */
 const ESCAPE = '\u001b';
 
-/** Private modes of xterm, as they are before a program comes. */
+/** Default values of xterm's private modes. */
 const FIRST_MODES: ReadonlyMap<string, 'h' | 'l'> = new Map([
   ...['7', '25'].map((mode) => [mode, 'h'] as const),
-  // Keys and mouse.
+  // Keyboard and mouse modes.
   ...['1', '9', '1000', '1002', '1003', '1004', '1005', '1006', '1015', '1016', '2004'].map((m) => [m, 'l'] as const),
-  // Screens: last, as the one before comes back as it was left.
+  // Screen modes are reset last, because the main screen returns in the state in which it was left.
   ...['2026', '47', '1047', '1049'].map((mode) => [mode, 'l'] as const),
 ]);
 const FIRST_KEYPAD = '\u001b>';
 const FIRST_KEYS = '\u001b[>4m';
 
-/** Private modes, the keypad, and which keys are told apart. */
+/** Matches changes to private modes, the keypad mode and modifyOtherKeys. */
 const CHANGE = new RegExp(String.raw`${ESCAPE}(?:\[\?([\d;]+)([hl])|([=>])|\[>4(?:;(\d?))?m)`, 'g');
 const UNFINISHED = new RegExp(String.raw`${ESCAPE}(?:\[[?>]?[\d;]{0,40})?$`);
 
 export class TerminalModes {
-  /** Of the sequences that set them back. */
+  /** The escape sequences that reset the changed modes. */
   readonly #changed = new Set<string>();
   #unfinished = '';
 
-  /** What goes to the terminal, in whatever pieces it comes. */
+  /** Scans a chunk of output. Escape sequences may span chunks. */
   push(output: Uint8Array): void {
     const bytes = Buffer.from(output.buffer, output.byteOffset, output.length);
     if (this.#unfinished === '' && !bytes.includes(ESCAPE)) return;
@@ -34,7 +34,7 @@ export class TerminalModes {
     }
   }
 
-  /** Empty: there is nothing to do. */
+  /** Returns the sequences that reset all changed modes, or an empty string. */
   undo(): string {
     const first = [...FIRST_MODES].map(([mode, value]) => sequenceOf(mode, value));
     const changes = [FIRST_KEYS, FIRST_KEYPAD, ...first].filter((sequence) => this.#changed.has(sequence));

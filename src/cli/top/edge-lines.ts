@@ -1,4 +1,4 @@
-/** What `top` says before it has screens and after it has given the terminal back. Pure, and quick to load. */
+/** The first frame and the exit summary of `top`. This module must load quickly. */
 import { formatCounted } from '../../base/text/format.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 
@@ -9,7 +9,7 @@ export function firstFrame(masters: string, columns: number, rows: number): read
   return lines;
 }
 
-/** `prod: 2 problems` */
+/** Returns the summary that is printed on exit, such as `prod: 2 problems`. */
 export function closingLine(model: ClusterModel | undefined, masters: string): string {
   if (model === undefined || model.cluster.name === '') return `${masters}: not connected`;
   const { total } = model.problems(0);

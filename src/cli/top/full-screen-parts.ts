@@ -1,4 +1,4 @@
-/** Everything of the full screen that is not needed for its first frame, put together. */
+/** Wires up the components of full-screen `top` that are loaded after the first frame. */
 
 import { writeFile } from 'node:fs/promises';
 import { systemRandom } from '../../base/system/random.js';
@@ -20,9 +20,9 @@ export interface PartsOptions {
   readonly settings: TopSettings;
   readonly terminal: Pick<Terminal, 'columns' | 'rows' | 'holdKeys' | 'lend'>;
   readonly clock: ViewClock;
-  /** The model changed, by so many events. */
+  /** Called with the number of events that changed the model. */
   readonly onChange: (changes: number) => void;
-  /** The screens heard an answer. */
+  /** Called when the UI has received the response to a request. */
   readonly onAnswer: () => void;
   readonly signal: AbortSignal;
 }
@@ -34,7 +34,7 @@ export interface Parts {
   readonly wishes: Wishes;
 }
 
-/** A cluster without a leader is told from one that is away within this time. */
+/** Time allowed to distinguish a leaderless cluster from an unreachable one. */
 const LEADER_TIMEOUT_MS = 3_000;
 
 export function createParts(options: PartsOptions): Parts {

@@ -1,6 +1,6 @@
 /**
- * `mesoctl top` on a terminal. The order at the start is what makes it quick: take the terminal and say what is connected
- * to, then load screens, model and client and subscribe, then load Ink, which takes half a second.
+ * Runs full-screen `mesoctl top`. For a fast start it first draws a "connecting" frame, then loads the UI, model and
+ * client and subscribes, and finally loads Ink, which takes half a second.
  */
 import { setFlagsFromString } from 'node:v8';
 import { systemClock } from '../../base/system/clock.js';
@@ -14,11 +14,11 @@ import { closingLine, firstFrame } from './edge-lines.js';
 import type { TopSettings } from './settings.js';
 
 /**
- * Percent by which the heap may grow beyond what is alive before garbage is collected. V8's own choice is about twice that
- * much, which for 100,000 tasks is 70 MB; what we keep is long-lived, so collecting more often costs little.
+ * Heap growth over the live set, in percent, that triggers garbage collection. V8's default is about twice this, which
+ * costs 70 MB at 100,000 tasks. The data is long-lived, so more frequent collection is cheap.
  */
 const HEAP_GROWTH = '--heap-growing-percent=40';
-/** What a shell reports for a program that lost its terminal. */
+/** Exit status when the terminal disconnects: 128 + SIGHUP. */
 const HANGUP_STATUS = 129;
 
 /** Resolves with the exit status. */
@@ -85,7 +85,7 @@ class Session {
   }
 
   async #loadInk(screen: TopScreen): Promise<void> {
-    // Ink would look for its own development tools.
+    // With DEV set, Ink would try to load its development tools.
     delete process.env.DEV;
     const { createInkCanvas } = await import('../../views/tui/ink-canvas.js');
     if (!this.#over.signal.aborted) screen.attachCanvas(createInkCanvas);

@@ -1,4 +1,4 @@
-/** `mesoctl top --once`: the overview as it is now, on stdout. An unreachable master is an error here. */
+/** Implements `mesoctl top --once`: prints the current overview. An unreachable master is an error in this mode. */
 
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';

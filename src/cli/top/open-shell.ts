@@ -1,4 +1,4 @@
-/** `e` in `top`: what `mesoctl task exec -it TASK -- sh` does, on the terminal that the screens have otherwise. */
+/** Implements the `e` key of `top`: suspends the UI and runs the equivalent of `mesoctl task exec -it TASK -- sh`. */
 import { systemClock } from '../../base/system/clock.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { ShellWish } from '../../views/control/wish.js';
@@ -8,10 +8,10 @@ import { runInContainer } from '../task/exec-task.js';
 import { findContainer } from '../task/task-container.js';
 
 const TIMEOUT_MS = 10_000;
-/** What is typed is for the shell, unless that takes so long that the user may want to do something else. */
+/** How long keystrokes are buffered for the shell during the task lookup. After that they go to the UI again. */
 const KEYS_HELD_MS = 1_000;
 
-/** Resolves with what there is to say when the screens are back. Throws why there is no shell. */
+/** Runs the shell and returns a message to show when the UI resumes. Throws if the shell cannot start. */
 export async function openShell(
   { frameworkId, taskId }: ShellWish,
   client: OperatorClient,
@@ -42,7 +42,7 @@ export async function openShell(
   return news ?? `The shell in ${task.taskId} ended with status ${exitStatus}.`;
 }
 
-/** A terminal that is gone ends the screens, too. */
+/** Writes to stdout without error handling, because `top` already exits when the terminal disconnects. */
 function write(_name: 'stdout' | 'stderr', data: Uint8Array): Promise<void> {
   return new Promise((resolve) => {
     process.stdout.write(data, () => resolve());

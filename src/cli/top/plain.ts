@@ -1,6 +1,6 @@
 /**
- * `mesoctl top --plain`: for people who listen to their terminal, or whose terminal knows no cursor. Prints the totals, then
- * a sentence for each change worth knowing, for ever; nothing is ever repainted. Ends on Ctrl-C.
+ * Implements `mesoctl top --plain`, for screen readers and terminals without cursor control. It prints the totals and
+ * then a sentence for each notable change, without redrawing, until Ctrl-C.
  */
 
 import { systemClock } from '../../base/system/clock.js';
@@ -16,7 +16,7 @@ import { totalsSentences } from '../../views/plain/totals-sentences.js';
 import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
 import type { TopSettings } from './settings.js';
 
-/** Nobody hears faster. */
+/** Interval between announcements, slow enough for speech output. */
 const SAY_EVERY_MS = 2_000;
 
 /** Resolves with the exit status. */
@@ -46,7 +46,7 @@ export async function runPlain(settings: TopSettings): Promise<number> {
   });
   try {
     say([`connecting to ${settings.mastersText}`]);
-    // Both end when they are told to; the first only fails if there is a fault.
+    // Both promises resolve on abort. The feed rejects only on an unexpected error.
     await Promise.race([feed.run(over), narrate()]);
   } finally {
     stop.abort();

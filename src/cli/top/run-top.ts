@@ -1,9 +1,11 @@
-/** `mesoctl top`, in the way that its flags and surroundings ask for. Loads only that. */
+/**
+ * Entry point of `mesoctl top`: selects a display mode from the flags and the environment, and loads only that mode.
+ */
 import { wantsColor } from '../color.js';
 import { reachCluster, refreshContext } from '../context/reach-cluster.js';
 import { settingsOf, type TopFlags, type TopSettings } from './settings.js';
 
-/** Resolves with the exit status. Throws BAD_INPUT and NOT_FOUND for a cluster that is none. */
+/** Returns the exit status. Throws BAD_INPUT or NOT_FOUND for an invalid cluster selection. */
 export async function runTop(flags: TopFlags): Promise<number> {
   const cluster = await reachCluster(flags, process.env);
   const settings = settingsOf(flags, cluster, {

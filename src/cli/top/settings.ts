@@ -1,4 +1,7 @@
-/** What `mesoctl top` was asked for and what its surroundings allow: full screen, one snapshot, or plain sentences. Pure. */
+/**
+ * Derives the settings of `mesoctl top` from its flags and environment, including the mode: full screen, one snapshot
+ * or plain text.
+ */
 
 import type { Access } from '../../client/access.js';
 import { type Address, formatAddress } from '../../net/address.js';
@@ -33,10 +36,10 @@ export interface TopSettings {
   readonly mode: 'full-screen' | 'once' | 'plain';
   readonly masters: readonly Address[];
   readonly access: Access | undefined;
-  /** `prod (m1:5050,m2:5050)`: what is being connected to. */
+  /** Display name of the cluster, such as `prod (m1:5050,m2:5050)`. */
   readonly mastersText: string;
   readonly context: Context | undefined;
-  /** What named the cluster on the command line. */
+  /** The flags that selected the cluster. */
   readonly clusterFlags: ClusterFlags;
   readonly theme: Theme;
   readonly screen: ScreenName;
@@ -46,7 +49,7 @@ export interface Surroundings {
   readonly env: NodeJS.ProcessEnv;
   readonly stdoutIsTerminal: boolean;
   readonly stdinIsTerminal: boolean;
-  /** `--color`, NO_COLOR and so on, already weighed. */
+  /** Whether to use colour, after evaluating `--color`, NO_COLOR and related settings. */
   readonly wantsColor: boolean;
 }
 
@@ -74,9 +77,9 @@ function modeOf(
 ): TopSettings['mode'] {
   if (once) return 'once';
   if (plain || env.MESOCTL_ACCESSIBLE === '1' || env.INK_SCREEN_READER === 'true') return 'plain';
-  // Without a keyboard nobody could leave.
+  // Without an interactive terminal, the user could not quit.
   if (!stdoutIsTerminal || !stdinIsTerminal || isCi(env)) return 'once';
-  // A terminal that cannot place its cursor.
+  // A dumb terminal cannot position its cursor.
   return env.TERM === 'dumb' ? 'plain' : 'full-screen';
 }
 

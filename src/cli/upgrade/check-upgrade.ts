@@ -1,4 +1,7 @@
-/** `upgrade check`: asks, with `--wait` until one may go on, prints, and says by the exit status whether one may. */
+/**
+ * Implements `upgrade check`: prints the next upgrade step, and exits with 0 if it is safe to proceed. `--wait` polls
+ * until it is.
+ */
 import { EXIT_STATUS_OF_ERROR, MesoError, type MesoErrorCode } from '../../base/error.js';
 import { isVersion } from '../../base/release.js';
 import { formatSpan } from '../../base/text/format.js';
@@ -22,10 +25,10 @@ export interface UpgradeCheckFlags extends SessionFlags {
 type Look = (signal: AbortSignal) => Promise<UpgradeReport>;
 
 const POLL_MS = 500;
-/** What a master that is started again causes. */
+/** Transient errors caused by a restarting master. */
 const PASSING: ReadonlySet<MesoErrorCode> = new Set(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'] as const);
 
-/** `name`: of a master or an agent. Returns the exit status. */
+/** Checks the whole cluster, or the master or agent called `name`. Returns the exit status. */
 export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags): Promise<number> {
   const form = outputFormOf(flags);
   const { to } = flags;
@@ -51,7 +54,7 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
   });
 }
 
-/** Rejects with TIMEOUT, and what was waited for. */
+/** Polls until the result is not WAIT. Rejects with TIMEOUT and the remaining blockers. */
 async function waitForTurn(look: Look, { console, nowMs, timeoutMs }: Session<ReleasesClient>): Promise<UpgradeReport> {
   let why = 'no master has answered';
   const progress = new Progress(console, `Waiting: ${why}`, nowMs);

@@ -1,24 +1,28 @@
-/** The newest formats of work directories that each release opens. Pure; a test holds today's against those of the daemons. */
+/**
+ * The newest work directory formats that each release can open. A test compares the current values with the daemons'.
+ */
 import { compareVersions, FIRST_RELEASE } from '../../base/release.js';
 
 export interface Formats {
-  /** Of masters. It is raised by the first thing that the one before has no place for. */
+  /** Format of the master's registry. It is raised by the first write that the previous format cannot store. */
   readonly registry: number;
-  /** Of agents. It is raised when they start. */
+  /** Format of the agent's checkpoint. It is raised when the agent starts. */
   readonly checkpoint: number;
 }
 
 export const OWN_FORMATS: Formats = { registry: 4, checkpoint: 3 };
 
-/** Each is the last release with its formats, oldest first. Whoever changes a format adds the release before. */
+/**
+ * The last release with each earlier set of formats, oldest first. When you change a format, add the previous release.
+ */
 const EARLIER = [{ release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 }] as const;
 
-/** The newest release whose formats are not ours. */
+/** The newest release whose formats differ from the current ones. */
 export const LAST_OTHER_RELEASE: string = EARLIER.at(-1)?.release ?? FIRST_RELEASE;
 
-/** undefined: `version` is of a later release than `own`, which cannot know. */
+/** Returns the formats of `version`, or undefined if it is newer than `own` and therefore unknown. */
 export function formatsOf(version: string, own: string): Formats | undefined {
-  // Other builds with the number of a release came after it.
+  // Other builds with the same version number were made after the release.
   const earlier = EARLIER.find(
     ({ release, commit }) =>
       compareVersions(version, release) < 0 || [release, `${release}+${commit}`].includes(version),

@@ -1,7 +1,8 @@
 /**
- * What may be upgraded next. Pure.
+ * Decides which machines can be upgraded next. This module is pure.
  *
- * No agent is to be newer than a master: so masters go first, one at a time and the leader last, and on the way back agents do.
+ * An agent must never be newer than a master. Masters therefore upgrade first, one at a time and the leader last. In a
+ * downgrade, agents go first.
  */
 
 import { compareVersions, isBuildOf } from '../../base/release.js';
@@ -24,7 +25,7 @@ import { agentsText } from './words.js';
 export interface UpgradeQuestion {
   /** The release of this command. */
   readonly own: string;
-  /** undefined: the newest that is known. */
+  /** The target release. Defaults to the newest known release. */
   readonly to?: string | undefined;
   readonly machine?: Machine | undefined;
 }
@@ -32,21 +33,24 @@ export interface UpgradeQuestion {
 export type Step =
   | {
       readonly kind: 'masters';
-      /** Any one of them. */
+      /** The masters that may go next, one at a time. */
       readonly names: readonly string[];
-      /** Set when it is the leader's turn: who can lead instead. */
+      /** A master that can take over leadership. Set when the leader is next. */
       readonly transferTo?: string | undefined;
-      /** The others are no majority. */
+      /** True if stopping one master loses the quorum. */
       readonly pauses: boolean;
     }
   | { readonly kind: 'agents'; readonly groups: readonly AgentGroup[] };
 
 interface Decision {
-  /** REFUSED: no waiting helps. */
+  /** Whether to proceed. Unlike WAIT, REFUSED does not change with time. */
   readonly verdict: 'GO' | 'DONE' | 'WAIT' | 'REFUSED';
-  /** Of WAIT and REFUSED. */
+  /** The reasons for WAIT or REFUSED. */
   readonly reasons: readonly Finding[];
-  /** Of the whole cluster, also where one machine is asked about; undefined: nothing may be stopped, or nothing is left. */
+  /**
+   * The next step for the whole cluster, even if one machine was named. Undefined if the upgrade is blocked or
+   * complete.
+   */
   readonly next?: Step | undefined;
 }
 
@@ -120,7 +124,7 @@ function wait(code: string, message: string): Decision {
   return { verdict: 'WAIT', reasons: [{ code, message }] };
 }
 
-/** Where the target is older than what runs, and would not start there. */
+/** Finds downgrades in which the target release could not open the existing work directories. */
 function findRefusals(cluster: ClusterReleases, target: string, back: Judgement['back']): readonly Finding[] {
   const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
   return (['masters', 'agents'] as const)

@@ -1,17 +1,17 @@
-/** What has to pass before any machine is stopped, whatever it runs. Pure. */
+/** Finds the conditions that must clear before any machine is stopped, regardless of its release. */
 import { formatCount } from '../../base/text/format.js';
 import { stateText } from '../../views/facts/member-columns.js';
 import { type MemberRow, toleranceOf, votersOf } from '../../views/facts/member-rows.js';
 import type { ClusterReleases } from './cluster-releases.js';
 import { agentsText } from './words.js';
 
-/** docs/schemas/upgrade-check.json has the codes. */
+/** A blocker or a warning. docs/schemas/upgrade-check.json lists the codes. */
 export interface Finding {
   readonly code: string;
   readonly message: string;
 }
 
-/** More than are on their way to a master that keeps up. Entries of the log. */
+/** Maximum replication lag in log entries. A healthy follower has fewer in flight. */
 const MAX_LAG = 100;
 
 export function findObstacles({ masters, agents }: ClusterReleases): readonly Finding[] {

@@ -1,4 +1,4 @@
-/** Asks the masters for what an upgrade is judged by. */
+/** Fetches the input of an upgrade check from the masters. */
 import { MesoError } from '../../base/error.js';
 import { ReleaseGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -11,18 +11,19 @@ export type ReleasesClient = Pick<OperatorClient, 'find' | 'getReleases' | 'memb
 
 const AWAY: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
 
-/** Rejects where no master answers; that none leads is an answer. */
+/** Rejects if no master responds. A cluster without a leader gives a partial result. */
 export async function readReleases(client: ReleasesClient, signal: AbortSignal): Promise<ClusterReleases> {
   const first = await client.members({ signal });
   const led = first.isLeader ? await askLeader(client, signal) : undefined;
-  // Again, for a master is stopped by it: to count agents may take long, and a new leader awaits them all.
+  // Read the members again, because the user will stop a master based on this result. Counting agents can be slow, and
+  // a new leader would be waiting for all of them.
   const seen = await client.members({ signal });
   const masters = await rowsWithReleases(client, seen, signal);
   const isSameLeader = seen.isLeader && seen.members.term === first.members.term;
   return isSameLeader && led !== undefined ? { masters, ...led } : { masters, agents: undefined, registry: undefined };
 }
 
-/** undefined: it leads no more, and nobody else does. */
+/** Fetches the agents' releases and the registry format. Returns undefined if there is no longer a leader. */
 async function askLeader(
   client: ReleasesClient,
   signal: AbortSignal,
@@ -42,7 +43,7 @@ async function askLeader(
   }
 }
 
-/** For a leader that is too old to count them itself. */
+/** Counts agents by release from a snapshot, for a leader that lacks GET_RELEASES. */
 async function countAgents(client: ReleasesClient, signal: AbortSignal): Promise<AgentReleases> {
   const agents = new Map<string, api.Agent>();
   for await (const event of client.watch({ kinds: ['AGENTS'], snapshot_only: true }, signal)) {
@@ -64,7 +65,10 @@ async function countAgents(client: ReleasesClient, signal: AbortSignal): Promise
   };
 }
 
-/** A master of that name, else an agent; undefined: only a leader could say. Rejects with NOT_FOUND or AMBIGUOUS. */
+/**
+ * Finds a master, or otherwise an agent, by name. Returns undefined if the lookup needs a leader and there is none.
+ * Rejects with NOT_FOUND or AMBIGUOUS.
+ */
 export async function findMachine(
   client: ReleasesClient,
   name: string,

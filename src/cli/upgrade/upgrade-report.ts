@@ -1,4 +1,4 @@
-/** What `upgrade check` prints, for people and for programs. Pure. */
+/** Formats the result of `upgrade check` as text and as JSON. */
 
 import { compareVersions } from '../../base/release.js';
 import { formatCount } from '../../base/text/format.js';
@@ -21,7 +21,7 @@ type Section = readonly [label: string, lines: readonly string[]];
 
 const LABEL_WIDTH = 9;
 const UNKNOWN = 'unknown';
-/** Lines of agents; the rest are counted. */
+/** Maximum number of agent releases to list. The rest are summed in one line. */
 const MAX_GROUPS = 8;
 
 export function upgradeText(report: UpgradeReport): string {
@@ -92,7 +92,7 @@ function stepText(step: Step): string {
   return `${agentsText(count)}: ${hosts.join(', ')}${count > hosts.length ? ', ...' : ''}`;
 }
 
-/** `target`: set where all agents are meant. */
+/** Returns advice for a step. `target` is set when the whole cluster is checked. */
 function adviceOf(step: Step, target: string | undefined): readonly string[] {
   if (step.kind === 'agents') {
     const filter = `!version${target?.includes('+') ? '==' : '='}${target}`;
@@ -118,12 +118,12 @@ function sortedGroups(groups: readonly AgentGroup[]): readonly AgentGroup[] {
   return [...groups].sort((left, right) => byAge(left.version, right.version));
 }
 
-/** Newest first, unknown ones last. */
+/** Orders versions newest first, with unknown versions last. */
 function byAge(left: string | undefined, right: string | undefined): number {
   return compareVersions(right ?? '', left ?? '');
 }
 
-/** docs/schemas/upgrade-check.json */
+/** Returns the output that docs/schemas/upgrade-check.json specifies. */
 export function upgradeRecord({ cluster, machine, judgement }: UpgradeReport): object {
   const { agents, masters, registry } = cluster;
   const { back, next, reasons, target, verdict, warnings } = judgement;

@@ -1,4 +1,7 @@
-/** Whether masters and agents can return to an older release: whether that would open their work directories. Pure. */
+/**
+ * Checks whether masters and agents can be downgraded, which requires that the older release can open their work
+ * directories.
+ */
 import { compareVersions, isBuildOf } from '../../base/release.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { agentsWith, agentVersions, type ClusterReleases, countOf, masterVersions } from './cluster-releases.js';
@@ -7,15 +10,15 @@ import { agentsText } from './words.js';
 
 export interface WayBack {
   readonly to: string;
-  /** For all of them, now; undefined: not known. */
+  /** Whether all these daemons can currently be downgraded. Undefined if unknown. */
   readonly isOpen: boolean | undefined;
-  /** It stays open when all of them run the target. */
+  /** Whether the downgrade remains possible after all of them run the target release. */
   readonly isLasting: boolean;
   readonly reason: string;
 }
 
 export interface Releases {
-  /** Of this command. */
+  /** The release of this command. */
   readonly own: string;
   readonly target: string;
 }
@@ -36,7 +39,7 @@ export function wayBackOfMasters(cluster: ClusterReleases, { own, target }: Rele
   const reads = formatsOf(to, own)?.registry;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const { registry } = cluster;
-  // Nothing is written that one of the masters could not read.
+  // The cluster never writes a format that one of its masters cannot read.
   const atMost = Math.min(...versions.map((version) => formatsOf(version, own)?.registry ?? Number.POSITIVE_INFINITY));
   if (registry === undefined && atMost > reads) return unknown(to, 'no leader tells the format of the registry');
   if (registry !== undefined && registry.format > reads) {
@@ -79,7 +82,7 @@ export function wayBackOfAgents(cluster: ClusterReleases, { own, target }: Relea
   };
 }
 
-/** Where going back leads. `versions`: newest first. */
+/** Returns the release that a downgrade would go to. `versions` is sorted newest first. */
 function releaseBefore(target: string, versions: readonly string[]): string {
   if (versions.some((version) => compareVersions(version, target) > 0)) return target;
   return versions.find((version) => !isBuildOf(version, target)) ?? LAST_OTHER_RELEASE;

@@ -1,7 +1,7 @@
-/** Words that judgement and report share. Pure. */
+/** Formatting that the upgrade decision and its report share. */
 import { formatCount } from '../../base/text/format.js';
 
-/** `1 agent`, `50,000 agents` */
+/** Formats an agent count, such as `1 agent` or `50,000 agents`. */
 export function agentsText(count: number): string {
   return count === 1 ? '1 agent' : `${formatCount(count)} agents`;
 }

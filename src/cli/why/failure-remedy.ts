@@ -3,7 +3,7 @@ import { formatSize } from '../../base/text/format.js';
 import type { FailureCause } from '../../wire/failure-cause.js';
 
 interface FailedWorkload {
-  /** Both are in MB. */
+  /** Memory and disk are in MB. */
   readonly mem: number;
   readonly disk: number;
   readonly host: string | undefined;
@@ -24,7 +24,7 @@ export function remedyFor(cause: FailureCause, { disk, host = 'its agent', mem }
   }
 }
 
-/** Follows "was" or "were". */
+/** Describes a forced kill, as a phrase that follows "was" or "were". */
 export function forcedKillText(graceSeconds: number): string {
   return `killed with SIGKILL after the grace period of ${graceSeconds}s, so unsaved data may be lost`;
 }

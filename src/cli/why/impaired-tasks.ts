@@ -17,7 +17,7 @@ interface RunningWorkload {
 }
 
 const MAX_TASKS = 20;
-/** Longer than an agent waits for the statistics of its Docker Engine. */
+/** This exceeds the agent's own timeout for Docker Engine statistics. */
 const AGENT_TIMEOUT_MS = 6_000;
 const SYMPTOMS: Readonly<Record<LabelledCause, string>> = {
   'pids-limit': 'could not start a process or thread',

@@ -1,4 +1,4 @@
-/** `mesoctl why`: finds what is meant, asks the master, prints the answer in the form that was asked for. */
+/** Implements `mesoctl why`: resolves the subject, queries the master and prints the explanation. */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
@@ -31,7 +31,7 @@ export interface WhyFlags extends SessionFlags, TaskFlags {
   readonly output?: Exclude<OutputForm, 'wide'> | undefined;
   readonly json: boolean;
   readonly framework?: string | undefined;
-  /** One by one. */
+  /** Lists the result for each agent. */
   readonly agents: boolean;
 }
 
@@ -48,7 +48,7 @@ const REFERENCES: Readonly<Record<WhyKind, ReferenceKind>> = {
   role: ROLE_REFERENCE,
   agent: AGENT_REFERENCE,
 };
-/** Agents or frameworks told of one by one. */
+/** Maximum number of agents or frameworks that are listed individually, without and with `--agents`. */
 const FEW = 20;
 const MANY = 1000;
 
@@ -74,7 +74,7 @@ export interface Asked {
   readonly signal: AbortSignal;
 }
 
-/** Rejects with NOT_FOUND or AMBIGUOUS for what is not there, or not only once. */
+/** Returns the explanation. Rejects with NOT_FOUND or AMBIGUOUS if a reference does not match exactly one object. */
 export async function askWhy(
   { access, client, nowMs }: Pick<Session<WhyClient>, 'access' | 'client' | 'nowMs'>,
   { subject, question, flags, signal }: Asked,
@@ -110,7 +110,7 @@ export async function askWhy(
   };
 }
 
-/** The first masters overlook that resources are to be revocable, and find what is not. */
+/** Detects an early master that ignored the request for revocable resources and matched ordinary ones. */
 function refuseMisunderstood({ resources = [] }: extension.Call_Why, { reasons = [] }: extension.Response_Why): void {
   if (!resources.some(isRevocable)) return;
   const free = reasons.find(({ code }) => code === 'AVAILABLE')?.best_available ?? [];
@@ -124,7 +124,7 @@ function isRevocable({ revocable }: mesos.Resource): boolean {
   return revocable !== undefined;
 }
 
-/** A role is any name that could be one: that nobody is there is an answer, but not to a typing error. */
+/** Resolves the subject. An unknown but valid role name is accepted as an unused role, unless it looks like a typo. */
 async function findSubject(
   client: WhyClient,
   { kind, reference }: { readonly kind: WhyKind; readonly reference: string },

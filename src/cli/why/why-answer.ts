@@ -1,4 +1,4 @@
-/** The answer of `mesoctl why` in its forms: text for people, one document for programs (docs/schemas/why.json). Pure. */
+/** Formats the explanation of `mesoctl why` as text and as JSON (docs/schemas/why.json). */
 import { formatCount, shortId, thousandths } from '../../base/text/format.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { sanitize } from '../../views/text/width.js';
@@ -8,16 +8,16 @@ import { formatTable } from '../table.js';
 
 export interface WhySubject {
   readonly kind: 'app' | 'job' | 'task' | 'framework' | 'role' | 'agent' | 'request';
-  /** Full; null: of a request. */
+  /** The full ID, or null for a hypothetical resource request. */
   readonly id: string | null;
-  /** Of an app, a job, a task, a framework or an agent; null: it has none. */
+  /** The state of an app, job, task, framework or agent. Null for other subjects. */
   readonly state: string | null;
 }
 
-/** What the master says, or, of a task, what follows from its state. */
+/** An explanation from the master, or one derived locally from a task's state. */
 export type WhyAnswer = extension.Response_Why;
 
-/** `agents`: tell one by one. */
+/** Formats an explanation. With `agents`, it lists each agent instead of grouping by reason. */
 export function whyText(answer: WhyAnswer, { agents }: { readonly agents: boolean }): string {
   const { summary, first_step, commands = [] } = answer;
   const lines = [
@@ -29,7 +29,7 @@ export function whyText(answer: WhyAnswer, { agents }: { readonly agents: boolea
   return `${lines.join('\n')}\n`;
 }
 
-/** A single reason was told. */
+/** Returns a table of the reasons. A single reason is already in the summary. */
 function reasonLines({ reasons = [] }: WhyAnswer): readonly string[] {
   if (reasons.length < 2) return [];
   const counts = reasons.some(({ frameworks }) => frameworks !== undefined) ? 'FRAMEWORKS' : 'AGENTS';
@@ -147,7 +147,9 @@ function findingRecord(finding: extension.Response_Finding): object {
   };
 }
 
-/** Sums by name: scalars as they are (memory and disk in MB), ranges by their integers, sets by their items. */
+/**
+ * Sums resources by name: scalars by value (memory and disk in MB), and ranges and sets by their number of elements.
+ */
 function quantities(resources: readonly mesos.Resource[] = []): Readonly<Record<string, number>> {
   const sums: Record<string, number> = {};
   for (const resource of resources) {

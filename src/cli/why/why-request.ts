@@ -1,4 +1,4 @@
-/** What `mesoctl why` was asked, checked: a subject, or a task of some size. Pure. */
+/** Validates the arguments of `mesoctl why`, which name an object or describe a hypothetical task. */
 
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -12,7 +12,7 @@ import { checkFlag } from '../bad-flag.js';
 import { parseCpus, plainResource } from '../launch/task-resources.js';
 
 export type WhyKind = 'task' | 'framework' | 'role' | 'agent';
-/** Apps and jobs are none of the master's. */
+/** All subject kinds, including apps and jobs, which the master does not know. */
 type AnyKind = WhyKind | 'app' | 'job';
 
 export interface WhyArgs {
@@ -27,7 +27,7 @@ export interface TaskFlags {
   readonly disk?: string | undefined;
   readonly gpus?: string | undefined;
   readonly ports?: string | undefined;
-  /** Its cpus and memory. */
+  /** Whether the task's CPUs and memory are revocable. */
   readonly revocable?: boolean | undefined;
   readonly role?: string | undefined;
   readonly on?: string | undefined;
@@ -36,7 +36,7 @@ export interface TaskFlags {
 
 const EXAMPLES = ['mesoctl why --cpus 4 --mem 8G --role eng', 'mesoctl why framework shop'];
 
-/** undefined: a task of some size is meant. Throws BAD_INPUT. */
+/** Returns the named subject, or undefined for a hypothetical task. Throws BAD_INPUT. */
 export function subjectOf({ kind, id }: WhyArgs): { readonly kind: WhyKind; readonly reference: string } | undefined {
   if (kind === undefined) return undefined;
   if (id === undefined)
@@ -46,7 +46,7 @@ export function subjectOf({ kind, id }: WhyArgs): { readonly kind: WhyKind; read
   return { kind: kind as WhyKind, reference: id };
 }
 
-/** The question but for what has to be looked up. Throws BAD_INPUT naming the flag. */
+/** Builds the WHY call, except for IDs that need a lookup. Throws BAD_INPUT that names the flag. */
 export function taskQuestion(flags: TaskFlags): extension.Call_Why {
   const amounts = {
     cpus: amountFrom('cpus', flags.cpus, parseCpus),
@@ -62,7 +62,7 @@ export function taskQuestion(flags: TaskFlags): extension.Call_Why {
   return { role: flags.role, resources, constraints: constraintsOf(flags.where ?? []) };
 }
 
-/** A subject says itself what is wanted, but for a framework or a role, which may want a task. */
+/** Rejects task flags that do not apply to the subject. Tasks, apps and jobs define their own requirements. */
 export function refuseTaskFlags(kind: AnyKind, flags: TaskFlags): void {
   const given = (['cpus', 'mem', 'disk', 'gpus', 'ports', 'revocable', 'role', 'on', 'where'] as const).filter(
     (name) => flags[name] !== undefined,
@@ -82,7 +82,7 @@ export function nothingAsked(): MesoError {
   });
 }
 
-/** 0: none is asked for. */
+/** Parses an amount, or returns 0 if the flag is absent. */
 function amountFrom(name: string, text: string | undefined, parse: (text: string) => number | Rejection): number {
   return text === undefined ? 0 : checkFlag(`--${name}`, parse(text));
 }
@@ -96,7 +96,7 @@ const PSEUDO: Readonly<Record<string, scheduler.AttributeConstraint_Selector_Pse
   region: 'REGION',
   zone: 'ZONE',
 };
-/** Of the fault domain, but many clusters say the same by an attribute of that name: it goes first, where an agent has one. */
+/** Fault domain fields that many clusters set as attributes instead. An agent's attribute takes precedence. */
 const ALSO_ATTRIBUTES = ['region', 'zone'];
 
 interface Wanted {
@@ -104,7 +104,7 @@ interface Wanted {
   readonly predicate: scheduler.AttributeConstraint_Predicate;
 }
 
-/** All of them must hold. */
+/** Parses `--where` values into offer constraints, all of which must hold. */
 function constraintsOf(texts: readonly string[]): scheduler.OfferConstraints_RoleConstraints | undefined {
   if (texts.length === 0) return undefined;
   const constraints = {
@@ -114,12 +114,12 @@ function constraintsOf(texts: readonly string[]): scheduler.OfferConstraints_Rol
   return constraints;
 }
 
-/** `rack=b2,zone=eu-1`; a comma that no further constraint follows is part of a value. */
+/** Splits a list such as `rack=b2,zone=eu-1`. A comma that is not followed by a constraint belongs to the value. */
 function splitConstraints(text: string): readonly string[] {
   return text.replace(/,\s*$/, '').split(/,(?=\s*[\w.-]+\s*(?:!=|=|~))/);
 }
 
-/** One for each way in which an agent can say its region and zone. */
+/** Returns one constraint group for each combination of region and zone as an attribute or as a fault domain field. */
 function groupsOf(wanted: readonly Wanted[]): scheduler.OfferConstraints_RoleConstraints_Group[] {
   const double = ALSO_ATTRIBUTES.filter((name) => wanted.some((one) => one.name === name));
   let ways: readonly (readonly string[])[] = [[]];

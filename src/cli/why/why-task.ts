@@ -1,4 +1,7 @@
-/** `why task`: a task is not waiting for offers, it was launched. Where it is and since when, or how it ended, and what to do. Pure. */
+/**
+ * Implements `why task`. A task has already been launched, so this explains its current state or its termination, and
+ * suggests a next step.
+ */
 
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -13,7 +16,7 @@ import type { WhyAnswer } from './why-answer.js';
 
 const HEALTH_TOLD = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
 
-/** `now`: Unix seconds. */
+/** Explains a task's state at `now`, which is in Unix seconds. */
 export function explainTask(match: TaskMatch, now: number): WhyAnswer {
   const { task } = match;
   const step = firstStep(match);
@@ -47,14 +50,17 @@ function agentText({ agent }: TaskMatch): string {
   return agent === undefined || agent.state === 'ACTIVE' ? '' : `, which is ${agent.state}`;
 }
 
-/** `, OOM: Memory limit exceeded (REASON_CONTAINER_LIMITATION_MEMORY)` */
+/** Formats a status reason, such as `, OOM: Memory limit exceeded (REASON_CONTAINER_LIMITATION_MEMORY)`. */
 function reasonText({ message = '', reason, state }: Task, note: string): string {
   const text = message === '' ? '' : `: ${message.replace(/[.\s]+$/, '')}`;
   if (state === 'TASK_FINISHED') return text;
   return `${note === '' ? '' : `, ${note}`}${text}${reason === undefined ? '' : ` (${reason})`}`;
 }
 
-/** A task that was killed for its health: the last check says more than how its process ended. */
+/**
+ * For a task killed as unhealthy, substitutes the last health check message, which is more useful than the exit
+ * message.
+ */
 function toldBefore(match: TaskMatch): Task {
   const { task } = match;
   if (task.state !== 'TASK_KILLED' || !isBadEnd(task)) return task;
