@@ -1,5 +1,6 @@
-// Builds everything a checkout needs to run: the program in dist/, its compiled code, the types of the SDK, the supervisor, the oclif manifest.
-// Runs at `npm install` (prepare) and before tests; does nothing when nothing has changed. Must never need the network.
+// Builds a checkout: the bundle in dist/, its V8 code cache, the SDK types, the supervisor and the oclif manifest. Runs
+// at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must never need the
+// network.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,7 +16,7 @@ const dist = join(root, 'dist');
 const SUPERVISOR = 'supervisor';
 
 async function run(what, args) {
-  // oclif would ask the registry for a newer oclif.
+  // Stop oclif from checking the npm registry for updates.
   const env = { ...process.env, OCLIF_SKIP_NEW_VERSION_CHECK: 'true' };
   const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit', env });
   const [status, signal] = await once(child, 'exit');
@@ -23,7 +24,7 @@ async function run(what, args) {
   throw new Error(`${what}: exit status ${status ?? signal}`);
 }
 
-/** Between two releases the number in package.json is the same: the commit tells builds of a rolling upgrade apart. */
+/** Returns the short commit hash, which distinguishes builds with the same package version during a rolling upgrade. */
 function currentCommit() {
   const git = existsSync(join(root, '.git'))
     ? spawnSync('git', ['rev-parse', '--short=7', 'HEAD'], { cwd: root, encoding: 'utf8' })
@@ -31,7 +32,7 @@ function currentCommit() {
   return git?.status === 0 ? git.stdout.trim() : '';
 }
 
-/** What the result depends on: each source file by its name, size and time, and the versions of packages. */
+/** Hashes the build inputs: commit, Node version, and the name, size and mtime of each source and package file. */
 function fingerprint(commit) {
   const hash = createHash('sha256').update(`${commit} ${process.version}\n`);
   const sources = readdirSync(join(root, 'src'), { recursive: true }).map((name) => join('src', name));
@@ -51,13 +52,13 @@ function fingerprint(commit) {
   return hash.digest('hex');
 }
 
-/** All but the supervisor, which knows itself whether it is up to date. */
+/** Empties dist/ except for the supervisor, which has its own up-to-date check. */
 function clear() {
   mkdirSync(dist, { recursive: true });
   for (const name of readdirSync(dist)) if (name !== SUPERVISOR) rmSync(join(dist, name), { recursive: true });
 }
 
-/** The folders below node_modules that these files belong to: a release names their packages, and brings their licences. */
+/** Returns the node_modules packages that these files belong to. A release lists them and ships their licences. */
 function packagesOf(files) {
   const folders = files.flatMap((file) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
   return [...new Set(folders)].sort();

@@ -1,5 +1,5 @@
-// The compiled program: a few files instead of a thousand modules, so that commands start sooner and each worker thread, too. Every entry
-// point lies in dist/ where its source lies in src/; what several share is in dist/shared/.
+// Bundles the program into a few files, so that commands and worker threads start faster. Each entry point has the same
+// path under dist/ as under src/, and shared chunks are in dist/shared/.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,10 +10,13 @@ const src = join(root, 'src');
 
 /** Entry points that stay ES modules, because other code imports them or because they use top-level await. */
 const MODULES = ['client/index.ts', 'views/tui/ink-canvas.tsx', 'daemon/emulator/heap-worker.ts'];
-/** The command line is CommonJS, because V8 takes compiled code only for that: see src/base/system/cached-code.ts. oclif finds all of these by their paths. */
+/**
+ * The CLI's entry points, which oclif loads by path. They are CommonJS, because only that can use the V8 code cache
+ * (src/base/system/cached-code.ts).
+ */
 const PROGRAM = ['cli/main.ts', 'cli/help.ts', 'cli/unknown-command.ts', 'cli/completion/main.ts'];
 
-/** What packages written for CommonJS expect, in an ES module. The names must be nobody else's. */
+/** Defines the CommonJS globals in an ES module, for bundled packages. The `$` prefix avoids name collisions. */
 const COMMON_JS = [
   `import { createRequire as $requireOf } from 'node:module';`,
   `import { dirname as $directoryOf } from 'node:path';`,
@@ -23,7 +26,10 @@ const COMMON_JS = [
   'const __dirname = $directoryOf(__filename);',
 ].join('\n');
 
-/** A module that asks where it lies (for its worker, for the version) is told where it would lie if it had a file of its own. */
+/**
+ * Rewrites `import.meta.url` to the URL that the module would have unbundled, so that relative paths to workers and
+ * package.json work.
+ */
 const placeOfModules = {
   name: 'place of modules',
   setup(builder) {
@@ -37,7 +43,10 @@ const placeOfModules = {
   },
 };
 
-/** string-width reads its tables of emoji when it is loaded: a tenth of the time of a short command, which prints ASCII and needs none. */
+/**
+ * Loads string-width lazily. Its emoji tables cost a tenth of a short command's run time, and ASCII output does not
+ * need them.
+ */
 const lateStringWidth = {
   name: 'late string-width',
   setup(builder) {
@@ -52,7 +61,7 @@ const lateStringWidth = {
   },
 };
 
-/** A package that is written for CommonJS has no names where it is imported while the program runs. */
+/** Rejects dynamic imports of packages, because a bundled CommonJS package would have no named exports. */
 const staticPackages = {
   name: 'static packages',
   setup(builder) {
@@ -65,7 +74,10 @@ const staticPackages = {
   },
 };
 
-/** What begins with waiting cannot be CommonJS: a file in dist/shared/ imports it as it is, with the help of src/base/system/cached-code.ts. */
+/**
+ * This module uses top-level await, so it cannot be CommonJS. A chunk in dist/shared/ imports it through
+ * src/base/system/cached-code.ts.
+ */
 const CANVAS = '../views/tui/ink-canvas.js';
 const canvasApart = {
   name: 'canvas apart',
@@ -94,9 +106,9 @@ const COMMON = {
   platform: 'node',
   format: 'esm',
   target: 'node20',
-  // React has a build for its own developers, and asks which one is wanted.
+  // Selects React's production build.
   define: { 'process.env.NODE_ENV': '"production"' },
-  // Native; compilers, which oclif looks for; tools for the developers of ink.
+  // Not bundled: the native addon, compilers that oclif probes for, and ink's developer tools.
   external: ['better-sqlite3', 'typescript', 'tsx', 'ts-node', 'react-devtools-core'],
   logLevel: 'warning',
   absWorkingDir: root,
@@ -112,7 +124,10 @@ export const WORKERS = sources
   .filter((name) => name.endsWith('-worker.ts') && !MODULES.includes(name))
   .map((name) => name.slice(0, -'.ts'.length));
 
-/** Writes the program, or ES modules made of these `entries`, below `outdir`, which lies in a directory dist/. Resolves with the files that went into it. */
+/**
+ * Bundles the program, or only `entries` as ES modules, into `outdir`, which must be within a dist/ directory. Resolves
+ * with the input files.
+ */
 export async function bundle({ entries, outdir = join(root, 'dist'), outbase = src } = {}) {
   const results = await Promise.all([
     build({
@@ -130,7 +145,9 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
   return outputs.flatMap(({ inputs }) => Object.keys(inputs).filter((name) => inputs[name].bytesInOutput > 0));
 }
 
-/** esbuild shares code between files only as ES modules: these are made first, then turned into CommonJS one by one. */
+/**
+ * esbuild supports code splitting only for ES modules, so the chunks are built as such and then converted to CommonJS.
+ */
 async function bundleProgram(outdir) {
   const names = [...PROGRAM, ...sources.filter((name) => name.startsWith('commands/'))];
   const result = await build({

@@ -1,5 +1,5 @@
-// `npm run check [-- WORD...]`: everything that a machine can hold against the source. Runs all parts, several at a time, then fails if one
-// did. Types are checked of the source and the examples: tests that are wrong about them fail by themselves.
+// `npm run check [-- WORD...]`: runs all static checks concurrently, then fails if any did. Only src and examples are
+// type-checked; type errors in tests surface when they run.
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const bin = (name) => join(root, 'node_modules/.bin', name);
 
-// The longest first. The linter checks types as well, with the native compiler.
+// Slowest checks first. The linter also checks types, with the native compiler.
 const PARTS = [
   ['dead code', bin('knip'), ['--no-progress']],
   ['types, typed lint, core purity', bin('oxlint'), ['src', 'examples', '--max-warnings', '0']],
@@ -27,7 +27,7 @@ const words = process.argv.slice(2);
 const due = PARTS.filter(([name]) => words.length === 0 || words.some((word) => name.includes(word)));
 const failed = [];
 
-/** What it prints comes in one piece. */
+/** Runs one check and buffers its output, so that concurrent checks do not interleave. */
 function run([name, command, args]) {
   return new Promise((resolve) => {
     const started = performance.now();

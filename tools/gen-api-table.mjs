@@ -1,6 +1,6 @@
-// Generates docs/mesos-api.md: which calls and endpoints of Mesos there are here. The calls are those of the schema, the endpoints those of
-// Mesos 1.12, and the routes of both daemons are asked whether they have them. `--check` only compares.
-// Run by: npm run api-table, which is node --import tsx tools/gen-api-table.mjs
+// Generates docs/mesos-api.md, the table of supported Mesos calls and endpoints. It probes both daemons' routes with
+// every call in the schema and every endpoint of Mesos 1.12. `--check` only compares.
+// Run by: npm run api-table
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -27,7 +27,7 @@ There are no resource providers. Programs are profiled by the means of Node, suc
 This page is made by \`npm run api-table\` from the code that answers: do not edit it.
 `;
 
-/** By path, without the name of the process in front: who has it in Mesos. */
+/** `ENDPOINTS` maps each path, without the process name, to the Mesos daemons that serve it. */
 const BOTH = ['master', 'agent'];
 const ENDPOINTS = {
   '/api/v1': BOTH,
@@ -73,14 +73,14 @@ const ENDPOINTS = {
   '/registrar(1)/registry': ['master'],
 };
 
-/** Daemons that know nothing: whoever has an answer fails to find it, whoever has none says so. */
+/** Stub contexts. An implemented handler fails on them, while an unsupported one returns `unimplemented`. */
 const MASTER = { config: {}, leader: () => ({ kind: 'leading' }), sights: { of: () => undefined } };
 const AGENT = { config: {}, findView: () => ({}), judgeFiles: () => undefined };
 const ROUTERS = { master: new Router(['master']), agent: new Router([AGENT_PROCESS_NAME]) };
 addMasterRoutes(ROUTERS.master, MASTER);
 addAgentRoutes(ROUTERS.agent, AGENT);
 
-/** What a handler refuses with; undefined: it does not get that far. */
+/** Runs a handler and returns its rejection, or undefined if it succeeds or throws first. */
 async function refusalOf(handle) {
   let refusal;
   try {
@@ -107,7 +107,7 @@ function askMaster(type) {
   return createOperatorApi(MASTER).answer({ exchange: {}, call: callOf(type), format: 'json' });
 }
 
-/** With what every payload may be asked for. */
+/** Builds a call whose generic payload passes validation for any type. */
 function callOf(type) {
   const container_id = { value: 'c', parent: { value: 'p' } };
   return { type, [type.toLowerCase()]: { type: 'CONTAINER_ID', container_id, info: {} } };
@@ -145,7 +145,7 @@ function table(head, rows) {
   return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
-/** One row for each name; `owners` have it in Mesos. */
+/** Builds one table row per entry. `owners` are the Mesos daemons that support it. */
 async function rowsOf(entries, answers) {
   const rows = [];
   for (const [name, owners] of entries) {

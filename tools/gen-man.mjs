@@ -1,7 +1,6 @@
-// Generates man/, and the list of its pages in package.json, from what `--help` is made of: the commands' own metadata, the
-// flag tables of the daemons, the topics of src/cli/help-topics.ts. Reads sources, so it needs no build. `--check` only
-// compares.
-// Run by: npm run man, which is node --import tsx tools/gen-man.mjs
+// Generates man/ and its page list in package.json from the sources of `--help`: command metadata, daemon flag tables
+// and src/cli/help-topics.ts. It needs no build. `--check` only compares.
+// Run by: npm run man
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -19,11 +18,11 @@ const { defaultTextOf, environmentNamesOf } = await source('daemon/config/flag.t
 
 /** Commands that are daemons, and their flags. Their pages are in section 8. */
 const DAEMONS = { 'master:start': MASTER_FLAGS, 'agent:join': AGENT_FLAGS };
-/** Topics that are pages of their own; the others are part of mesoctl(1). */
+/** The help topics in `PAGED_TOPICS` get their own page in this section. The others are part of mesoctl(1). */
 const TOPIC_SECTION = 7;
 const PAGED_TOPICS = new Set(['filters']);
 
-/** With more flags than this a synopsis is no help. */
+/** With more flags than this, the synopsis shows only `[flags]`. */
 const MAX_SYNOPSIS_FLAGS = 24;
 
 const packagePath = join(root, 'package.json');
@@ -39,7 +38,7 @@ const pages = [
 ];
 process.exitCode = check ? compare(pages) : write(pages);
 
-// What there is.
+// Loading commands and topics.
 
 async function loadCommands() {
   const dir = join(root, 'src/commands');
@@ -76,7 +75,7 @@ async function loadCommand(file) {
   };
 }
 
-/** `command    what it does`, as help shows it. */
+/** Splits a help example into its command and description. */
 function exampleOf(example) {
   if (typeof example !== 'string') return [example.command, example.description ?? ''];
   const [command, ...note] = example.split(/ {2,}/);
@@ -218,7 +217,7 @@ function usageItems(command) {
   return [...args, ...flagItems];
 }
 
-/** A word of a written usage: brackets and dots plain, capitals a placeholder, the rest as typed. */
+/** Styles one word of a usage string: punctuation is plain, placeholders are italic and literals bold. */
 function usageSpans(word) {
   return word
     .split(/([[\]|]|\.\.\.)/)
@@ -286,7 +285,7 @@ function flagTexts(flag) {
   return [[sentence(defaultNamed(summary, flag.default)), sentence(description)].join(' '), facts.join(' ')];
 }
 
-/** Help has its defaults in brackets; a page has room to say what they are. */
+/** Expands the help's short form `(VALUE)` to `(default: VALUE)`. */
 function defaultNamed(summary, value) {
   return summary.replace(` (${value})`, ` (default: ${value})`);
 }
@@ -304,7 +303,7 @@ function daemonFlagTexts(row) {
   return [sentence(spec.summary), facts.join(' '), `Environment: ${environmentNamesOf(spec).join(', ')}.`];
 }
 
-/** The default of root, and of others where it differs. */
+/** Describes a flag's default, separately for root and other users if they differ. */
 function defaultFact(row) {
   const forRoot = defaultTextOf(row, { isRoot: true, env: {} });
   if (forRoot === undefined) return '';
@@ -346,8 +345,8 @@ function environmentSection(page, rows, table) {
 }
 
 /**
- * What help says in one line, `3 no such task · 6 refused. SIGTERM ends it`: rows of statuses, what holds for all commands among
- * them, `before` what stands without a status, `after` what follows as a sentence.
+ * Parses the help's exit status line, such as `3 no such task · 6 refused. SIGTERM stops it`. Returns `rows`, including
+ * the common statuses, `before` for items without a status, and `after` for trailing sentences.
  */
 function exitsOf(exits) {
   const [list = '', ...after] = (exits ?? '').split('. ');
@@ -388,7 +387,7 @@ function write(all) {
   return 0;
 }
 
-/** npm installs the pages that `man` of package.json names, and heeds no `directories.man`. */
+/** npm installs only the pages listed in `man` of package.json, and ignores `directories.man`. */
 function packageList(all) {
   return all.map(({ fileName }) => `man/${fileName}`).sort();
 }

@@ -1,6 +1,6 @@
-// Generates docs/task-fields.md: what a framework may ask of an agent, field by field. Nothing is written down here about any field: the
-// generator fills in one after the other, as the wire has them, and asks the code that refuses tasks (src/runtime/support.ts).
-// `--check` only compares. Run by: npm run task-fields, which is node --import tsx tools/gen-task-fields.mjs
+// Generates docs/task-fields.md, the table of task fields that agents support. It sets each field of the schema and
+// runs the agent's own validation (src/runtime/support.ts), so no result is hard-coded. `--check` only compares.
+// Run by: npm run task-fields
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -40,8 +40,8 @@ This page is made by \`npm run task-fields\` from the code that refuses tasks: d
 const DOCKER = { type: 'DOCKER', docker: { image: 'x' } };
 
 /**
- * Who runs a task. `passedOn`: what of it is somebody else's to do; `notIts`: what means nothing there; `has`: what need not be said each time.
- * `refuse` says which field of a request no agent can have.
+ * The table's columns, one per launch mode. `refuse` returns a field that no agent supports. `passedOn` matches fields
+ * that the executor handles, `notIts` matches inapplicable fields, and `has` lists implied requirements.
  */
 const WAYS = [
   {
@@ -59,7 +59,7 @@ const WAYS = [
     title: 'task group',
     request: { task: { ...TASK, command: COMMAND }, executor: { executor_id: { value: 'e' }, type: 'DEFAULT' } },
     refuse: ({ executor, task }) => validateExecutorInfo(executor) ?? unsupportedByExecutor(executor, task, true),
-    // Its tasks have containers of their own, within one for all.
+    // Each task of a group has a container nested in the executor's.
     launch: ({ executor, task }) => ({
       task,
       within: { executorId: 'e', containerId: 'o', networks: [], resources: executor.resources ?? [] },
@@ -80,7 +80,7 @@ const WAYS = [
 ].filter(({ refuse, request }) => refuse(request) === undefined);
 
 const SANDBOX_PATH = { type: 'SANDBOX_PATH', sandbox_path: { type: 'SELF', path: 'x' } };
-/** Without these a message means nothing. */
+/** Fields that a sample message needs in order to be meaningful. */
 const SEEDS = {
   CommandInfo: COMMAND,
   'Environment.Variable': { type: 'VALUE', value: 'x' },
@@ -96,11 +96,11 @@ const SEEDS = {
   RLimitInfo: { rlimits: [{ type: 'RLMT_NOFILE' }] },
   Secret: { type: 'VALUE', value: { data: Buffer.from('x') } },
 };
-/** Of these a message has one, whatever its type says. */
+/** Mutually exclusive fields that no `type` field selects. */
 const ALTERNATIVES = { Volume: ['host_path', 'image', 'source'] };
-/** Fields that have an effect only beside these. */
+/** Other fields that must be set for a field to have an effect. */
 const COMPANIONS = { 'CommandInfo.arguments': { shell: false }, 'LinuxInfo.shm_size': { ipc_mode: 'PRIVATE' } };
-/** Values that the schema does not tell, and that mean something. */
+/** Meaningful sample values that cannot be derived from the schema. */
 const KNOWN_VALUES = {
   'Resource.name': ['cpus', 'mem', 'disk', 'ports', 'gpus'],
   'Resource.DiskInfo.volume': ['RW', 'RO'].map((mode) => ({ mode, container_path: 'v' })),
@@ -112,13 +112,13 @@ const KNOWN_VALUES = {
 };
 
 const shortName = ({ fullName }) => fullName.replace('mesos.v1.', '');
-/** What makes the difference, after the name of its field. */
+/** Formats the distinguishing part of a value, as a suffix for its field name. */
 function text(value) {
   if (typeof value !== 'object') return `=${value}`;
   return value.mode === undefined ? `.${Object.keys(value).join()}` : `.mode=${value.mode}`;
 }
 
-/** A message of that type with no more than it needs. */
+/** Builds a minimal message of the given type. */
 function sampleOf(message) {
   const required = message.fields.filter(({ label }) => label === 'required');
   return {
@@ -127,7 +127,7 @@ function sampleOf(message) {
   };
 }
 
-/** What a field can be, as far as that may make a difference. */
+/** Returns the sample values to try for a field. */
 function valuesOf(message, field) {
   const known = KNOWN_VALUES[`${shortName(message)}.${field.name}`];
   if (known !== undefined) return known;
@@ -143,7 +143,7 @@ function scalarsOf(field) {
   return [field.scalar === 'bytes' ? Buffer.from('x') : 1];
 }
 
-/** With one field more. Where `type` says which member counts, both change together. */
+/** Returns `value` with `field` set. In a tagged union, `type` and its member change together. */
 function withField(message, value, field, its) {
   const alternatives = ALTERNATIVES[shortName(message)] ?? [];
   if (alternatives.includes(field.name))
@@ -162,7 +162,7 @@ function withField(message, value, field, its) {
   return { ...Object.fromEntries(others), type, ...(own === undefined ? {} : { [member]: content }) };
 }
 
-/** `yes`, `no`, or what the agent needs for it, in each of the ways. */
+/** Returns a field's table cell for each launch mode, such as `no`, or `yes` with its requirements. */
 function judge(name, change) {
   return WAYS.map(
     ({ adapt = (same) => same, has = [], launch = (same) => same, notIts, passedOn, refuse, request }) => {
@@ -186,7 +186,7 @@ function isAbout(name, ignored) {
   return `${name}.`.startsWith(`${ignored}.`) || name === ignored.replace(/\.csi_volume$/, '.type');
 }
 
-/** undefined: it cannot be had. */
+/** Returns the isolators or containerizer that a launch needs, or undefined if no agent supports it. */
 function needsOf(launch) {
   const { executor, task } = launch;
   if (containerizerFor((executor ?? task).container) === 'docker') return ['docker'];
@@ -209,7 +209,7 @@ function needsOf(launch) {
   }
 }
 
-/** Fields with the same answers, of one message, as far as they differ from each other. `put` makes the whole request of such a message. */
+/** Builds the rows for a message, merging fields with equal results. `put` embeds such a message in a full request. */
 function rowsOf(message, prefix, put, above = []) {
   const rows = [];
   const add = (names, answers) => {

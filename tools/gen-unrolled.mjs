@@ -1,4 +1,4 @@
-// The part of gen-wire.mjs that writes `Unrolled` (src/wire/schema.ts) for the types that travel with every task.
+// The part of gen-wire.mjs that generates `Unrolled` loops (src/wire/schema.ts) for the types sent for every task.
 import protobuf from 'protobufjs';
 
 const OF_PACKAGE = {
@@ -47,12 +47,12 @@ function renderWrite({ id, name, required }) {
 function renderRead(field) {
   const { id, map, name, partOf, repeated, resolvedType } = field;
   const isAddedTo = map || repeated || resolvedType instanceof protobuf.Type;
-  // A value that the enum does not have changes nothing.
+  // An unknown enum value leaves the field unchanged.
   const read =
     !isAddedTo && resolvedType instanceof protobuf.Enum
       ? `{ const v = f[${id}](r); if (v !== undefined) m.${name} = v; }`
       : `m.${name} = f[${id}](r${isAddedTo ? `, m.${name}` : ''});`;
-  // A second member of a oneof is rare, and takes the first away.
+  // A second member of a oneof is rare, so the generic path handles it and clears the first.
   return partOf ? `if (has_${partOf.name}) other(r, m, tag); else ${read} has_${partOf.name} = true;` : read;
 }
 

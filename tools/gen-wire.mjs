@@ -1,5 +1,5 @@
-// Generates src/wire/gen/*.ts (types and codec tables) from src/wire/proto. `--check` only compares.
-// Decides: TypeScript spelling of the wire types. The .proto files decide everything else.
+// Generates src/wire/gen/*.ts (types and codec tables) from src/wire/proto. `--check` only compares. This file defines
+// only how wire types map to TypeScript.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -141,7 +141,7 @@ function renderEnum(node) {
   const members = Object.entries(node.values);
   const union = members.map(([key]) => `'${key}'`).join(' | ');
   const table = members.map(([key, value]) => `${key}: ${value}`).join(', ');
-  // Our extension API grows by new values, which an older reader must survive. Mesos' own enums stay as strict as they are.
+  // Older clients must tolerate new enum values of the extension API. Mesos enums stay strict.
   const zero = members.find(([key, value]) => value === 0 && key.startsWith('UNKNOWN'))?.[0];
   const unknown = packageOf(node) === 'mesoctl.api.v1' && zero !== undefined ? `, '${zero}'` : '';
   return `${comment(node, '')}export type ${name} = ${union};\nexport const ${name}: EnumType<${name}> = enumType('${node.fullName.slice(1)}', { ${table} }${unknown});\n`;

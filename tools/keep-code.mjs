@@ -1,5 +1,6 @@
-// What V8 compiles for the commands that are run most is kept beside the files of the program, see src/base/system/cached-code.ts: `keepCode` runs them, each
-// by this file, on a master of its own on a free port of this machine. Where that cannot be, commands only start slower.
+// Writes the V8 code cache next to the bundle (src/base/system/cached-code.ts). `keepCode` runs the most common
+// commands through this file, against a temporary master on a free local port. If that fails, commands only start more
+// slowly.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -27,7 +28,7 @@ const WORKER_FLAGS = {
 };
 const CACHE_WORKER = '--cache-worker';
 const READY_MS = 20_000;
-/** Of all of them together a few seconds are needed. */
+/** Timeout of each process. All of them together normally take a few seconds. */
 const LONGEST_MS = 60_000;
 
 function run(words, flags = []) {
@@ -39,7 +40,7 @@ function run(words, flags = []) {
   });
 }
 
-/** Resolves with the address, or undefined. */
+/** Waits for the master's ready file and returns its address, or undefined if it exits or times out. */
 async function addressOf(master, readyFile) {
   const deadline = Date.now() + READY_MS;
   while (master.exitCode === null && Date.now() < deadline) {
@@ -103,7 +104,7 @@ else if (process.argv[1] === self) {
   const { scripts, start } = await import('../dist/cli/start.js');
   process.on('exit', () => {
     for (const [path, script] of scripts) {
-      // One that began without, and ends later, knows less than what others have kept meanwhile.
+      // A process that started without a cache must not overwrite a fuller one written meanwhile.
       const isOutdated = script.cachedDataRejected === undefined && existsSync(`${path}.code`);
       if (!isOutdated) writeFileSync(`${path}.code`, script.createCachedData());
     }

@@ -1,7 +1,7 @@
-// Text of one manual page in man(7), which shows the same under groff and mandoc. Decides: how words become roff. Hyphens
-// are written `\-` throughout, so that flags and commands can be copied from the page. Pure.
+// Builds a manual page in man(7) roff that renders the same in groff and mandoc. Hyphens are always written as `\-`, so
+// that flags and commands can be copied. Pure.
 
-/** Day of the last change of the pages' form. Fixed: pages must not differ from build to build. */
+/** Date of the last layout change. It is fixed so that builds are reproducible. */
 const REVISED = '2026-11-01';
 const WIDTH = 78;
 
@@ -19,12 +19,12 @@ function roff(text) {
     .replace(/[^\n\x20-\x7e]/gu, (char) => `\\[u${char.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}]`);
 }
 
-/** A line of text that roff would take for a request. */
+/** Escapes a line that roff would otherwise parse as a request. */
 function guarded(line) {
   return /^[.']/.test(line) ? `\\&${line}` : line;
 }
 
-/** Prose, a sentence per line or more, flags in bold. */
+/** Converts prose to roff lines. Each sentence starts a line, and flags are bold. */
 function prose(text) {
   const lines = [];
   for (const sentence of text.trim().split(/(?<=[.!?])\s+(?=[A-Z"])|\n+/)) {
@@ -46,7 +46,7 @@ function styledWord(word) {
   return flag === null ? roff(word) : `${roff(flag[1])}${bold(flag[2])}${roff(flag[3])}`;
 }
 
-/** A sentence: first letter upper case, full stop. */
+/** Capitalizes the text and adds a full stop. */
 export function sentence(text) {
   const trimmed = text.trim();
   if (trimmed === '') return '';
@@ -87,14 +87,14 @@ export class ManPage {
     return this.line(`.SS ${roff(text)}`);
   }
 
-  /** A paragraph; nothing for an empty text. */
+  /** Adds a paragraph, unless the text is empty. */
   paragraph(text) {
     if (text.trim() === '') return this;
     if (!/^\.S[HS] /.test(this.#lines.at(-1))) this.line('.PP');
     return this.line(...prose(text));
   }
 
-  /** `parts`: what belongs together, kept on one line; `[parts, plain text or [font, text]]`. */
+  /** Adds a synopsis. Each item is a list of spans (see `spanned`) that stays on one line. */
   synopsis(command, items) {
     this.line(`.SY "${roff(command)}"`);
     for (const item of items) this.line(...continued(guarded(item.map(spanned).join('').replaceAll(' ', '\\ '))));
@@ -110,7 +110,7 @@ export class ManPage {
     return this;
   }
 
-  /** Lines to type, with what they do. */
+  /** Adds examples from `[command, description]` rows. */
   examples(rows) {
     rows.forEach(([command, note], index) => {
       if (note !== '') this.paragraph(`${sentence(note).replace(/\.$/, '')}:`);
@@ -120,7 +120,7 @@ export class ManPage {
     return this;
   }
 
-  /** Other pages by file name. */
+  /** Adds the SEE ALSO section from page file names. */
   seeAlso(fileNames) {
     const sorted = [...new Set(fileNames)].map((file) => file.split(/\.(?=\d$)/)).sort(byPage);
     if (sorted.length === 0) return this;
@@ -141,7 +141,10 @@ export class ManPage {
   }
 }
 
-/** A long list of values may be broken at its bars, on the page (`\:`) and in the source (a backslash at the end). */
+/**
+ * Lets a long list of values break at its `|` separators, both on the page (`\:`) and in the source (trailing
+ * backslash).
+ */
 function continued(line) {
   const lines = [''];
   for (const part of line.split(/(?<=\w\|)/)) {
@@ -154,7 +157,7 @@ function continued(line) {
   return lines;
 }
 
-/** A plain text, or `['B' | 'I', text]`. */
+/** Renders a span: plain text, or `['B' | 'I', text]` for bold or italic. */
 function spanned(span) {
   if (typeof span === 'string') return roff(span);
   return span[0] === 'B' ? bold(span[1]) : italic(span[1]);

@@ -1,12 +1,12 @@
-// References between texts of the repository: mentions of documents (`docs/protocol.md#roles`) in comments, messages and documents, and the links of
-// documents. Finds those that lead nowhere. Knows no disk: files come as a map from path to text.
+// Finds broken Markdown links, and broken document mentions such as `docs/protocol.md#roles` in comments, messages and
+// docs. It does no I/O; files are passed as a map from path to text.
 import { dirname, join, normalize } from 'node:path/posix';
 
-/** Pages that readers of the project do not have. Words may stand on two lines of a comment. */
+/** `OUTSIDE` matches mentions of documents outside the repository. `GAP` lets them span comment lines. */
 const GAP = String.raw`[\s*/#]+`;
 const OUTSIDE = new RegExp(`\\bspec${GAP}pages?\\b|\\barchitecture,${GAP}sections?\\b|\\bdesign/ux\\b`, 'gi');
 
-/** Not a name in quotes: that is data. */
+/** Matches a mention of a Markdown file. Quoted names are data and are skipped. */
 const MENTION = /(?<![\w./*~$}'"-])((?:[\w.-]+\/)*[\w-][\w.-]*\.md)(?:#([\w-]+))?(?![\w/*])/g;
 const LINK = /\[[^\]]*\]\(([^()\s]+)\)/g;
 const URL = /\bhttps?:\/\/[^\s)]+/g;
@@ -24,14 +24,15 @@ export function anchorsOf(text) {
   return anchors;
 }
 
-/** Blanks in their place, so that lines keep their numbers. */
+/** Replaces fenced code blocks with spaces, preserving line numbers. */
 function withoutCode(text) {
   return text.replace(/^ *(```|~~~)[\s\S]*?^ *\1/gm, (code) => code.replace(/[^\n]/g, ' '));
 }
 
 /**
- * `files`: texts by path from the root. `exists`: is there such a file or folder? Answers `path:line: what`.
- * A mention is a path from the root, or from the file that has it. `DESIGN.md` alone is a kind of file, not one of them.
+ * Returns a `path:line: problem` string for each broken reference. `files` maps root-relative paths to text, and
+ * `exists` tests a path. A mention is resolved against the root or its own file. A bare `DESIGN.md` is generic and not
+ * checked.
  */
 export function findBrokenReferences(files, exists) {
   const anchors = new Map();

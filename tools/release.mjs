@@ -1,5 +1,5 @@
-// `npm run release [-- FLAGS]`: all files of a release, from the commit that is checked out; the same bytes whenever it is repeated on the same
-// Debian with the same Node. packaging/README.md tells how it is made, and why so.
+// `npm run release [-- FLAGS]`: builds all release artifacts from the current commit. The output is reproducible with
+// the same Debian and Node versions. See packaging/README.md.
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ const USAGE = `npm run release -- [--out DIR] [--only npm,deb,file,archive] [--a
   --quick  for trying: hardly compressed, and of files that need not be committed`;
 const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeOneFile, archive: makeArchive };
 const KINDS = ['npm', ...Object.keys(FOR_EACH_ARCHITECTURE)];
-/** What a release before this one has left. */
+/** Matches artifacts of an earlier release, which may be deleted. */
 const OURS = /^(mesoctl[-_]\d.*|SHA256SUMS.*)$/;
 
 function readOptions() {

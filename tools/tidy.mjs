@@ -1,5 +1,5 @@
-// House rules that no linter knows: unfinished marks, focused tests, file length, missing opening comment, DESIGN.md
-// per source folder, references that lead nowhere, no download addresses in the lock file.
+// Checks project rules that no linter covers: unfinished-work markers, focused tests, file length, a DESIGN.md per
+// source folder, broken references, and registry URLs in the lock file.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ function walk(dir) {
   });
 }
 
-/** The files that do no I/O and read no clock, as the linter has them; it holds the rest of that. */
+/** The linter's list of pure files (no I/O, no clock). The linter enforces the other purity rules. */
 const { overrides } = JSON.parse(readFileSync(join(root, '.oxlintrc.json'), 'utf8'));
 const PURE = new RegExp(`^(${overrides[0].files.map(patternOf).join('|')})$`);
 
@@ -79,7 +79,7 @@ if (
     'package-lock.json holds download addresses: keep omit-lockfile-registry-resolved=true in .npmrc and install again',
   );
 
-// The rule and its test name what they look for.
+// The reference checker and its test contain broken references on purpose.
 for (const name of texts.keys()) if (/(^|\/)references\.(mjs|test\.ts)$/.test(name)) texts.delete(name);
 problems.push(...findBrokenReferences(texts, (path) => existsSync(join(root, path))));
 

@@ -1,5 +1,5 @@
-// The pages of the web UI, from src/views/web into dist/web, with a gzip and a brotli copy beside each file that gains by it.
-// `npm run dev:web -- http://localhost:5050` serves them to those who work on them, live, with the data of the master of that address.
+// Builds the web UI from src/views/web into dist/web, with gzip and brotli copies of compressible files. `npm run
+// dev:web -- http://localhost:5050` starts a live-reloading development server that proxies to that master.
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -25,10 +25,10 @@ const COMMON = {
 
 const PAGES = ['index.html', 'terminal.html'];
 
-/** Resolves with the files that went into the pages. */
+/** Builds the pages and resolves with their input files. */
 export async function buildWeb() {
   rmSync(outDir, { recursive: true, force: true });
-  // One after the other: what both need is in both, so that each asks for one script and one style.
+  // Build the pages separately, duplicating shared code, so that each loads one script and one stylesheet.
   const outputs = [];
   for (const page of PAGES) outputs.push(...(await buildPage(page)).output);
   finishPages(await renderFirstFrame());
@@ -45,20 +45,23 @@ function buildPage(name) {
       emptyOutDir: false,
       rolldownOptions: { input: join(COMMON.root, name) },
       target: ['chrome123', 'firefox120', 'safari17.5'],
-      // The Content-Security-Policy has no room for scripts and styles within a page; pictures may be data.
+      // The Content-Security-Policy forbids inline scripts and styles, but allows data: images.
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
     },
   });
 }
 
-/** The first paint waits for no script. */
+/** Prerenders the page shell, so that the first paint needs no script. */
 async function renderFirstFrame() {
   const { module } = await runnerImport(join(COMMON.root, 'shell/first-frame.tsx'), COMMON);
   return renderToStaticMarkup(createElement(module.FirstFrame));
 }
 
-/** The first script is named by its content, as Vite names all others: browsers keep it. */
+/**
+ * Inserts the prerendered shell, and gives first.js a content hash so that browsers can cache it like Vite's other
+ * assets.
+ */
 function finishPages(frame) {
   const script = readFileSync(join(outDir, 'first.js'));
   const name = `assets/first-${createHash('sha256').update(script).digest('base64url').slice(0, 8)}.js`;

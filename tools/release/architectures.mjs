@@ -1,4 +1,4 @@
-// The kinds of machines that a release is for, by Node's names, and the programs that it takes to build for them.
+// The release architectures, by Node's names, and their toolchains.
 import { spawnSync } from 'node:child_process';
 import { Refusal } from './shell.mjs';
 
@@ -12,7 +12,7 @@ const CROSS_PACKAGES = {
   arm64: 'gcc-aarch64-linux-gnu libc6-dev-arm64-cross',
 };
 
-/** Before anything is built, and all at once. */
+/** Reports all missing build tools together, before the build starts. */
 export function requireTools(architectures, kinds) {
   if (process.platform !== 'linux' || !Object.hasOwn(ARCHITECTURES, process.arch))
     throw new Refusal('releases are made on Debian, on x64 or arm64');

@@ -1,4 +1,4 @@
-// The directory that runs wherever it is unpacked, as a .tar.gz: program, Node, manual, and the files for systemd.
+// Builds the relocatable .tar.gz with the program, Node, the manual and the systemd files.
 import { join } from 'node:path';
 import { copyWithNode } from './parts.mjs';
 import { copy, level, root, run } from './shell.mjs';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { writeJson } from './shell.mjs';
 
-/** A UUID of version 8 (RFC 9562), made of a hash: the same for the same bill. */
+/** Derives a deterministic version 8 UUID (RFC 9562) from the content's hash. */
 function serialOf(value) {
   const hex = createHash('sha256').update(JSON.stringify(value)).digest('hex');
   return `urn:uuid:${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;

@@ -1,5 +1,5 @@
-// What others wrote and a release holds. Packages are those that the bundlers took something from, whatever package.json calls them:
-// React and xterm.js of the web UI are among them, and dependencies of which nothing is used are not.
+// Lists the third-party components of a release. Packages are those that were actually bundled, regardless of
+// package.json: the web UI's React and xterm.js are included, and unused dependencies are not.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ARCHITECTURES } from './architectures.mjs';
@@ -7,7 +7,7 @@ import { PINNED } from './pinned.mjs';
 import { Refusal, readJson, root, run, write } from './shell.mjs';
 
 const LICENCE_FILE = /^(licen[cs]e|copying|notice)\b/i;
-/** These ask for nothing but to be named. Whoever brings in another reads it first. */
+/** Licences that require only attribution. Review any other licence before adding it. */
 const PERMISSIVE = /^(MIT|ISC|BSD-[23]-Clause|0BSD|Apache-2\.0|BlueOak-1\.0\.0|\(MIT OR [^)]+\))$/;
 
 function describePackage(directory) {
@@ -51,7 +51,7 @@ async function describeLibc(architecture) {
   return { name: 'glibc', version, licence: 'LGPL-2.1-or-later', purl: `pkg:generic/glibc@${version}`, text };
 }
 
-/** Each `{ name, version, licence, purl, text, sha256? }` once, sorted. */
+/** Returns the sorted, unique components as `{ name, version, licence, purl, text, sha256? }`. */
 export async function listComponents({ architectures }, { sqlite, nodes }) {
   const bundled = readJson(join(root, 'dist/.bundled.json')).map((folder) => join(root, folder));
   const all = [

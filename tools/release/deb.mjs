@@ -1,4 +1,5 @@
-// The Debian package: the program with its Node in /usr/lib/mesoctl, and what packaging/ has for dpkg and systemd in the places of the distribution.
+// Builds the Debian package: the program and Node in /usr/lib/mesoctl, and the dpkg and systemd files of packaging/ in
+// their standard locations.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,12 +1,13 @@
-// What is there to be read: the manual, and every file that a page of it links to, so that no link of an installed page leads nowhere.
+// Collects the documentation to ship: the manual and every file it links to, so that installed pages have no broken
+// links.
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { copy, listFiles, root } from './shell.mjs';
 
 const FIRST = ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs', 'examples', 'monitoring'];
-/** Not those with a scheme, nor those within a page. */
+/** Matches relative links to other files, excluding URLs and in-page anchors. */
 const LINK = /\]\(([^)#:\s]+)(?:#[^)]*)?\)/g;
-/** The program lies beside these pages, and holds none of its sources. */
+/** Source files are not shipped, even if a page links to them. */
 const SOURCE = /^src\/.*\.(ts|tsx|c|h|mjs)$/;
 
 /** The paths that a page links to, from the top of the project. */
@@ -16,7 +17,7 @@ export function linksOf(page, text) {
 
 export function copyDocuments(to) {
   const found = new Set(FIRST);
-  // What is added meanwhile is visited, too.
+  // The loop also visits entries that are added during iteration.
   for (const name of found) {
     const path = join(root, name);
     if (!existsSync(path) || SOURCE.test(name)) continue;

@@ -1,4 +1,4 @@
-// What a release is called, and when it counts as made: all from the commit.
+// Derives a release's version and timestamp from the commit.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Refusal, readJson, root } from './shell.mjs';
@@ -10,8 +10,8 @@ function git(...args) {
 }
 
 /**
- * The commit with the tag `v0.2.0` is 0.2.0. Any other is on its way there, and is named by its time, so that npm and dpkg put later ones after
- * earlier ones: 0.2.0-dev.20261226084300, for Debian 0.2.0~dev.20261226084300.
+ * A commit tagged `v0.2.0` gets version 0.2.0. Any other gets a prerelease version with its commit time, which npm and
+ * dpkg sort correctly: 0.2.0-dev.20261226084300, or 0.2.0~dev.20261226084300 for Debian.
  */
 export function versionOf(declared, tags, unixSeconds) {
   const stamp = new Date(unixSeconds * 1000).toISOString().replace(/\D/g, '').slice(0, 'YYYYMMDDhhmmss'.length);

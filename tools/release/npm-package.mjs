@@ -1,5 +1,5 @@
-// The npm package: the program for the Node of whoever installs it, with the types of the SDK and all supervisors. Nothing is compiled or run
-// when it is installed.
+// Builds the npm package, which uses the user's Node and includes the SDK types and the supervisors of all
+// architectures. It has no install scripts.
 import { join } from 'node:path';
 import { PINNED } from './pinned.mjs';
 import { copy, level, listFiles, readJson, root, run, writeJson } from './shell.mjs';

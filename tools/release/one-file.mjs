@@ -1,5 +1,5 @@
-// The one file: Node with a script and the packed program in it, a single executable application. src/cli/one-file is that script, and reads
-// what is written here.
+// Builds the single executable application: Node with an embedded launcher and the compressed program. The launcher,
+// src/cli/one-file, reads the assets written here.
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,13 +38,13 @@ export async function makeOneFile(job, parts, architecture) {
     format: 'cjs',
     logLevel: 'error',
   });
-  // Node writes the name of the script into the file: it is given from the directory where it lies.
+  // Use a relative script path, because Node embeds it in the executable.
   writeJson(join(directory, 'sea.json'), {
     main: 'mesoctl.cjs',
     executable: parts.nodes[architecture].path,
     output: join(job.out, `mesoctl-${job.version}-linux-${architecture}`),
     assets: { contents: 'contents', files: 'files' },
-    // Without "--" Node would take --env-file for itself, wherever it stands.
+    // Without "--", Node would consume --env-file at any position.
     execArgv: ['--'],
     execArgvExtension: 'env',
     disableExperimentalSEAWarning: true,

@@ -1,4 +1,4 @@
-// What all files of a release are put together from, each part made once in the scratch directory.
+// Prepares the parts shared by all release artifacts, once, in the scratch directory.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -8,19 +8,25 @@ import { copyDocuments } from './documents.mjs';
 import { fetchPinned } from './pinned.mjs';
 import { copy, listFiles, readJson, root, run, write, writeJson } from './shell.mjs';
 
-/** Of what a build leaves in dist/. The code that V8 keeps (`.code`) is for one Node and processor, and never twice the same. */
+/**
+ * Files in dist/ to exclude. The V8 code cache (`.code`) is specific to a Node version and CPU, and is not
+ * reproducible.
+ */
 const NOT_RELEASED = /^(test|supervisor)\/|(^|\/)\.|\.code$|\.d\.ts$/;
 const SQLITE_FILES = ['package.json', 'LICENSE', 'lib', 'prebuilds', 'deps/sqlite3/sqlite3.h'];
 
 /**
- * Resolves with
- * - `program`: a directory with what runs on any machine; `documents`: one with what is read, the licences too;
- * - `supervisors`, `nodes`: for each architecture; `sqlite`: that package; `components`: what others wrote.
+ * Resolves with:
+ * - `program`: the directory of architecture-independent files.
+ * - `documents`: the directory of documentation and licences.
+ * - `supervisors`, `nodes`: binaries by architecture.
+ * - `sqlite`: the better-sqlite3 package.
+ * - `components`: the third-party components.
  */
 export async function gatherParts(job, kinds) {
   const { scratch, architectures } = job;
   const hasNode = kinds.some((kind) => kind !== 'npm');
-  // That of this machine writes the one file for all.
+  // The host's Node binary builds the single executable for every architecture.
   const wantedNodes = hasNode ? new Set([...architectures, ...(kinds.includes('file') ? [process.arch] : [])]) : [];
   await run(process.execPath, [join(root, 'tools/build.mjs')], { cwd: root });
   const parts = {
@@ -41,12 +47,12 @@ function copyProgram({ scratch, version, commit }) {
   const program = join(scratch, 'program');
   for (const name of listFiles(join(root, 'dist')))
     if (!NOT_RELEASED.test(name)) copy(join(root, 'dist', name), join(program, 'dist', name));
-  // Git shortens a hash by how many objects a clone has.
+  // Use a fixed length, because Git's abbreviation depends on the clone's object count.
   write(join(program, 'dist/commit'), commit.slice(0, 7));
   copy(join(root, 'bin/run.js'), join(program, 'bin/run.js'));
   const { name, description, license, type, oclif } = readJson(join(root, 'package.json'));
   writeJson(join(program, 'package.json'), { name, version, description, license, type, oclif });
-  // oclif lists commands in the order in which it happened to find them.
+  // Sort for reproducibility, because oclif lists commands in discovery order.
   const commands = Object.entries(readJson(join(root, 'oclif.manifest.json')).commands);
   commands.sort(([one], [other]) => (one < other ? -1 : 1));
   write(join(program, 'oclif.manifest.json'), JSON.stringify({ commands: Object.fromEntries(commands), version }));
@@ -60,7 +66,7 @@ async function compileSupervisor(architecture, scratch) {
   return directory;
 }
 
-/** `sha256`: of the program as nodejs.org has it, before its symbols were taken off. */
+/** Fetches and strips the Node binary. `sha256` is the hash before stripping, which matches nodejs.org. */
 async function fetchNode(architecture, scratch) {
   const directory = await fetchPinned(`node-linux-${architecture}`, ['bin/node', 'LICENSE'], scratch);
   const path = join(directory, 'bin/node');
@@ -69,7 +75,7 @@ async function fetchNode(architecture, scratch) {
   return { path, sha256, licence: join(directory, 'LICENSE') };
 }
 
-/** The program with all that it needs on one kind of machine, but for Node. */
+/** Copies the program and its native parts for one architecture, without Node. */
 export function copyForMachine({ program, supervisors, sqlite }, architecture, to) {
   copy(program, to);
   copy(supervisors[architecture], join(to, 'dist/supervisor', architecture));
@@ -80,7 +86,7 @@ export function copyForMachine({ program, supervisors, sqlite }, architecture, t
     copy(join(sqlite, name), join(module, name));
 }
 
-/** The same with Node, and bin/mesoctl, which starts it. */
+/** Like `copyForMachine`, plus Node and the bin/mesoctl launcher. */
 export function copyWithNode(parts, architecture, to) {
   copyForMachine(parts, architecture, to);
   copy(parts.nodes[architecture].path, join(to, 'bin/node'));

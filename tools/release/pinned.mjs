@@ -1,4 +1,4 @@
-// What a release carries and a checkout has not: the packages of packaging/pinned.json, by npm and held against their hashes.
+// Fetches the release-only packages of packaging/pinned.json with npm and verifies their hashes.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { Refusal, readJson, root, run } from './shell.mjs';
 
 export const PINNED = readJson(join(root, 'packaging/pinned.json'));
 
-/** Resolves with the directory that has these `paths` of it. */
+/** Extracts `paths` from a pinned package and resolves with their directory. */
 export async function fetchPinned(name, paths, scratch) {
   const { version, integrity } = PINNED[name];
   const directory = join(scratch, name);

@@ -1,4 +1,4 @@
-// Programs and files, as all parts of a release use them.
+// Process and file helpers for the release scripts.
 import {
   chmodSync,
   cpSync,
@@ -16,10 +16,10 @@ import { execa } from 'execa';
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const LONGEST_MS = 30 * 60_000;
 
-/** What the person who releases can mend: told in a line, without a stack. */
+/** An error that the user can fix, printed without a stack trace. */
 export class Refusal extends Error {}
 
-/** Resolves with what it printed. */
+/** Runs a program and resolves with its stdout. */
 export async function run(program, args, options = {}) {
   const env = { LC_ALL: 'C', TZ: 'UTC', ...options.env };
   const ran = await execa(program, args, { timeout: LONGEST_MS, reject: false, ...options, env });
@@ -44,13 +44,13 @@ export function copy(from, to, filter) {
   cpSync(from, to, { recursive: true, verbatimSymlinks: true, filter });
 }
 
-/** Of regular files, from `directory`, sorted. */
+/** Returns the sorted relative paths of all regular files under `directory`. */
 export function listFiles(directory) {
   const names = readdirSync(directory, { recursive: true });
   return names.filter((name) => lstatSync(join(directory, name)).isFile()).sort();
 }
 
-/** Takes away what tells when, and with which umask, the tree was made. */
+/** Normalizes the tree's timestamps and permissions, for reproducible builds. */
 export function level(directory, unixSeconds) {
   for (const name of ['', ...readdirSync(directory, { recursive: true })]) {
     const path = join(directory, name);

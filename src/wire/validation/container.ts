@@ -1,10 +1,10 @@
-/** Containers and their volumes. See docs/protocol.md#commands-and-containers. */
+/** Validates containers and their volumes. See docs/protocol.md#commands-and-containers. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
 import { secretComplaint } from './command.js';
 
-/** What can be said without knowing the agent: volumes, and the part that the container's type needs. */
+/** Runs the agent-independent checks: volumes, and the fields that the container's type requires. */
 export function validateContainerInfo(container: mesos.ContainerInfo): Rejection | undefined {
   for (const volume of container.volumes ?? []) {
     const complaint = volumeComplaint(volume);

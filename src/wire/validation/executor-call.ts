@@ -1,4 +1,4 @@
-/** The shape of an executor call: what can be said without knowing any executor. See docs/protocol.md#executor-calls. */
+/** Stateless validation of executor calls. See docs/protocol.md#executor-calls. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as executor from '../gen/executor.js';
 import type * as mesos from '../gen/mesos.js';
@@ -13,8 +13,8 @@ const PAYLOADS: PayloadTable<executor.Call_Type, executor.Call> = {
 };
 
 /**
- * Why `call` cannot be a call, as `Failed to validate executor::Call: ...`; undefined when it can. Whether framework and executor exist
- * is for the agent to say.
+ * Returns a `Failed to validate executor::Call: ...` rejection if the call is invalid. The agent checks whether the
+ * framework and executor exist.
  */
 export function validateExecutorCall(call: executor.Call): Rejection | undefined {
   return failedCall('executor', validateCallShape(call, PAYLOADS) ?? updateComplaint(call));

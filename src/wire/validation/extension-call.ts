@@ -1,6 +1,6 @@
 /**
- * The shape of a call of the extension API: a type, its payload, and what the schema's comments promise of it. What the ids
- * mean is judged by the master. Source: mesoctl/api.proto.
+ * Stateless validation of extension API calls: type, payload and the constraints documented in mesoctl/api.proto. The
+ * master resolves the ids.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -16,12 +16,12 @@ import { validateKillPolicy } from './task.js';
 export const MAX_REFERENCE_CHARS = 512;
 export const MAX_FIND_LIMIT = 100;
 export const MAX_FINDINGS = 1000;
-/** No machine has more of anything. */
+/** Sanity limit for resource amounts, far above any real machine. */
 const MAX_AMOUNT = 1e12;
-/** What masters may be called. */
+/** Matches valid Raft member names. */
 export const MEMBER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
-/** WHY and SUBSCRIBE without a payload ask about everything. */
+/** WHY and SUBSCRIBE need no payload, and then cover the whole cluster. */
 const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   UNKNOWN: null,
   GET_INFO: null,
@@ -56,7 +56,10 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   GET_RELEASES: null,
 };
 
-/** Why `call` cannot be a call, as `Failed to validate mesoctl::Call: ...`; undefined when it can. UNKNOWN passes (501). */
+/**
+ * Returns a `Failed to validate mesoctl::Call: ...` rejection if the call is invalid. UNKNOWN passes and later gets
+ * 501.
+ */
 export function validateExtensionCall(call: api.Call): Rejection | undefined {
   return failedCall('mesoctl', validateCallShape(call, PAYLOADS) ?? validatePayload(call));
 }
@@ -75,7 +78,7 @@ function validatePayload(call: api.Call): Rejection | undefined {
   return validateSecurityCall(call) ?? validateStoreCall(call);
 }
 
-/** The resources are looked at where they are read (offers/resources/validation). */
+/** `resources` is validated later, when it is parsed (offers/resources/validation). */
 function validateWhy(why: api.Call_Why): Rejection | undefined {
   const { role, framework_id, agent_id, constraints, limits = {}, max_findings } = why;
   if (framework_id?.value === '') return expecting('why.framework_id.value');

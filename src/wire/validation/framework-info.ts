@@ -1,6 +1,6 @@
 /**
- * What SUBSCRIBE and UPDATE_FRAMEWORK say of a framework, as far as no state and no flag of the master is needed: roles by capability, id,
- * failover timeout, offer filters, suppressed roles, offer constraints. See docs/protocol.md#subscribing.
+ * Stateless validation of SUBSCRIBE and UPDATE_FRAMEWORK: roles, id, failover timeout, offer filters, suppressed roles
+ * and offer constraints. See docs/protocol.md#subscribing.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt, singleQuoted } from '../fault.js';
@@ -12,10 +12,10 @@ import { DEFAULT_ROLE, validateRole } from './roles.js';
 
 /** Largest duration in whole seconds that 64 bits of nanoseconds hold. */
 const MAX_DURATION_SECONDS = 9_223_372_036;
-/** Below this a double loses digits. */
+/** The smallest normal double. Smaller values lose precision. */
 const MIN_NORMAL = 2.2250738585072014e-308;
 
-/** All that a subscription says about a framework. */
+/** The framework settings of a SUBSCRIBE or UPDATE_FRAMEWORK call. */
 export interface FrameworkSubscription {
   readonly info: mesos.FrameworkInfo;
   readonly suppressedRoles?: readonly string[] | undefined;
@@ -23,7 +23,7 @@ export interface FrameworkSubscription {
   readonly regexLimits?: RegexLimits | undefined;
 }
 
-/** First complaint about a subscription; undefined when there is none. */
+/** Returns the first validation error of a subscription, if any. */
 export function validateSubscription(subscription: FrameworkSubscription): Rejection | undefined {
   const { info, suppressedRoles = [], offerConstraints } = subscription;
   const invalid = validateFrameworkInfo(info);
@@ -39,7 +39,7 @@ export function validateSubscription(subscription: FrameworkSubscription): Rejec
   return validateOfferConstraints(offerConstraints, subscription.regexLimits ?? DEFAULT_REGEX_LIMITS);
 }
 
-/** First complaint about a FrameworkInfo by itself; undefined when there is none. */
+/** Returns the first validation error of a FrameworkInfo, if any. */
 export function validateFrameworkInfo(info: mesos.FrameworkInfo): Rejection | undefined {
   return rolesComplaint(info) ?? idComplaint(info) ?? failoverComplaint(info) ?? offerFiltersComplaint(info);
 }
@@ -81,7 +81,7 @@ function rolesComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
   return undefined;
 }
 
-/** An empty id counts as none: the master assigns one. */
+/** An empty id is treated as unset, so the master assigns one. */
 function idComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
   const id = info.id?.value ?? '';
   return id === '' ? undefined : validateId(id, 'Framework id');

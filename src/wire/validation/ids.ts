@@ -1,6 +1,6 @@
 /**
- * Which strings may be ids of frameworks, tasks, executors, agents, operations and containers. Ids become file names and paths, so nothing that
- * could leave a directory or break a line passes. See docs/protocol.md#task-validation and docs/protocol.md#agent-calls.
+ * Validates the ids of frameworks, tasks, executors, agents, operations and containers. Ids become file names, so path
+ * traversal and control characters are rejected. See docs/protocol.md#task-validation and docs/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -8,9 +8,9 @@ import type * as mesos from '../gen/mesos.js';
 
 /** NAME_MAX of Linux file systems, in bytes. */
 const MAX_ID_BYTES = 255;
-/** Leaves room for what the agent adds to the name of a container. */
+/** Shorter than NAME_MAX, to allow for the text that the agent adds to a container's name. */
 const MAX_CONTAINER_ID_CHARS = 242;
-/** The agent has at most a task container in an executor container in a debug session; far above that is an attack. */
+/** Normal use needs three levels (executor, task, debug session). The limit guards against abuse. */
 const MAX_CONTAINER_NESTING = 32;
 // Control characters and path separators.
 const FORBIDDEN = /[\p{Cc}/\\]/u;
@@ -21,7 +21,10 @@ export function validateId(id: string, what: string): Rejection | undefined {
   return complaint === undefined ? undefined : reject('invalid', `${what} is not a valid id: ${complaint}`);
 }
 
-/** A container id and its parents: the rules of all ids, no dots and no blanks, 242 characters. */
+/**
+ * Validates a container id and its parents. In addition to the general id rules, each has at most 242 characters and no
+ * dots or spaces.
+ */
 export function validateContainerId(id: mesos.ContainerID, what: string): Rejection | undefined {
   let at: mesos.ContainerID | undefined = id;
   for (let level = 0; at !== undefined; level += 1, at = at.parent) {

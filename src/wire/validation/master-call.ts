@@ -1,6 +1,6 @@
 /**
- * The shape of a call of the master's operator API: a type and its payload. See docs/protocol.md#operator-calls. Whether
- * agents and frameworks exist, and what the cluster has and schedules, is judged by the master, which knows.
+ * Stateless validation of the master's operator API calls. The master checks them against the cluster state. See
+ * docs/protocol.md#operator-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -53,7 +53,7 @@ const PAYLOADS: PayloadTable<master.Call_Type, master.Call> = {
   MARK_AGENT_GONE: 'mark_agent_gone',
 };
 
-/** 64-bit nanoseconds hold so many. */
+/** The longest duration that fits in 64-bit nanoseconds. */
 const MAX_DURATION_SECONDS = 9_223_372_035;
 
 /** Returns why `call` is invalid, in a text that begins as that of Mesos does. UNKNOWN passes (501). */
@@ -88,7 +88,7 @@ function withPrefix(prefix: string, error: Rejection | undefined): Rejection | u
   return error && reject(error.code, `${prefix}: ${error.message}`);
 }
 
-/** The proto leaves the agent open for resource providers that live outside agents; there are none. */
+/** The schema makes `agent_id` optional for external resource providers, which mesoctl does not support. */
 function resizeComplaint(call: master.Call): Rejection | undefined {
   if (call.type === 'GROW_VOLUME' && call.grow_volume?.agent_id === undefined) return expecting('grow_volume.agent_id');
   if (call.type === 'SHRINK_VOLUME' && call.shrink_volume?.agent_id === undefined)
@@ -96,7 +96,7 @@ function resizeComplaint(call: master.Call): Rejection | undefined {
   return undefined;
 }
 
-/** A machine with an ip that is none would be nobody's: its agents would be offered on. */
+/** Rejects invalid IPs. They would match no agent, so the intended machine would still be offered. */
 function scheduleComplaint({ update_maintenance_schedule: update }: master.Call): Rejection | undefined {
   for (const { machine_ids = [] } of update?.schedule.windows ?? [])
     for (const { ip = '' } of machine_ids)
@@ -108,14 +108,14 @@ function scheduleComplaint({ update_maintenance_schedule: update }: master.Call)
   return undefined;
 }
 
-/** IPv4 in full; of IPv6 only the characters. */
+/** Validates IPv4 fully, and IPv6 only by its characters. */
 function isAddress(ip: string): boolean {
   const isByte = (part: string) => /^\d{1,3}$/.test(part) && Number(part) <= 255;
   const parts = ip.split('.');
   return (parts.length === 4 && parts.every(isByte)) || (ip.includes(':') && /^[0-9a-f:.]+$/i.test(ip));
 }
 
-/** A google.protobuf.Duration: both parts have the sign of the whole; it has to fit into 64-bit nanoseconds. */
+/** Checks that a google.protobuf.Duration is not negative and fits in 64-bit nanoseconds. */
 function graceComplaint(grace: NonNullable<master.Call['drain_agent']>['max_grace_period']): Rejection | undefined {
   if (grace === undefined) return undefined;
   const { seconds = 0, nanos = 0 } = grace;

@@ -1,14 +1,13 @@
 /**
- * Offer constraints as they come over the wire: complete, known, and with regular expressions that are cheap to run. Expressions go to re2js
- * (linear time), never to RegExp, and their size is bounded as --offer_constraints_re2_max_program_size does.
- * See docs/protocol.md#subscribing.
+ * Validates offer constraints. Regular expressions use the linear-time re2js, never RegExp, and their size is limited
+ * as by --offer_constraints_re2_max_program_size. See docs/protocol.md#subscribing.
  */
 import { RE2JS } from 're2js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as scheduler from '../gen/scheduler.js';
 
-/** Bounds on one regular expression. */
+/** Size limits of one regular expression. */
 export interface RegexLimits {
   /** Length of the expression's text; stands in for RE2's memory budget, which re2js does not have. */
   readonly maxTextBytes: number;
@@ -16,10 +15,10 @@ export interface RegexLimits {
   readonly maxProgramSize: number;
 }
 
-/** The figures Mesos starts with. */
+/** The Mesos defaults. */
 export const DEFAULT_REGEX_LIMITS: RegexLimits = { maxTextBytes: 4096, maxProgramSize: 100 };
 
-/** First complaint about `constraints`; undefined when there is none. Whether roles are the framework's is not looked at. */
+/** Returns the first validation error, if any. Does not check that the roles belong to the framework. */
 export function validateOfferConstraints(
   constraints: scheduler.OfferConstraints,
   limits: RegexLimits = DEFAULT_REGEX_LIMITS,

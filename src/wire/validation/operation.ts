@@ -1,6 +1,6 @@
 /**
- * The shape of offer operations: a known type, its payload, and the amounts and targets in it. The rules are those of
- * docs/protocol.md#operations, as far as no agent, framework or resource arithmetic is needed; the rest belongs to the master core.
+ * Stateless validation of offer operations: type, payload, amounts and targets (docs/protocol.md#operations). The
+ * master core applies the rules that need agents, frameworks or resource arithmetic.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
@@ -21,7 +21,7 @@ const PAYLOADS: PayloadTable<mesos.Offer_Operation_Type, mesos.Offer_Operation> 
   DESTROY_DISK: 'destroy_disk',
 };
 
-/** First complaint about the shape of `operation`; undefined when there is none. */
+/** Returns the first validation error of `operation`, if any. */
 export function validateOperation(operation: mesos.Offer_Operation): Rejection | undefined {
   return (
     validateCallShape(operation, PAYLOADS) ??

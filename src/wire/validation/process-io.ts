@@ -1,12 +1,11 @@
 /**
- * What a client may send on ATTACH_CONTAINER_INPUT: standard input, window sizes and heartbeats.
- * See docs/protocol.md#agent-calls.
+ * Validates ATTACH_CONTAINER_INPUT messages: stdin data, window sizes and heartbeats. See docs/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as agent from '../gen/agent.js';
 import { expecting } from './call-shape.js';
 
-/** `path` names the message in complaints. */
+/** `path` is the message's field path, for error messages. */
 export function validateProcessIo(io: agent.ProcessIO, path: string): Rejection | undefined {
   switch (io.type) {
     case undefined:

@@ -1,6 +1,6 @@
 /**
- * Quota of roles as it comes over the wire, whatever the cluster has and uses. See docs/protocol.md#quota. Every role may have one,
- * `*` too; beyond Mesos, at any level of the tree of roles.
+ * Stateless validation of quota (docs/protocol.md#quota). Any role may have a quota, including `*` and, unlike in
+ * Mesos, nested roles.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -9,11 +9,11 @@ import type * as quota from '../gen/quota.js';
 import { expecting } from './call-shape.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
 
-/** 1 EiB in MB: of mem and disk. */
+/** Maximum quota for mem and disk: 1 EiB in MB. */
 const MAX_MEGABYTES = 2 ** 40;
 const MAX_OTHER = 1e12;
 
-/** All or nothing: why one of them is none. */
+/** Returns the first validation error, which rejects all configs. */
 export function validateQuotaConfigs(configs: readonly quota.QuotaConfig[]): Rejection | undefined {
   const roles = new Set<string>();
   for (const { role, guarantees = {}, limits = {} } of configs) {
@@ -44,7 +44,7 @@ export function validateQuotaRequest({ role, guarantee = [] }: quota.QuotaReques
   return amountsComplaint(role, 'guarantee', guaranteesOf(guarantee));
 }
 
-/** A guarantee of the deprecated calls by names; each is a scalar, once. */
+/** Converts the guarantee of the deprecated quota calls, a list of distinct scalars, to a map by name. */
 export function guaranteesOf(guarantee: readonly mesos.Resource[]): Record<string, mesos.Value_Scalar> {
   return Object.fromEntries(guarantee.map(({ name, scalar }) => [name, scalar ?? { value: 0 }]));
 }

@@ -1,6 +1,6 @@
 /**
- * Role names: paths of components joined by `/`; `*` is the default role and never nests. Here because calls and offers both need them.
- * See docs/protocol.md#roles.
+ * Validates role names, which are `/`-separated paths. The default role `*` cannot be nested. Shared by API validation
+ * and the allocator. See docs/protocol.md#roles.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -10,7 +10,7 @@ export const DEFAULT_ROLE = '*';
 // Tab, LF, VT, FF, CR, space and DEL.
 const FORBIDDEN = /[\t-\r \x7f]/;
 
-/** Why `role` is no role name; undefined when it is one. */
+/** Returns a rejection if `role` is not a valid role name. */
 export function validateRole(role: string): Rejection | undefined {
   const complaint = roleComplaint(role);
   return complaint === undefined ? undefined : reject('invalid', complaint);

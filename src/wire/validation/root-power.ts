@@ -1,7 +1,9 @@
-/** What of a container makes its program as good as root, whatever its user. Pure. */
+/** Detects container settings that are equivalent to root access, regardless of the task's user. Pure. */
 import type * as mesos from '../gen/mesos.js';
 
-/** In words that go on after "and"; undefined: nothing does. */
+/**
+ * Returns the reason as a clause that follows "and" in an error message, or undefined if the container is unprivileged.
+ */
 export function rootPowerOf(container: mesos.ContainerInfo | undefined): string | undefined {
   if (container?.type === 'DOCKER') return 'containers of a Docker engine run as their image says';
   const { capability_info, effective_capabilities, bounding_capabilities } = container?.linux_info ?? {};

@@ -1,6 +1,6 @@
 /**
- * The shape of a scheduler call: what can be said without knowing any framework. See docs/protocol.md#requests-and-answers, check
- * 5. Contents of FrameworkInfo are checked after the stream is open (framework-info.ts), tasks per offer operation (task.ts).
+ * Stateless validation of scheduler calls (docs/protocol.md#requests-and-answers, check 5). FrameworkInfo is validated
+ * after the stream opens (framework-info.ts), and tasks per offer operation (task.ts).
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
@@ -29,8 +29,8 @@ const PAYLOADS: PayloadTable<scheduler.Call_Type, scheduler.Call> = {
 };
 
 /**
- * Why `call` cannot be a call, as `Failed to validate scheduler::Call: ...`; undefined when it can. `principal` is the authenticated
- * one, if any. A call of type UNKNOWN passes: the endpoint answers it with 501.
+ * Returns a `Failed to validate scheduler::Call: ...` rejection if the call is invalid. `principal` is the
+ * authenticated principal, if any. UNKNOWN passes and later gets 501.
  */
 export function validateSchedulerCall(call: scheduler.Call, principal?: string): Rejection | undefined {
   return failedCall('scheduler', complaint(call, principal));

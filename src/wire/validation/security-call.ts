@@ -1,4 +1,4 @@
-/** What calls about accounts and tokens promise of their payloads. Source: the comments in mesoctl/security.proto. */
+/** Validates account and token calls against the constraints documented in mesoctl/security.proto. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as api from '../gen/mesoctl-api.js';
@@ -6,15 +6,15 @@ import type * as security from '../gen/mesoctl-security.js';
 import { expecting } from './call-shape.js';
 import { validateRole } from './roles.js';
 
-/** Names of accounts are principals: in headers a colon ends them, and frameworks of Mesos have slashes in theirs. */
+/** Account names are principals. Basic authentication rules out colons, and Mesos frameworks need slashes. */
 const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
-/** Users of agents. */
+/** Matches Unix user names on agents. */
 const SYSTEM_USER = /^[^\s:,/]{1,64}$/;
-/** All that an account is bound to travels in tickets. */
+/** Maximum total size of an account's allowed roles and users, which are embedded in its tickets. */
 const MAX_BOUND_BYTES = 1_024;
 const MIN_PASSWORD_BYTES = 12;
 const MAX_PASSWORD_BYTES = 256;
-/** Longer than any cluster lives; what is more is a mistake in the unit. */
+/** About 100 years. A larger value is probably in the wrong unit. */
 const MAX_TTL_SECONDS = 100 * 366 * 86_400;
 const MAX_USES = 100_000;
 
@@ -39,7 +39,7 @@ function validateUser({ create, level, name, password, roles, run_as }: security
   return validateBounds(roles?.names ?? [], run_as?.names ?? []);
 }
 
-/** `eng/%` is everything below `eng`. */
+/** Validates an account's allowed roles and users. A role may be a pattern such as `eng/%`. */
 function validateBounds(roles: readonly string[], runAs: readonly string[]): Rejection | undefined {
   for (const role of roles) {
     const complaint = validateRole(role.replace(/\/%$/, ''));

@@ -1,16 +1,16 @@
-/** The shape of calls about the store and leases: names, keys and sizes, as mesoctl/store.proto promises them. */
+/** Validates the names, keys and sizes in store and lease calls (mesoctl/store.proto). */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type * as store from '../gen/mesoctl-store.js';
 
-/** Of the built-in framework: the masters keep it for that process. */
+/** The store namespace reserved for the built-in scheduler. */
 export const SERVICES_NAMESPACE = 'services';
 
 const MAX_KEY_BYTES = 512;
 export const MAX_VALUE_BYTES = 256 * 1024;
 const MAX_WRITE_CHANGES = 1_024;
-/** Of keys and values. An entry of the log takes twice as much. */
+/** Maximum total size of the keys and values in one write. A log entry can hold twice as much. */
 const MAX_WRITE_BYTES = 512 * 1024;
 export const MAX_READ_KEYS = 1_000;
 const MAX_LIMIT = 1_000;
@@ -18,10 +18,10 @@ const MAX_HOLDER_BYTES = 256;
 const MAX_LEASE_VALUE_BYTES = 1_024;
 const MIN_TTL_MS = 2_000;
 export const MAX_TTL_MS = 60_000;
-/** Of namespaces and leases: they are parts of a header. */
+/** Matches namespace and lease names, which must be safe in an HTTP header. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 const LEASE_ID = /^([^/]+)\/([^/]+)\/([1-9]\d{0,15})$/;
-// Control characters, halves of characters and ends of lines.
+// Control characters, lone surrogates, and line and paragraph separators.
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u;
 
 export interface LeaseKey {
@@ -30,13 +30,13 @@ export interface LeaseKey {
   readonly token: number;
 }
 
-/** `NAMESPACE/NAME/TOKEN`, as it stands in the header `Mesoctl-Lease`; undefined: it is none. */
+/** Parses `NAMESPACE/NAME/TOKEN` from the `Mesoctl-Lease` header. Returns undefined if it is malformed. */
 export function parseLease(text: string): LeaseKey | undefined {
   const [, namespace = '', name = '', token] = LEASE_ID.exec(text) ?? [];
   return NAME.test(namespace) && NAME.test(name) ? { namespace, name, token: Number(token) } : undefined;
 }
 
-/** Of the calls that have one of these payloads. */
+/** Validates a store or lease call. Other calls pass. */
 export function validateStoreCall(call: api.Call): Rejection | undefined {
   const { lease_get, lease_release, lease_take, store_read, store_watch, store_write, type } = call;
   if (type === 'STORE_READ' && store_read !== undefined) return validateRead(store_read);

@@ -1,9 +1,12 @@
-/** As whom a task runs, all that is of it: masters and agents ask their rules about the same users. Pure. */
+/** Collects the users that a task's processes run as, so that masters and agents authorize the same set. Pure. */
 import type * as mesos from '../gen/mesos.js';
 
 type Running = Pick<mesos.TaskInfo, 'command' | 'executor' | 'check' | 'health_check'>;
 
-/** "" is no user, who has none runs as the one around it. The default executor runs nothing of the framework's choice. */
+/**
+ * Returns the users of the task, its executor and its checks. An empty user inherits the enclosing one. The default
+ * executor is excluded, because it runs no framework code.
+ */
 export function usersOfTask(task: Running, { user }: Pick<mesos.FrameworkInfo, 'user'>): ReadonlySet<string> {
   const { command, executor, check, health_check } = task;
   const around = executor?.command?.user || user;

@@ -1,6 +1,6 @@
 /**
- * The rules of tasks and executors (docs/protocol.md#task-validation) that look at the message only. The rules about offers, agents, resources
- * and other tasks belong to the master core.
+ * Stateless validation of tasks and executors (docs/protocol.md#task-validation). The master core applies the rules
+ * about offers, agents, resources and other tasks.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
@@ -10,7 +10,7 @@ import { validateCommandInfo } from './command.js';
 import { validateContainerInfo } from './container.js';
 import { validateId } from './ids.js';
 
-/** First complaint in the order of the rules; undefined when there is none. */
+/** Returns the first validation error in the documented order, if any. */
 export function validateTaskInfo(task: mesos.TaskInfo): Rejection | undefined {
   return (
     validateId(task.task_id.value, 'task_id') ??
@@ -28,7 +28,7 @@ export function validateKillPolicy(policy: mesos.KillPolicy): Rejection | undefi
   return durationComplaint(policy.grace_period, 'kill_policy.grace_period');
 }
 
-/** First complaint about an executor; undefined when there is none. */
+/** Returns the first validation error of an executor, if any. */
 export function validateExecutorInfo(executor: mesos.ExecutorInfo): Rejection | undefined {
   return (
     typeComplaint(executor) ??
@@ -62,7 +62,7 @@ function durationComplaint(duration: mesos.DurationInfo | undefined, path: strin
 
 const LIMITABLE: ReadonlySet<string> = new Set(['cpus', 'mem']);
 
-/** Infinity is a limit (none at all), NaN and negative numbers are not. */
+/** Validates resource limits. Infinity means unlimited; NaN and negative values are invalid. */
 export function validateLimits(limits: mesos.TaskInfo['limits']): Rejection | undefined {
   for (const [name, limit] of Object.entries(limits ?? {})) {
     if (!LIMITABLE.has(name))

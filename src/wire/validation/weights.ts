@@ -1,10 +1,10 @@
-/** Weights of roles as they come over the wire. See docs/protocol.md#weights. */
+/** Validates role weights. See docs/protocol.md#weights. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import { singleQuoted } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
 import { validateRole } from './roles.js';
 
-/** Blanks around the names of roles mean nothing in these calls. */
+/** Trims role names, because weight calls ignore surrounding white space. */
 export function withTrimmedRoles(infos: readonly mesos.WeightInfo[]): mesos.WeightInfo[] {
   return infos.map((info) => (info.role === undefined ? info : { ...info, role: info.role.trim() }));
 }
