@@ -1,14 +1,14 @@
 /**
- * Linearizable reads without writing to the log (thesis, 6.4). A read is good at the commit index of its arrival once it is
- * sure that nobody else led at that moment: when a quorum has answered a round of heartbeats that began later, or, with
- * leases, while no quorum can have elected anybody else.
+ * Linearizable reads without writing to the log (thesis, 6.4). A read may be served at the commit index of its arrival
+ * once leadership at that moment is confirmed: either a quorum has acknowledged a later heartbeat round, or the leader
+ * holds a lease.
  */
 import { type MemberId, quorumValue } from './configuration.js';
 import type { LeaderState, WaitingRead } from './leader-state.js';
 import type { Node } from './node.js';
 import type { RequestId } from './protocol.js';
 
-/** A read of this member's shell, or of the member `from`. */
+/** Handles a read from the member `from`, or a local read if `from` is undefined. */
 export function addRead(node: Node, leader: LeaderState, requestId: RequestId, from: MemberId | undefined): void {
   if (leader.reads.length >= node.limits.maxWaitingReads) {
     refuseRead(node, requestId, from, 'overloaded');
@@ -23,7 +23,7 @@ export function addRead(node: Node, leader: LeaderState, requestId: RequestId, f
   leader.reads.push({ requestId, from, index: isReady ? node.commit : undefined, round: leader.round + 1 });
 }
 
-/** Answers what is sure by now. */
+/** Answers the reads whose heartbeat round a quorum has acknowledged. */
 export function answerReads(node: Node, leader: LeaderState): void {
   const round = quorumValue(node.configuration, (id) =>
     id === node.id ? leader.round : (leader.progress.get(id)?.ackedRound ?? 0),
@@ -32,7 +32,8 @@ export function answerReads(node: Node, leader: LeaderState): void {
   if (leader.reads.length === 0 || node.commit < leader.firstIndex) return;
   const waiting: WaitingRead[] = [];
   for (const read of leader.reads) {
-    // It came before this leader knew what was committed: now it does, and no later write can be missed by that.
+    // A read that arrived before the leader's first commit uses the current commit index, which covers all earlier
+    // writes.
     read.index ??= node.commit;
     if (read.round <= round) answerRead(node, read.requestId, read.from, read.index);
     else waiting.push(read);
@@ -40,13 +41,13 @@ export function answerReads(node: Node, leader: LeaderState): void {
   leader.reads = waiting;
 }
 
-/** It does not lead any more, or cannot know. */
+/** Rejects all pending reads with `not-leader`. */
 export function refuseReads(node: Node, leader: LeaderState): void {
   for (const { requestId, from } of leader.reads) refuseRead(node, requestId, from, 'not-leader');
   leader.reads = [];
 }
 
-/** `round` and all before it are confirmed: the newest of their starts counts for the lease. */
+/** Marks the rounds up to `round` as confirmed. The lease runs from the start of the latest one. */
 function confirmRounds(leader: LeaderState, round: number): void {
   for (const [started, startedMs] of leader.roundStarts) {
     if (started > round) break;

@@ -1,7 +1,7 @@
 /**
- * Sends the state machine to followers that the log does not reach any more (thesis, 5.3): the storage opens a snapshot, the
- * follower gets it chunk by chunk and confirms each when it is durable, so that one that restarts or a lost message costs
- * one chunk or, at worst, a new beginning. One chunk is on its way at a time.
+ * Sends snapshots to followers that need compacted entries (thesis, 5.3). One chunk is in flight at a time, and the
+ * follower acknowledges each once it is durable. A lost message costs one chunk; a follower restart at worst restarts
+ * the transfer.
  */
 import type { MemberId } from './configuration.js';
 import type { LeaderState } from './leader-state.js';
@@ -9,7 +9,7 @@ import type { Node } from './node.js';
 import type { Progress } from './progress.js';
 import type { SnapshotInfo, SnapshotResponse } from './protocol.js';
 
-/** After so many heartbeats without an answer a chunk is sent again. */
+/** Number of heartbeat intervals after which an unacknowledged chunk is resent. */
 const RESEND_AFTER_HEARTBEATS = 4;
 
 export function beginSnapshot(node: Node, to: MemberId, progress: Progress): void {
@@ -17,7 +17,7 @@ export function beginSnapshot(node: Node, to: MemberId, progress: Progress): voi
   node.emit({ type: 'now', kind: 'open-snapshot', to });
 }
 
-/** The storage opened one, or could not: then the follower is probed again, which comes back here in time. */
+/** Starts sending the snapshot that storage has opened. If opening failed, `retrySnapshot` tries again later. */
 export function handleSnapshotOpened(
   node: Node,
   leader: LeaderState | undefined,
@@ -48,7 +48,7 @@ export function handleSnapshotRead(
   const transfer = progress?.transfer;
   if (progress === undefined || transfer?.info?.id !== read.snapshotId || !transfer.isReading) return;
   transfer.isReading = false;
-  // The follower confirmed a chunk meanwhile: nobody else would ask for the next one.
+  // The follower's offset changed during the read. Read again, because nothing else would trigger it.
   if (transfer.offset !== offset) {
     readChunk(node, to, progress);
     return;
@@ -65,19 +65,19 @@ export function handleSnapshotResponse(node: Node, leader: LeaderState, message:
   if (transfer?.info === undefined || transfer.info.id !== message.snapshotId) return;
   const { index, sizeBytes } = transfer.info;
   if (message.isObsolete || message.offset >= sizeBytes) {
-    // Obsolete or installed: it holds all of it, durably.
+    // In both cases the follower durably has everything in the snapshot.
     progress.maybeAdvance(index);
     closeTransfer(node, progress);
     progress.becomeProbe();
     return;
   }
-  // An old answer repeats what is known; anything else, also a step back, is where the follower stands.
+  // Ignore a duplicate response. Any other offset, even a lower one, is the follower's current position.
   if (message.offset === transfer.offset && transfer.sentMs === undefined) return;
   transfer.offset = message.offset;
   readChunk(node, message.from, progress);
 }
 
-/** The follower answers heartbeats: what it did not confirm for long is sent again. */
+/** Retries a failed snapshot or an unacknowledged chunk after a timeout. Called on each heartbeat response. */
 export function retrySnapshot(node: Node, to: MemberId, progress: Progress): void {
   const { transfer } = progress;
   if (transfer === undefined) return;
@@ -87,7 +87,7 @@ export function retrySnapshot(node: Node, to: MemberId, progress: Progress): voi
   else if (transfer.sentMs !== undefined && node.nowMs - transfer.sentMs >= patienceMs) readChunk(node, to, progress);
 }
 
-/** Of `id`, or of everybody: nobody gets one from this member any more. */
+/** Cancels the snapshot transfer to `id`, or all transfers if `id` is omitted. */
 export function abandonSnapshots(node: Node, leader: LeaderState, id?: MemberId): void {
   for (const [to, progress] of leader.progress) {
     if (progress.transfer === undefined || (id !== undefined && id !== to)) continue;

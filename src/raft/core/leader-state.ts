@@ -1,4 +1,4 @@
-/** What only a leader has, and only while it leads: how far everybody is, and who waits for what. */
+/** The leader's volatile state: follower progress and pending requests. */
 import type { MemberId } from './configuration.js';
 import type { Progress } from './progress.js';
 import type { RequestId } from './protocol.js';
@@ -6,38 +6,41 @@ import type { RequestId } from './protocol.js';
 /** A read that waits until it is sure that this member still leads (thesis, 6.4). */
 export interface WaitingRead {
   readonly requestId: RequestId;
-  /** Who asked for it; undefined: this member's own shell. */
+  /** The follower that forwarded the read, or undefined for a local read. */
   readonly from: MemberId | undefined;
-  /** What was committed when it came; undefined: nothing of this term was yet. */
+  /** The commit index on arrival. Undefined if the leader had not yet committed an entry in its term. */
   index: number | undefined;
-  /** The first round of heartbeats that began after it came. */
+  /** The first heartbeat round that starts after the read arrived. */
   round: number;
 }
 
 export interface LeaderState {
   readonly kind: 'leader';
-  /** Of its first entry: once that is committed it knows all that was ever committed. */
+  /** Index of the leader's first entry in this term. Once it commits, the leader's commit index is up to date. */
   readonly firstIndex: number;
-  /** Of every other member that gets the log. */
+  /** Replication progress of all other voters and learners. */
   readonly progress: Map<MemberId, Progress>;
   heartbeatDueMs: number;
   /** The newest round of heartbeats. */
   round: number;
-  /** When the rounds began that are not confirmed yet: round, monotonic ms. */
+  /** Start times of unconfirmed heartbeat rounds in monotonic ms, by round number. */
   readonly roundStarts: Map<number, number>;
   /** The start of the newest round that a quorum confirmed. Monotonic ms. */
   confirmedMs: number;
-  /** False once somebody was told to campaign at once: the election may come at any time. */
+  /**
+   * Whether lease reads are allowed. Cleared after sending `timeout-now`, since an election may then happen at any
+   * time.
+   */
   mayLease: boolean;
   reads: WaitingRead[];
-  /** A round must begin in this step. */
+  /** Whether a heartbeat round must start in this step. */
   needsRound: boolean;
-  /** Proposed by this leader and not committed: last index of each proposal, and bytes. */
+  /** Last index and size of each of this leader's uncommitted proposals. */
   uncommitted: { readonly lastIndex: number; readonly bytes: number }[];
   uncommittedBytes: number;
   transfer:
     | { readonly requestId: RequestId; readonly to: MemberId; readonly deadlineMs: number; isSent: boolean }
     | undefined;
-  /** Change of membership that is under way; `index`: of the newest configuration it appended. */
+  /** The membership change in progress, with the index of the last configuration that it appended. */
   change: { readonly requestId: RequestId; index: number } | undefined;
 }

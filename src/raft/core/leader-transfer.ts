@@ -1,6 +1,6 @@
 /**
- * Handing leadership to a chosen member (thesis, 3.10): proposals wait while the target catches up, then it is told to
- * campaign at once. If it does not lead within an election time, this leader goes on as before.
+ * Leadership transfer (thesis, 3.10). The leader rejects proposals while the target catches up, then sends it
+ * `timeout-now`. If the target has not taken over within an election timeout, the leader resumes normal operation.
  */
 import { isVoter, type MemberId, votersOf } from './configuration.js';
 import { becomeFollower } from './follower.js';
@@ -24,7 +24,7 @@ export function beginTransfer(node: Node, leader: LeaderState, requestId: Reques
   leader.transfer = { requestId, to, deadlineMs: node.nowMs + node.timing.electionMaxMs, isSent: false };
 }
 
-/** Tells the target as soon as it has everything; gives up when the time is over. */
+/** Sends `timeout-now` once the target has the whole log, or aborts the transfer at its deadline. */
 export function advanceTransfer(node: Node, leader: LeaderState): void {
   const { transfer } = leader;
   if (transfer === undefined) return;
@@ -38,7 +38,7 @@ export function advanceTransfer(node: Node, leader: LeaderState): void {
   tellToCampaign(node, leader, transfer.to);
 }
 
-/** Gives leadership up, to whoever holds most of the log if anybody has all that is committed. */
+/** Steps down. The most up-to-date voter is asked to campaign, provided that it has all committed entries. */
 export function resign(node: Node, leader: LeaderState): void {
   const matchOf = (id: MemberId) => leader.progress.get(id)?.match ?? 0;
   const heir = votersOf(node.configuration)

@@ -1,9 +1,9 @@
 /**
- * What a leader does: it commits what a quorum holds, tells everybody that it is there, and steps down when a quorum no longer
- * answers. Sources: thesis 3.5, 3.6.2 (only entries of its own term are counted), 6.2 (check-quorum), 10.2.1 (its own
- * disk is one of many and is not waited for).
+ * Leader behaviour: committing entries that a quorum has stored, sending heartbeats, and stepping down when the quorum
+ * stops responding. Sources: thesis 3.5, 3.6.2 (only entries of the current term commit by counting), 6.2
+ * (check-quorum), 10.2.1 (the leader writes to disk in parallel with replication).
  *
- * Messages of one step are sent at its end (`flushLeader`), so that everything proposed together travels together.
+ * Messages are sent at the end of each step (`flushLeader`), so that concurrent proposals are batched.
  */
 import { assert } from '../../base/assert.js';
 import { quorumValue } from './configuration.js';
@@ -17,7 +17,7 @@ import type { Node } from './node.js';
 import type { AppendResponse, HeartbeatResponse, RequestId } from './protocol.js';
 import { sendAll, sendEmpty } from './replication.js';
 
-/** Several entries of one proposal follow each other directly. */
+/** Appends a proposal's entries consecutively, or rejects it. */
 export function propose(node: Node, leader: LeaderState, requestId: RequestId, data: readonly Uint8Array[]): void {
   const { limits, log } = node;
   const bytes = data.reduce((sum, { length }) => sum + length, 0);
@@ -41,14 +41,14 @@ export function handleAppendResponse(node: Node, leader: LeaderState, message: A
   if (progress === undefined) return;
   progress.lastHeardMs = node.nowMs;
   if (message.match === undefined) {
-    // Both sides skip whole terms: a long divergence costs one round trip a term.
+    // Both sides skip whole terms, so a long divergence costs one round trip per term.
     progress.maybeRetreat(message.prevIndex, node.log.newestNotAfter(message.hintIndex, message.hintTerm));
     return;
   }
   assert(message.match <= node.log.lastIndex, 'a follower holds nothing that its leader does not');
   progress.maybeAdvance(message.match);
   if (progress.state === 'probe') progress.becomeReplicate();
-  // It caught up by the log while a snapshot was being made ready for it.
+  // The follower caught up from the log while its snapshot was being prepared.
   else if (progress.state === 'snapshot' && message.match >= node.log.baseIndex)
     abandonSnapshots(node, leader, message.from);
 }
@@ -59,12 +59,12 @@ export function handleHeartbeatResponse(node: Node, leader: LeaderState, { from,
   progress.lastHeardMs = node.nowMs;
   progress.ackedRound = Math.max(progress.ackedRound, round);
   retrySnapshot(node, from, progress);
-  // What was lost at the end of the stream is noticed by nobody else.
+  // If the last append was lost, no later append would reveal it.
   const isBehind = progress.state === 'replicate' && progress.match < node.log.lastIndex;
   if (progress.maybeLost(round) && isBehind) sendEmpty(node, from, progress);
 }
 
-/** A heartbeat may be due, and a quorum may have fallen silent: then it steps down. */
+/** Schedules a heartbeat round if one is due, and steps down if no quorum has responded recently. */
 export function tickLeader(node: Node, leader: LeaderState): void {
   if (node.nowMs < leader.heartbeatDueMs) return;
   leader.needsRound = true;
@@ -74,7 +74,7 @@ export function tickLeader(node: Node, leader: LeaderState): void {
   if (node.nowMs - heardMs >= node.timing.electionMinMs) becomeFollower(node, node.term, undefined);
 }
 
-/** Everything that this step's events made possible: commits, answers, messages. */
+/** Finishes a step: advances the commit index, answers requests and sends messages. */
 export function flushLeader(node: Node, leader: LeaderState): void {
   maybeCommit(node, leader);
   if (!advanceMembership(node, leader)) return;
@@ -84,7 +84,10 @@ export function flushLeader(node: Node, leader: LeaderState): void {
   for (const [id, progress] of leader.progress) sendAll(node, id, progress);
 }
 
-/** Counts copies of entries of its own term only; older ones are committed with them (thesis, 3.6.2). */
+/**
+ * Advances the commit index. Only entries of the current term commit by replica count; older ones commit with them
+ * (thesis, 3.6.2).
+ */
 function maybeCommit(node: Node, leader: LeaderState): void {
   const index = quorumValue(node.configuration, (id) =>
     id === node.id ? node.log.stable : (leader.progress.get(id)?.match ?? 0),

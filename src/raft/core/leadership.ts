@@ -1,6 +1,6 @@
 /**
- * Taking leadership up and losing it: what a leader begins with, and who must be told when it ends (thesis, 3.6.2: an entry
- * of its own term comes first).
+ * Transitions into and out of the leader role. A new leader first appends an entry in its own term (thesis, 3.6.2). A
+ * deposed leader fails its pending requests.
  */
 import type { Configuration } from './configuration.js';
 import { receiversOf } from './configuration.js';
@@ -38,21 +38,21 @@ export function becomeLeader(node: Node): void {
   answerTransfer(node);
 }
 
-/** One entry of this leader; returns its index. */
+/** Appends one entry in the current term and returns its index. */
 export function appendOwn(node: Node, body: EntryBody): number {
   const index = node.log.lastIndex + 1;
   node.log.append([{ index, term: node.term, body }]);
   return index;
 }
 
-/** A configuration is in force from the moment it is in the log (thesis, 4.1); returns its index. */
+/** Appends a configuration, which takes effect immediately (thesis, 4.1), and returns its index. */
 export function appendConfiguration(node: Node, leader: LeaderState, configuration: Configuration): number {
   const index = appendOwn(node, { kind: 'configuration', configuration });
   followConfiguration(node, leader);
   return index;
 }
 
-/** Progress for everybody who gets the log now, and for nobody else. */
+/** Adds and removes progress trackers to match the current configuration. */
 function followConfiguration(node: Node, leader: LeaderState): void {
   const receivers = new Set(receiversOf(node.configuration));
   for (const id of leader.progress.keys())
@@ -65,7 +65,7 @@ function followConfiguration(node: Node, leader: LeaderState): void {
       leader.progress.set(id, new Progress(node.log.lastIndex + 1, node.limits, node.nowMs));
 }
 
-/** It leads no more: what waited for it is told so. */
+/** Fails the leader's pending requests and cancels its snapshot transfers. */
 export function loseLeadership(node: Node, leader: LeaderState): void {
   refuseReads(node, leader);
   abandonSnapshots(node, leader);
@@ -77,7 +77,7 @@ export function loseLeadership(node: Node, leader: LeaderState): void {
   if (leader.uncommitted.length > 0) node.emit({ type: 'now', kind: 'dropped', fromIndex: node.commit + 1 });
 }
 
-/** The one who asked this member for a transfer hears of it as soon as it is known who leads next: perhaps this member again. */
+/** Reports the outcome of a leadership transfer once the next leader is known, which may be this member again. */
 export function answerTransfer(node: Node): void {
   const asked = node.transferAsked;
   if (asked === undefined || node.leader === undefined) return;

@@ -1,13 +1,12 @@
 /**
- * What a change of membership makes of a configuration (thesis, 4.2 and 4.3). A change of voters always goes through a joint
- * configuration, however small; a change of learners or of descriptions alone concerns no majority and needs none.
- * Pure values.
+ * Computes the configurations for a membership change (thesis, 4.2 and 4.3). Every change of voters uses joint
+ * consensus. Changes to learners, names or addresses affect no quorum and skip it. Pure.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { assertConfiguration, type Configuration, isMember, isVoter, type Member } from './configuration.js';
 import type { MembershipChange } from './protocol.js';
 
-/** The configuration to be appended now: joint if voters change. The current one is not joint. */
+/** Applies `changes` to a non-joint configuration. The result is joint if the voters change. */
 export function changedConfiguration(
   current: Configuration,
   changes: readonly MembershipChange[],
@@ -29,7 +28,7 @@ export function changedConfiguration(
   return made;
 }
 
-/** What follows a joint configuration once it is committed. */
+/** Returns the final configuration that follows a committed joint one. */
 export function leftConfiguration(joint: Configuration): Configuration {
   const remains = (member: Member) => joint.voters.includes(member.id) || joint.learners.includes(member.id);
   const left = { ...joint, outgoing: [], members: joint.members.filter(remains) };

@@ -1,9 +1,9 @@
 /**
- * What a member knows and remembers, and what it has decided to ask for in this step. The parts of the core (follower,
- * campaign, leader, ...) are functions over this; raft-core.ts dispatches to them.
+ * The state of one Raft member and the effects collected in the current step. The rest of the core (follower, campaign,
+ * leader, ...) consists of functions on this state, dispatched by raft-core.ts.
  *
- * Invariants: the term never goes down; in one term at most one vote is given; `commit` never goes down and never passes
- * the end of the log. Every change of term or vote leaves in the persist batch of its step.
+ * Invariants: the term never decreases; at most one vote is cast per term; `commit` never decreases or exceeds the last
+ * index. Every change of term or vote is in the persist batch of the same step.
  */
 import { assert } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
@@ -21,10 +21,13 @@ import type {
   SnapshotInfo,
 } from './protocol.js';
 
-/** Where others still hear of the leader, a member that lost it must not ask them for ever. */
+/**
+ * Limit on fast campaigns after losing the leader's connection, since the other members may still be connected to the
+ * leader.
+ */
 const MAX_URGENT_CAMPAIGNS = 5;
 
-/** A campaign that is under way. */
+/** The state of a pre-vote or election in progress. */
 export interface Campaign {
   readonly kind: 'pre-candidate' | 'candidate';
   readonly votes: Map<MemberId, boolean>;
@@ -35,7 +38,7 @@ export type Role = { readonly kind: 'follower' } | Campaign | LeaderState;
 /** The snapshot that a leader is sending to this member. */
 export interface Reception {
   readonly info: SnapshotInfo;
-  /** Bytes asked to be written so far. */
+  /** Number of bytes submitted to storage so far. */
   offset: number;
 }
 
@@ -56,20 +59,23 @@ export class Node {
   role: Role = { kind: 'follower' };
   leader: MemberId | undefined;
   nowMs: number;
-  /** When to campaign, unless something is heard of a leader before. */
+  /** Time at which to campaign unless a leader makes contact first. */
   electionDeadlineMs = 0;
-  /** When a leader was heard of last; within `electionMinMs` of it nobody else is helped to lead (thesis, 4.2.3). */
+  /** Time of the last message from a leader. Vote requests are ignored for `electionMinMs` after it (thesis, 4.2.3). */
   leaderHeardMs: number;
-  /** The connection with the leader closed: it is gone, whatever was heard of it lately. */
+  /** Whether the leader's connection has closed. The leader is then presumed dead despite recent messages. */
   isLeaderLost = false;
-  /** Campaigns since the leader was lost: the first few follow each other quickly. */
+  /** Number of campaigns since the leader's connection closed. The first few use short timeouts. */
   lostCampaigns = 0;
-  /** A candidate with an older log needs the vote of this member, which by its own log is a learner. Until a leader is heard of. */
+  /**
+   * Whether this learner may campaign, because a candidate with an older log considers it a voter. Cleared on contact
+   * with a leader.
+   */
   isNeeded = false;
-  /** False while whoever drives this member must not lead. */
+  /** False while the host process must not lead, as when its main thread hangs or it is shutting down. */
   mayCampaign = true;
   reception: Reception | undefined;
-  /** A transfer that this member asked for as leader, until it is known who leads next. */
+  /** A leadership transfer that this member started, kept until the next leader is known. */
   transferAsked: { readonly requestId: RequestId; readonly to: MemberId } | undefined;
 
   #effects: RaftEffect[] = [];
@@ -80,7 +86,7 @@ export class Node {
   #reportedCommit: number;
   #reportedConfiguration: Configuration | undefined;
   #reportedLeadership: Leadership | undefined;
-  /** What waits for a batch of this member. */
+  /** Callbacks waiting for a batch to become durable. */
   readonly #onPersisted: { readonly batch: number; readonly run: () => void }[] = [];
 
   constructor(options: RaftOptions) {
@@ -98,7 +104,7 @@ export class Node {
     this.commit = Math.max(stored.hardState.commit, stored.applied, stored.base.index);
     this.#reportedCommit = Math.max(stored.applied, stored.base.index);
     this.nowMs = options.nowMs;
-    // Who answered a lease before a restart must honour it after.
+    // A lease that this member acknowledged before restarting may still be valid.
     this.leaderHeardMs = options.reads === 'lease' ? options.nowMs : Number.NEGATIVE_INFINITY;
     assert(this.commit <= this.log.lastIndex, 'the log holds everything that was committed');
   }
@@ -108,10 +114,10 @@ export class Node {
   }
 
   /**
-   * Whether it may campaign: a voter by the newest configuration in its log, or one that is leaving as long as that is not
-   * committed: it may hold the only copy, and nobody with less can be elected without its vote (thesis, 4.2.2). The same goes for a
-   * learner that somebody has made a voter and died, after which another leader's entry reached only the learner. It leads until that
-   * entry is committed.
+   * Whether this member may campaign. Voters in the latest configuration may. So may a voter whose removal is
+   * uncommitted, because it may have the only copy of that entry and no member with a shorter log can win without its
+   * vote (thesis, 4.2.2). The same applies to a learner that one leader promoted before failing, if a later leader's
+   * entry then reached only that learner. Such a member leads until that entry commits.
    */
   get isElectable(): boolean {
     const { configuration, log, commit, id } = this;
@@ -119,7 +125,7 @@ export class Node {
     return this.mayCampaign && mayLead;
   }
 
-  /** Helps nobody to lead while a leader is there. */
+  /** Whether vote requests are ignored because a leader is known to be alive. */
   get isSticky(): boolean {
     if (this.role.kind === 'leader') return true;
     return !this.isLeaderLost && this.nowMs - this.leaderHeardMs < this.timing.electionMinMs;
@@ -132,7 +138,7 @@ export class Node {
     this.#isHardStateDirty = true;
   }
 
-  /** Everything up to `index` is agreed on. */
+  /** Advances the commit index to `index`. */
   commitTo(index: number): void {
     assert(index <= this.log.lastIndex, 'a member does not lose what it acknowledged');
     this.commit = Math.max(this.commit, index);
@@ -146,8 +152,9 @@ export class Node {
   }
 
   /**
-   * The first wait after the connection with `leader` closed. All see that at about the same moment, so their order keeps them apart with less of a
-   * wait than chance would. Where it does not, the next wait is drawn as ever.
+   * Sets the first election timeout after the leader's connection closed. All followers notice at about the same time,
+   * so staggering them by voter order avoids split votes faster than random timeouts. Later timeouts are random as
+   * usual.
    */
   awaitTurn(leader: MemberId): void {
     const { lostMinMs, lostMaxMs, lostTurnMs } = this.timing;
@@ -156,12 +163,12 @@ export class Node {
     this.electionDeadlineMs = this.nowMs + Math.min(lostMinMs + turn * lostTurnMs, lostMaxMs);
   }
 
-  /** Leaves at once: what it says does not depend on the disk. */
+  /** Sends a message without waiting for the disk. */
   send(message: Unsent): void {
     this.#effects.push({ type: 'now', kind: 'send', message: { from: this.id, ...message } as Message });
   }
 
-  /** Leaves when everything decided so far, in this step too, is durable. */
+  /** Sends a message once all state up to and including this step is durable. */
   sendPersisted(message: Unsent): void {
     this.#effects.push({ type: 'afterPersist', kind: 'send', message: { from: this.id, ...message } as Message });
   }
@@ -174,14 +181,16 @@ export class Node {
     this.emit({ type: 'now', kind: 'refused', requestId, reason, leader: this.leader });
   }
 
-  /** Returns false if this step writes a chunk already: it is dropped, its sender tries again. */
+  /**
+   * Adds a snapshot chunk to this step's batch. Returns false if the batch already has one; the leader then resends it.
+   */
   writeChunk(chunk: NonNullable<PersistBatch['chunk']>): boolean {
     if (this.#chunk !== undefined) return false;
     this.#chunk = chunk;
     return true;
   }
 
-  /** The received snapshot takes the place of log and state machine. */
+  /** Replaces the log and state machine with the received snapshot. */
   install(snapshot: SnapshotInfo): void {
     assert(snapshot.index > this.commit, 'a snapshot brings news');
     this.log.resetTo(snapshot);
@@ -192,7 +201,7 @@ export class Node {
     this.#isHardStateDirty = true;
   }
 
-  /** Runs when what this step decided so far is durable; the step must have something to persist. */
+  /** Runs the callback once this step's batch is durable. The step must have something to persist. */
   whenPersisted(run: () => void): void {
     this.#onPersisted.push({ batch: this.#lastBatch + 1, run });
   }

@@ -1,37 +1,43 @@
-/** The settings of a Raft core, their meanings and bounds. All members of a cluster should use the same. */
+/** Timing and limits of the Raft core. All members of a cluster should use the same values. */
 import type { Random } from '../../base/random.js';
 import type { MemberId } from './configuration.js';
 import type { StoredState } from './protocol.js';
 
 export interface RaftTiming {
-  /** A leader is heard of at least this often. Ms. */
+  /** Interval between the leader's heartbeats. */
   readonly heartbeatMs: number;
-  /** A follower campaigns after a silence drawn from this range; below the minimum it helps nobody else to. Ms. */
+  /** Range of the random election timeout. Until the minimum has passed, a follower also ignores vote requests. */
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
-  /** The same when the leader's connection closed: it is lost for sure, so only the candidates must be kept apart. Ms. */
+  /**
+   * Range of the shorter election timeout used after the leader's connection closed. It only has to prevent split
+   * votes.
+   */
   readonly lostMinMs: number;
   readonly lostMaxMs: number;
-  /** The first such wait is not drawn: voters take turns, this far apart. Longer than a message takes from one to the other. Ms. */
+  /**
+   * Stagger between the voters' first campaigns after the leader's connection closed. Should exceed the one-way network
+   * latency.
+   */
   readonly lostTurnMs: number;
 }
 
 export interface RaftLimits {
-  /** Longest data of one entry; longer proposals are refused as `too-large`. Bytes. */
+  /** Maximum data size of one entry. Larger proposals are rejected as `too-large`. */
   readonly maxEntryBytes: number;
-  /** Proposed and not committed; beyond it proposals are refused as `overloaded`. Bytes. */
+  /** Maximum size of uncommitted proposals. Further proposals are rejected as `overloaded`. */
   readonly maxUncommittedBytes: number;
-  /** Entries in the log; beyond it proposals are refused as `overloaded` until the log is compacted. */
+  /** Maximum log length. Further proposals are rejected as `overloaded` until the log is compacted. */
   readonly maxLogEntries: number;
-  /** Entries of one append message: about this much, at least one. Bytes. */
+  /** Target size of one append message. A larger entry is sent on its own. */
   readonly maxAppendBytes: number;
-  /** Append messages, and their bytes, on their way to one follower. */
+  /** The in-flight window per follower, in append messages and in bytes. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
-  /** Entries kept in memory for followers that lag a little; older ones are read from the disk. Bytes. */
+  /** Size of the in-memory entry cache for slightly lagging followers. Older entries are read from disk. */
   readonly maxRecentBytes: number;
   readonly snapshotChunkBytes: number;
-  /** Reads that wait for their confirmation. */
+  /** Maximum number of reads waiting for leadership confirmation. */
   readonly maxWaitingReads: number;
   /** A learner may become a voter when it lags at most this many entries. */
   readonly maxPromotionLag: number;
@@ -44,14 +50,14 @@ export interface RaftOptions {
   readonly timing: RaftTiming;
   readonly limits: RaftLimits;
   /**
-   * quorum: a read waits for a round of heartbeats (thesis, 6.4). lease: it is answered at once within the time in which no
-   * other member can have been elected; needs clocks whose speeds differ by less than `leaseDrift`, and takes from closed
-   * connections the power to end a leadership, because a connection can close while both its ends live.
+   * How reads confirm leadership. `quorum` waits for a heartbeat round (thesis, 6.4). `lease` answers immediately while
+   * no other member can have been elected. Leases require clock rates that differ by less than `leaseDrift`. They also
+   * disable fast failover on a closed connection, because a connection can close while the leader is alive.
    */
   readonly reads: 'quorum' | 'lease';
-  /** Part of the election timeout that a lease leaves unused, 0 to 1. */
+  /** Fraction of the election timeout, from 0 to 1, by which a lease is shortened to allow for clock drift. */
   readonly leaseDrift: number;
-  /** Monotonic ms. */
+  /** The monotonic time at creation. */
   readonly nowMs: number;
 }
 

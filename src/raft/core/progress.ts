@@ -1,25 +1,25 @@
 /**
- * How far one follower is, as the leader sees it (thesis, 3.5 and 10.2).
+ * The leader's view of one follower's replication progress (thesis, 3.5 and 10.2).
  *
- *   probe      where the logs agree is not known: one append at a time
- *   replicate  it is known: appends follow each other without waiting, within the inflight window
- *   snapshot   what it needs is no longer in the log: it gets the state machine in chunks
+ * - probe: the match index is unknown, so one append is sent at a time.
+ * - replicate: appends are pipelined within the in-flight window.
+ * - snapshot: the follower needs compacted entries and is receiving a snapshot.
  *
- * Invariants: match < next; in `replicate` everything before `next` was sent; nothing is sent while `isPaused`.
+ * Invariants: match < next; in `replicate`, all entries before `next` have been sent; nothing is sent while `isPaused`.
  */
 import { assert } from '../../base/assert.js';
 import type { SnapshotInfo } from './protocol.js';
 
 export interface SnapshotTransfer {
-  /** undefined: the storage is being asked for one. */
+  /** Undefined while storage is opening the snapshot. */
   info: SnapshotInfo | undefined;
-  /** Durable at the follower. */
+  /** Number of bytes that the follower has stored durably. */
   offset: number;
-  /** The storage reads the chunk at `offset`. */
+  /** Whether storage is reading the chunk at `offset`. */
   isReading: boolean;
-  /** When the chunk at `offset` was sent last; undefined: it was not. Monotonic ms. */
+  /** Monotonic time at which the chunk at `offset` was last sent, if it was. */
   sentMs: number | undefined;
-  /** When the storage could not open one; undefined: it did not fail. Monotonic ms. */
+  /** Monotonic time at which opening the snapshot failed, if it did. */
   failedMs: number | undefined;
 }
 
@@ -39,16 +39,16 @@ export class Progress {
   transfer: SnapshotTransfer | undefined;
   /** The commit index that was sent last. */
   sentCommit = 0;
-  /** The storage reads entries for it. */
+  /** Whether storage is reading log entries for this follower. */
   isReading = false;
-  /** The newest heartbeat round it answered. */
+  /** The latest heartbeat round that the follower acknowledged. */
   ackedRound = 0;
-  /** When it was heard of last in this leadership. Monotonic ms. */
+  /** Monotonic time of the follower's last response, initially the time at which tracking began. */
   lastHeardMs: number;
-  /** The round of heartbeats that was under way when the last append was sent. */
+  /** The heartbeat round during which the last append was sent. */
   #sentRound = 0;
   #next: number;
-  /** Probe: one append is on its way. */
+  /** Whether a probe append is in flight. */
   #isProbing = false;
   #inflights: Inflight[] = [];
   #inflightBytes = 0;
@@ -78,7 +78,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // After a snapshot the follower has at least that.
+    // After a snapshot, `match` is at least the snapshot's index.
     this.#enter('probe', this.match + 1);
   }
 
@@ -115,7 +115,7 @@ export class Progress {
     this.#inflightBytes += bytes;
   }
 
-  /** It holds everything up to `match`. Returns whether that was news. */
+  /** Records that the follower has all entries up to `match`. Returns whether the match index advanced. */
   maybeAdvance(match: number): boolean {
     const isNews = match > this.match;
     if (isNews) this.match = match;
@@ -129,8 +129,8 @@ export class Progress {
   }
 
   /**
-   * It refused an append that followed `prevIndex`; the logs may agree at `hint`. Returns whether that was news: answers to
-   * older appends arrive late and say nothing.
+   * Moves `next` back after the follower rejected the append following `prevIndex`. `hint` is where the logs may match.
+   * Returns false for a stale rejection.
    */
   maybeRetreat(prevIndex: number, hint: number): boolean {
     if (this.state === 'snapshot' || prevIndex <= this.match) return false;
@@ -141,13 +141,13 @@ export class Progress {
   }
 
   /**
-   * It answered a heartbeat of `round`. Returns whether an append that was sent before that round may be lost: then it is free
-   * to be sent again.
+   * Handles a heartbeat response. If the last append was sent before `round`, it may have been lost: unpauses the
+   * follower and returns true.
    */
   maybeLost(round: number): boolean {
     if (round <= this.#sentRound) return false;
     this.#isProbing = false;
-    // With a full window nothing would ever be sent again if its answers were lost.
+    // Free one slot. Otherwise a full window whose responses were lost would block forever.
     if (this.state === 'replicate' && this.#isWindowFull) {
       const oldest = this.#inflights.shift();
       this.#inflightBytes -= oldest?.bytes ?? 0;

@@ -1,19 +1,19 @@
 /**
- * The boundary of the Raft core: what it is told, what it asks for, and what members say to each other. Sources: Ongaro,
- * "Consensus: Bridging Theory and Practice" (the thesis; sections are cited where a rule stands).
+ * Events, effects and peer messages of the Raft core. "Thesis" in this folder refers to Ongaro, "Consensus: Bridging
+ * Theory and Practice".
  *
- * Order of effects: `persist` effects of one step are one transaction, and transactions are made durable in the order of
- * their batch numbers. `afterPersist` effects wait until every batch asked for so far is durable. `now` effects need not wait.
- * Each batch is answered by one `persisted` event.
+ * Effect order: the `persist` effects of one step form one transaction, and transactions become durable in batch order.
+ * `afterPersist` effects wait for all batches so far; `now` effects need not wait. Each batch is confirmed by one
+ * `persisted` event.
  *
- * Units: times are monotonic milliseconds, sizes are bytes, indexes and terms are whole numbers from 1; 0 means none.
+ * Units: times are monotonic milliseconds and sizes are bytes. Indexes and terms start at 1, and 0 means none.
  */
 import type { Configuration, Member, MemberId } from './configuration.js';
 
 export type RequestId = number;
 
 export type EntryBody =
-  /** A leader's first entry: commits what earlier terms left (thesis, 3.6.2). */
+  /** A new leader's first entry, which commits the entries of earlier terms (thesis, 3.6.2). */
   | { readonly kind: 'no-op' }
   | { readonly kind: 'data'; readonly data: Uint8Array }
   | { readonly kind: 'configuration'; readonly configuration: Configuration };
@@ -24,14 +24,16 @@ export interface Entry {
   readonly body: EntryBody;
 }
 
-/** What a member must not forget (thesis, figure 3.1). `commit` is a hint that spares work after a restart. */
+/** Raft's persistent state (thesis, figure 3.1). `commit` is only a hint that speeds up a restart. */
 export interface HardState {
   readonly term: number;
   readonly vote: MemberId | undefined;
   readonly commit: number;
 }
 
-/** Everything up to `index`, as the state machine's own file. `id` names one file of one member, never reused. */
+/**
+ * Describes a snapshot of the state machine up to `index`. `id` identifies one file on one member and is never reused.
+ */
 export interface SnapshotInfo {
   readonly id: string;
   readonly index: number;
@@ -43,15 +45,15 @@ export interface SnapshotInfo {
 /** What a member finds on its disk when it starts. */
 export interface StoredState {
   readonly hardState: HardState;
-  /** Where the log begins: the newest index that is no longer in it. 0, 0 and the first configuration for a new log. */
+  /** The last compacted entry. A new log has index 0, term 0 and the initial configuration. */
   readonly base: { readonly index: number; readonly term: number; readonly configuration: Configuration };
-  /** Everything after `base`, in order; `data` bodies may be left out of memory (`recent` says from where they are in). */
+  /** The first index of each term after `base`, in order. Only the entries in `recent` are loaded into memory. */
   readonly terms: readonly { readonly term: number; readonly firstIndex: number }[];
   readonly lastIndex: number;
   readonly configurations: readonly { readonly index: number; readonly configuration: Configuration }[];
   /** The end of the log, without gaps up to `lastIndex`; may be empty. */
   readonly recent: readonly Entry[];
-  /** What the state machine has taken in; at most `hardState.commit` is not required. */
+  /** Index of the last applied entry. It may exceed `hardState.commit`. */
   readonly applied: number;
 }
 
@@ -60,7 +62,7 @@ export interface StoredState {
 interface Envelope {
   readonly from: MemberId;
   readonly to: MemberId;
-  /** The sender's term; of pre-votes the term it would campaign in. */
+  /** The sender's term. In a pre-vote, the term in which it would campaign. */
   readonly term: number;
 }
 
@@ -69,7 +71,7 @@ export interface VoteRequest extends Envelope {
   readonly kind: 'pre-vote' | 'vote';
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The leader asked for this election (thesis, 3.10): a sticky receiver answers as well. */
+  /** True for a leadership transfer (thesis, 3.10), which overrides leader stickiness. */
   readonly isTransfer: boolean;
 }
 
@@ -88,20 +90,22 @@ export interface AppendRequest extends Envelope {
 
 export interface AppendResponse extends Envelope {
   readonly kind: 'append-response';
-  /** Of the request: which one this answers. */
+  /** The `prevIndex` of the request being answered. */
   readonly prevIndex: number;
-  /** Everything up to here is durable at the follower and equal to the leader's log; undefined: refused. */
+  /** Index up to which the follower's durable log matches the leader's. Undefined if the append was rejected. */
   readonly match: number | undefined;
-  /** Refused: the newest place at which the logs can agree, as the follower sees it, and its term there (thesis, 3.5). */
+  /**
+   * On rejection, the highest index at which the logs may match. `hintTerm` is the follower's term there (thesis, 3.5).
+   */
   readonly hintIndex: number;
   readonly hintTerm: number;
 }
 
 export interface Heartbeat extends Envelope {
   readonly kind: 'heartbeat';
-  /** Never more than the follower is known to have. */
+  /** The leader's commit index, capped at the follower's match index. */
   readonly commit: number;
-  /** Answers confirm that the sender led when this round began (thesis, 6.4). */
+  /** Heartbeat round number. Responses confirm that the sender was leader when the round began (thesis, 6.4). */
   readonly round: number;
 }
 
@@ -120,9 +124,9 @@ export interface SnapshotChunk extends Envelope {
 export interface SnapshotResponse extends Envelope {
   readonly kind: 'snapshot-response';
   readonly snapshotId: string;
-  /** Durable at the follower up to here; the whole size: it is installed. */
+  /** Number of bytes that are durable on the follower. The full size means that the snapshot is installed. */
   readonly offset: number;
-  /** The follower has everything of the snapshot by other means. */
+  /** True if the follower already has all entries that the snapshot covers. */
   readonly isObsolete: boolean;
 }
 
@@ -138,7 +142,7 @@ export interface ReadIndexRequest extends Envelope {
 export interface ReadIndexResponse extends Envelope {
   readonly kind: 'read-index-response';
   readonly requestId: RequestId;
-  /** undefined: refused, ask again. */
+  /** The read index, or undefined if the request was rejected and must be retried. */
   readonly index: number | undefined;
 }
 
@@ -162,14 +166,17 @@ export type MembershipChange =
   /** A learner becomes a voter; refused while it lags. */
   | { readonly kind: 'promote'; readonly id: MemberId }
   | { readonly kind: 'remove'; readonly id: MemberId }
-  /** Of a member's name or addresses; its id and role stay. */
+  /** Updates a member's name or address, keeping its id and role. */
   | { readonly kind: 'describe'; readonly member: Member };
 
 export type RaftEvent =
   | { readonly kind: 'message'; readonly message: Message }
-  /** Everything of this batch is durable. Batches are confirmed in order. */
+  /** This batch is durable. Batches are confirmed in order. */
   | { readonly kind: 'persisted'; readonly batch: number }
-  /** Answered by `proposed`, then by `committed` or, after a change of leader, never: see `dropped`. */
+  /**
+   * Proposes entries. Answered by `refused`, or by `proposed` and later `commit`. After a leader change, `dropped`
+   * comes instead.
+   */
   | { readonly kind: 'propose'; readonly requestId: RequestId; readonly data: readonly Uint8Array[] }
   /** A linearizable read; answered by `read-ready` or `refused`. */
   | { readonly kind: 'read'; readonly requestId: RequestId }
@@ -180,17 +187,19 @@ export type RaftEvent =
     }
   /** Answered by `refused` or, when the target leads, by `transferred`. */
   | { readonly kind: 'transfer'; readonly requestId: RequestId; readonly to: MemberId }
-  /** Not allowed: this member must not lead now (its main thread hangs); it gives leadership away, or up. */
+  /**
+   * Allows or forbids leadership, for example while the main thread hangs. A forbidden leader hands over or steps down.
+   */
   | { readonly kind: 'candidacy'; readonly isAllowed: boolean }
-  /** The last connection with that member closed. Of the leader: it is lost, at once. */
+  /** The last connection to a member closed. If it is the leader, failover starts immediately. */
   | { readonly kind: 'peer-disconnected'; readonly id: MemberId }
-  /** The state machine has taken in everything up to `index`; never more than was committed. */
+  /** The state machine has applied the entries up to `index`, which must be committed. */
   | { readonly kind: 'applied'; readonly index: number }
-  /** The log up to `index` is gone from the disk; `index` is at most the applied one. */
+  /** Storage has deleted the entries up to `index`, which must be applied. */
   | { readonly kind: 'compacted'; readonly index: number }
-  /** Answer to `read-log`; empty: it is not there any more. */
+  /** Response to `read-log`. Empty if the entries are no longer in the log. */
   | { readonly kind: 'log-read'; readonly to: MemberId; readonly entries: readonly Entry[] }
-  /** Answer to `open-snapshot`; undefined: it failed, and is to be tried again later. */
+  /** Response to `open-snapshot`. `snapshot` is undefined on failure, and the core retries later. */
   | { readonly kind: 'snapshot-opened'; readonly to: MemberId; readonly snapshot: SnapshotInfo | undefined }
   /** Answer to `read-snapshot`. */
   | {
@@ -207,19 +216,19 @@ export type RaftEvent =
 
 export type RefusalReason =
   | 'not-leader'
-  /** The target of a transfer is being waited for. */
+  /** A leadership transfer is in progress. */
   | 'transferring'
-  /** Longer than `maxProposalBytes`. */
+  /** An entry exceeds `maxEntryBytes`. */
   | 'too-large'
-  /** More than `maxUncommittedBytes` wait for a majority: try again when some of them are committed. */
+  /** A limit on uncommitted bytes, log length or pending reads was reached. Retry later. */
   | 'overloaded'
-  /** Another change of membership is under way, or this leader has not committed anything yet. */
+  /** Another membership change is in progress, or the leader has not committed an entry in its term yet. */
   | 'busy'
-  /** A learner that is to vote lags too far behind. */
+  /** The learner is too far behind to be promoted. */
   | 'lagging'
-  /** The change makes no sense: unknown member, no voter left, nothing changes. */
+  /** The change names an unknown member, leaves no voter or has no effect. */
   | 'invalid'
-  /** Not done within its time. */
+  /** The request did not complete before its deadline. */
   | 'timeout';
 
 /** One transaction. Parts are applied in this order. */
@@ -228,18 +237,18 @@ export interface PersistBatch {
   readonly kind: 'batch';
   readonly batch: number;
   readonly hardState?: HardState | undefined;
-  /** Written at `offset` of the file that receives `snapshot`; offset 0 begins it anew. */
+  /** A chunk to write at `offset` of the incoming snapshot file. Offset 0 starts a new file. */
   readonly chunk?: { readonly snapshot: SnapshotInfo; readonly offset: number; readonly data: Uint8Array } | undefined;
   /** The received file of this snapshot replaces the state machine and the whole log. */
   readonly install?: SnapshotInfo | undefined;
-  /** Everything from the first of them on in the log is replaced by these. May be empty. */
+  /** Entries to append, replacing any existing entries from the first one's index on. May be empty. */
   readonly entries: readonly Entry[];
 }
 
 export type RaftEffect =
   | PersistBatch
   | { readonly type: 'now' | 'afterPersist'; readonly kind: 'send'; readonly message: Message }
-  /** Everything up to `index` is agreed on and durable here: apply it. Grows only. */
+  /** The entries up to `index` are committed and locally durable, and should be applied. The index only increases. */
   | { readonly type: 'now'; readonly kind: 'commit'; readonly index: number }
   /** The entries of a proposal; they are committed once a `commit` covers `lastIndex` and no `dropped` came before. */
   | {
@@ -250,7 +259,7 @@ export type RaftEffect =
       readonly firstIndex: number;
       readonly lastIndex: number;
     }
-  /** This member no longer leads: what it proposed from `fromIndex` on and is not committed may or may not come to be. */
+  /** This member lost leadership. The outcome of its proposals from `fromIndex` on is unknown. */
   | { readonly type: 'now'; readonly kind: 'dropped'; readonly fromIndex: number }
   | {
       readonly type: 'now';
@@ -264,9 +273,9 @@ export type RaftEffect =
   | { readonly type: 'now'; readonly kind: 'changed'; readonly requestId: RequestId; readonly index: number }
   | { readonly type: 'now'; readonly kind: 'transferred'; readonly requestId: RequestId; readonly to: MemberId }
   | { readonly type: 'now'; readonly kind: 'leadership'; readonly leadership: Leadership }
-  /** The newest configuration in the log changed; whom to connect to. */
+  /** The latest configuration in the log changed. It determines which peers to connect to. */
   | { readonly type: 'now'; readonly kind: 'configured'; readonly configuration: Configuration; readonly index: number }
-  /** At most `maxBytes`, at least one entry, from `fromIndex` to at most `toIndex`. */
+  /** Reads entries from `fromIndex` to `toIndex` for a follower: up to `maxBytes`, but at least one. */
   | {
       readonly type: 'now';
       readonly kind: 'read-log';
@@ -284,13 +293,15 @@ export type RaftEffect =
       readonly offset: number;
       readonly maxBytes: number;
     }
-  /** Nobody reads it any more. */
+  /** Releases a snapshot opened by `open-snapshot`. */
   | { readonly type: 'now'; readonly kind: 'close-snapshot'; readonly snapshotId: string };
 
 export interface Leadership {
   readonly term: number;
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader';
   readonly leader: MemberId | undefined;
-  /** A leader that has committed an entry of its term: only then it knows all that was ever committed (thesis, 6.4). */
+  /**
+   * True for a leader that has committed an entry in its term. Only then is its commit index up to date (thesis, 6.4).
+   */
   readonly isReady: boolean;
 }

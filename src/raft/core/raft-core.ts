@@ -1,11 +1,11 @@
 /**
- * One member of a Raft group as a decision machine: events in, effects out (protocol.ts). Decides elections, replication,
- * commits, reads and membership; does no I/O, reads no clock, draws no randomness of its own.
+ * One Raft member as a deterministic state machine: events in, effects out (protocol.ts). It handles elections,
+ * replication, commits, reads and membership, with no I/O, clock or randomness of its own.
  *
- * It must be driven so: after each `step` the effects are carried out as protocol.ts says; a `persisted` event follows each
- * batch, in order; `step` is called again at `nextDeadlineMs` at the latest.
+ * The driver must perform each step's effects as protocol.ts describes, confirm batches in order with `persisted`, and
+ * call `step` again by `nextDeadlineMs`.
  *
- * Invariants (thesis, figure 3.2; checked by the simulator in test/sim after every step): election safety, leader
+ * Invariants (thesis, figure 3.2), which the simulator in test/sim checks after every step: election safety, leader
  * append-only, log matching, leader completeness, state machine safety.
  */
 import { assert, unreachable } from '../../base/assert.js';
@@ -28,7 +28,7 @@ import { handleLogRead } from './replication.js';
 
 export type RaftCore = Core<RaftEvent, RaftEffect> & { readonly status: RaftStatus };
 
-/** What others may read between two steps. */
+/** A read-only view of the core's state between steps. */
 export interface RaftStatus {
   readonly term: number;
   readonly commit: number;
@@ -36,7 +36,7 @@ export interface RaftStatus {
   readonly baseIndex: number;
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader';
   readonly leader: string | undefined;
-  /** Of a leader, for each other member; empty for anybody else. */
+  /** Progress of each other member. Empty unless this member is the leader. */
   readonly followers: ReadonlyMap<
     string,
     { readonly match: number; readonly state: 'probe' | 'replicate' | 'snapshot'; readonly heardMs: number }
@@ -53,7 +53,7 @@ class StateMachine implements RaftCore {
   constructor(options: RaftOptions) {
     this.#node = new Node(options);
     this.#node.setElectionDeadline();
-    // Nobody can object to the only voter.
+    // A sole voter can elect itself immediately.
     const { voters, outgoing } = this.#node.configuration;
     if (voters.length === 1 && voters[0] === options.id && outgoing.length === 0)
       this.#node.electionDeadlineMs = options.nowMs;
@@ -149,7 +149,7 @@ class StateMachine implements RaftCore {
     }
   }
 
-  /** Also the one that it may be about to get: votes that are on their way would put it there. */
+  /** Steps down as leader, or abandons a campaign that votes in flight could still win. */
   #leaveOffice(): void {
     const node = this.#node;
     if (node.role.kind === 'leader') resign(node, node.role);
@@ -167,7 +167,7 @@ class StateMachine implements RaftCore {
     else beginChange(this.#node, leader, event.requestId, event.changes);
   }
 
-  /** A follower asks the leader; the answer, or its absence, is the shell's to wait for. */
+  /** Starts a linearizable read. A follower forwards it to the leader, and the shell is responsible for the timeout. */
   #handleRead(requestId: number): void {
     const node = this.#node;
     if (this.#leader !== undefined) addRead(node, this.#leader, requestId, undefined);
@@ -178,12 +178,12 @@ class StateMachine implements RaftCore {
   #handleDisconnected(id: string): void {
     const node = this.#node;
     if (node.role.kind === 'leader') {
-      // What was on its way is lost: ask anew where the follower stands.
+      // In-flight appends are lost, so probe the follower's position again.
       const progress = node.role.progress.get(id);
       if (progress?.state === 'replicate') progress.becomeProbe();
       return;
     }
-    // With leases only silence ends a leadership: a connection can close while both its ends live.
+    // With leases, only a timeout may trigger an election, because a connection can close while the leader is alive.
     if (id !== node.leader || node.reads === 'lease') return;
     node.isLeaderLost = true;
     node.lostCampaigns = 0;
@@ -195,7 +195,7 @@ class StateMachine implements RaftCore {
     const node = this.#node;
     assert(message.to === node.id, 'a message reaches the member it is for');
     const isCampaign = message.kind === 'vote' || message.kind === 'pre-vote';
-    // Whoever hears of a leader helps nobody to replace it (thesis, 4.2.3), unless the leader itself asked for it.
+    // Leader stickiness (thesis, 4.2.3): ignore vote requests while a leader is alive, except for a transfer.
     if (isCampaign && message.term > node.term && node.isSticky && !message.isTransfer) return;
     if (message.term < node.term) this.#answerStale(message);
     else {
@@ -204,7 +204,7 @@ class StateMachine implements RaftCore {
     }
   }
 
-  /** Of an older term: its sender is told, so that it catches up; answers to old questions are void. */
+  /** Rejects a request from an older term, so that its sender learns the current term. Stale responses are dropped. */
   #answerStale(message: Message): void {
     const node = this.#node;
     const { from: to } = message;
@@ -219,7 +219,7 @@ class StateMachine implements RaftCore {
   #maybeRaiseTerm(message: Message): void {
     const node = this.#node;
     if (message.term <= node.term) return;
-    // A pre-vote speaks of a term that does not exist yet.
+    // A pre-vote carries a future term, which must not be adopted.
     if (message.kind === 'pre-vote' || (message.kind === 'pre-vote-response' && message.isGranted)) return;
     const isFromLeader = message.kind === 'append' || message.kind === 'heartbeat' || message.kind === 'snapshot-chunk';
     becomeFollower(node, message.term, isFromLeader ? message.from : undefined);

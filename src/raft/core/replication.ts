@@ -1,6 +1,6 @@
 /**
- * Sends the log to followers: optimistically and pipelined where it is known that the logs agree, one probe at a time where
- * it is not, by snapshot where the log does not reach back far enough. Sources: thesis 3.5, 5.3, 10.2.
+ * Replicates the log to followers: pipelined if the match index is known, one probe at a time if not, and by snapshot
+ * if the needed entries are compacted. Sources: thesis 3.5, 5.3, 10.2.
  */
 import { present } from '../../base/assert.js';
 import type { MemberId } from './configuration.js';
@@ -11,7 +11,10 @@ import type { Node } from './node.js';
 import type { Progress } from './progress.js';
 import type { Entry } from './protocol.js';
 
-/** As much as the follower may get now, and the news of a commit, without entries if there are none. */
+/**
+ * Sends as many entries as the follower's window allows. Sends an empty append if a probe or commit update is still
+ * needed.
+ */
 export function sendAll(node: Node, to: MemberId, progress: Progress): void {
   while (!progress.isPaused && progress.next <= node.log.lastIndex && sendAppend(node, to, progress)) {}
   const isBehind = progress.state === 'probe' && progress.match < node.log.lastIndex && !progress.isPaused;
@@ -19,13 +22,13 @@ export function sendAll(node: Node, to: MemberId, progress: Progress): void {
   if (isBehind || isUninformed) sendEmpty(node, to, progress);
 }
 
-/** Asks the follower where it stands; also tells it what is committed. */
+/** Sends an empty append, which probes the follower's log and carries the commit index. */
 export function sendEmpty(node: Node, to: MemberId, progress: Progress): void {
   if (node.log.termAt(progress.next - 1) === undefined) beginSnapshot(node, to, progress);
   else sendEntries(node, to, progress, []);
 }
 
-/** The next entries; returns whether any were sent. */
+/** Sends the next batch of entries. Returns false if it needs a disk read or a snapshot instead. */
 function sendAppend(node: Node, to: MemberId, progress: Progress): boolean {
   const { log, limits } = node;
   const isReachable = log.termAt(progress.next - 1) !== undefined;
@@ -54,7 +57,7 @@ function askDisk(node: Node, to: MemberId, progress: Progress): void {
   node.emit({ type: 'now', kind: 'read-log', to, fromIndex: progress.next, toIndex, maxBytes });
 }
 
-/** The disk answered. What it says may be old by now: then the end of the step asks again. */
+/** Sends entries that were read from disk. A stale result is dropped, and the end of the step reads again. */
 export function handleLogRead(node: Node, leader: LeaderState, to: MemberId, entries: readonly Entry[]): void {
   const progress = leader.progress.get(to);
   if (progress?.isReading !== true) return;

@@ -1,8 +1,8 @@
 /**
- * Drives the Raft core of this member: carries its effects to the disk, the transport and whoever asked. Decides nothing.
+ * Runs the Raft core and routes its effects to the log worker, the transport and the owner. It makes no decisions.
  *
- * Invariants (core/protocol.ts): batches go to the log worker in their order; what is `afterPersist` leaves when every batch
- * asked for before it is durable; steps never nest; after `stop` nothing is stepped or performed.
+ * Invariants (core/protocol.ts): batches reach the log worker in order; `afterPersist` messages are sent once all
+ * earlier batches are durable; steps never nest; nothing runs after `stop`.
  */
 import type { Clock } from '../../base/clock.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
@@ -10,7 +10,7 @@ import type { Message, PersistBatch, RaftEffect, RaftEvent } from '../core/proto
 import type { RaftCore } from '../core/raft-core.js';
 import type { LogRequest } from '../sqlite/protocol.js';
 
-/** Effects that are answers and news, not work of the disk or the transport. */
+/** Effects that notify the core's owner, as opposed to those for storage or the transport. */
 export type NewsEffect = Extract<
   RaftEffect,
   { kind: 'proposed' | 'dropped' | 'refused' | 'read-ready' | 'changed' | 'transferred' | 'leadership' | 'configured' }
@@ -22,7 +22,7 @@ export interface CoreDriverOptions {
   askLog(request: LogRequest): void;
   send(message: Message): void;
   onNews(effect: NewsEffect): void;
-  /** The core broke: a bug of ours, the member ends. */
+  /** Called if the core throws. The member must stop. */
   onFatal(error: unknown): void;
 }
 
@@ -46,12 +46,12 @@ export class CoreDriver {
     this.#loop.tick();
   }
 
-  /** With the rest of this turn. */
+  /** Queues an event, to be stepped with the others from this event-loop tick. */
   post(event: RaftEvent): void {
     this.#loop.post(event);
   }
 
-  /** The log worker's word that everything up to `batch` is durable. */
+  /** Records that all batches up to `batch` are durable, and sends the messages that waited for them. */
   onPersisted(batch: number): void {
     this.#durableBatch = batch;
     this.post({ kind: 'persisted', batch });

@@ -1,4 +1,4 @@
-/** The members of a group as one of them sees them. Pure. */
+/** Builds the member list as seen by this member. Pure. */
 import type { Configuration, MemberId } from '../core/configuration.js';
 import type { RaftStatus } from '../core/raft-core.js';
 import type { Announced } from './membership.js';
@@ -10,7 +10,7 @@ export interface MembersQuestion {
   readonly selfId: MemberId;
   readonly clusterId: string | undefined;
   readonly connected: ReadonlySet<MemberId>;
-  /** Of them: without TLS. */
+  /** The connected members whose connection does not use TLS. */
   readonly inClear: ReadonlySet<MemberId>;
   readonly announced: ReadonlyMap<MemberId, Announced>;
   readonly nowMs: number;

@@ -1,8 +1,8 @@
 /**
- * Who belongs to the group, around the Raft core: how this directory becomes a member, whom a leader admits, whom to be
- * connected with. Carries effects and events of the two machines of core/bootstrap; decides nothing itself.
+ * Runs the bootstrap and admission state machines (core/bootstrap) alongside the Raft core, and maintains the list of
+ * peers to dial. It only routes events and effects.
  *
- * Invariants: `start` is called once; the requests of this part count down from -1, so that they are nobody else's.
+ * Invariants: `start` is called once; request ids count down from -1, so they never collide with the main thread's.
  */
 import { present, unreachable } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
@@ -34,35 +34,35 @@ import { errorOfRefusal, errorOfRejection } from './refusals.js';
 import type { NamedAddress, RaftSettings } from './settings.js';
 
 const MAX_REQUESTS = 100;
-/** Directories that are answered at a time although they are no members. */
+/** Maximum number of non-members that are dialled back at a time. */
 const MAX_STRANGERS = 16;
 
 export interface MembershipOptions {
   readonly settings: RaftSettings;
   readonly clock: Clock;
   readonly transport: Pick<Transport, 'introduce' | 'sendBootstrap' | 'setAddresses'>;
-  /** A new id for a cluster. */
+  /** Generates a new cluster id. */
   newId(): string;
-  /** Answered by `onStandingKept`. */
+  /** Persists the bootstrap state. The owner confirms with `onStandingKept`. */
   keepStanding(standing: Standing, configuration: Configuration | undefined): void;
-  /** The directory belongs to a cluster: the core begins. */
+  /** Starts the Raft core, once the directory belongs to a cluster. */
   start(clusterId: string, configuration: Configuration): void;
-  /** Answered by `onChanged` or `onRefused`. */
+  /** Submits a change to the Raft core. The owner responds with `onChanged` or `onRefused`. */
   changeMembership(requestId: number, changes: readonly MembershipChange[]): void;
-  /** Of a leader: how far everybody is, and what is committed. */
+  /** Returns the leader's follower progress and commit index. */
   progress(): { readonly followers: Followers; readonly commit: number };
-  /** To an operator's `add` or `remove`; undefined: it is done. */
+  /** Completes an operator's `add` or `remove` request. `error` is undefined on success. */
   answer(requestId: number, error: MesoError | undefined): void;
   log(level: 'info' | 'warn', fields: Readonly<Record<string, unknown>>, message: string): void;
   onFailed(error: unknown): void;
 }
 
-/** What it can apply, and where its process answers clients. */
+/** The feature level, client API address and version that a member has announced. */
 export type Announced = Pick<Introduction, 'features' | 'apiAddress' | 'version'>;
 
 export class Membership {
   readonly #options: MembershipOptions;
-  /** Of those that are connected. */
+  /** The latest status of each connected peer. */
   readonly #introductions = new Map<MemberId, Introduction>();
   readonly #announced = new Map<MemberId, Announced>();
   #self: Member | undefined;
@@ -74,19 +74,19 @@ export class Membership {
   #knowsLeader = false;
   #expected: readonly string[] = [];
   #configuration: Configuration = EMPTY_CONFIGURATION;
-  /** Where that stands in the log. */
+  /** Log index of `#configuration`. */
   #configurationIndex = 0;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
   }
 
-  /** The newest in the log. */
+  /** The latest configuration in the log. */
   get configuration(): Configuration {
     return this.#configuration;
   }
 
-  /** What each member said last of itself, connected or not. */
+  /** The last announcement of each member, including disconnected ones. */
   get announced(): ReadonlyMap<MemberId, Announced> {
     return this.#announced;
   }
@@ -183,7 +183,7 @@ export class Membership {
     }
     if (this.#isLeader && isReady) this.#admission ??= this.#beginAdmission();
     if (this.#isLeader) return;
-    // The last event: its requests are answered in the step that takes it.
+    // This is the machine's final event. Handling it fails all pending requests.
     this.#admission?.post({ kind: 'deposed' });
     this.#admission = undefined;
   }
@@ -192,7 +192,7 @@ export class Membership {
     if (requestId === this.#changeRequest) this.#admission?.post({ kind: 'changed', index });
   }
 
-  /** Returns whether it was a request of this part. */
+  /** Handles a rejection from the Raft core. Returns whether the request came from this class. */
   onRefused(requestId: number, reason: RefusalReason): boolean {
     if (requestId === this.#changeRequest) this.#admission?.post({ kind: 'refused', reason });
     return requestId < 0;
@@ -281,9 +281,9 @@ export class Membership {
   /* ------------------------------------------------------------ addresses */
 
   /**
-   * Members, where the cluster knows them and where they say that they are; those that want to be answered although they are none; and,
-   * as long as no leader tells where everybody is, whom the command line names: all addresses may have changed at once. (A connection
-   * carries messages in one direction: that of whoever dialled.)
+   * Updates the addresses to dial: members at their configured and announced addresses, expected new masters, and
+   * connected non-members, since messages flow only from the dialling side. While no leader is known, the command-line
+   * addresses are included too, because all addresses may have changed at once.
    */
   #followAddresses(): void {
     const { settings, transport } = this.#options;
@@ -301,7 +301,10 @@ export class Membership {
     transport.setAddresses([...addresses].filter((address) => address !== ''));
   }
 
-  /** Also those that were removed, or come from another cluster: they are told so. */
+  /**
+   * Returns the addresses of connected non-members. This includes removed members and those of other clusters, which
+   * must receive a refusal.
+   */
   #strangers(): readonly string[] {
     return [...this.#introductions.values()]
       .filter(({ member }) => !isMember(this.#configuration, member.id))

@@ -1,8 +1,8 @@
 /**
- * Proposals of this member between `propose` and their results, and reads between their index and its being applied. Pure
- * bookkeeping. The results of one entry can come before or after the word that it was proposed has: never before.
+ * Tracks this member's proposals until their results arrive, and its reads until their index is applied. An entry's
+ * result never arrives before its `proposed` effect. Pure.
  *
- * Invariants: every request that is added is taken exactly once; an index belongs to one term's proposal at most.
+ * Invariants: every request is resolved exactly once; each index has at most one pending proposal.
  */
 import { assert } from '../../base/assert.js';
 
@@ -14,11 +14,14 @@ export interface AppliedResult {
 
 export type ProposalOutcome =
   | { readonly requestId: number; readonly kind: 'applied'; readonly index: number; readonly result: Uint8Array }
-  /** Another leader's entry took its place: it never happened. */
+  /** Another leader's entry overwrote the proposal, so it did not take effect. */
   | { readonly requestId: number; readonly kind: 'replaced' };
 
 export class Proposals {
-  /** By index, in ascending order: a leader's indexes only grow, and what a new term proposes comes after what was dropped. */
+  /**
+   * Pending proposals by log index, ascending. A leader's indexes only grow, and dropped proposals are removed before a
+   * new term adds any.
+   */
   readonly #waiting = new Map<number, { readonly requestId: number; readonly term: number }>();
   #reads: { readonly requestId: number; readonly index: number }[] = [];
   #applied = 0;
@@ -32,7 +35,7 @@ export class Proposals {
     this.#waiting.set(index, { requestId, term });
   }
 
-  /** Requests whose outcome nobody will ever tell this member: those from `fromIndex` on. */
+  /** Removes the proposals from `fromIndex` on and returns their request ids. Their outcome is unknown. */
   dropped(fromIndex: number): readonly number[] {
     const lost = [...this.#waiting].filter(([index]) => index >= fromIndex);
     for (const [index] of lost) this.#waiting.delete(index);
@@ -54,8 +57,8 @@ export class Proposals {
   }
 
   /**
-   * A snapshot brought everything up to `index`: what was applied elsewhere is in it, its results are not. Returns the requests
-   * that nobody will ever tell this member more of.
+   * Handles a snapshot installed up to `index`. Returns the ids of the proposals that it covers; their outcome is
+   * unknown, because snapshots contain no results.
    */
   installed(index: number): readonly number[] {
     this.#applied = Math.max(this.#applied, index);
@@ -64,14 +67,14 @@ export class Proposals {
     return untold.map(([, { requestId }]) => requestId);
   }
 
-  /** Returns whether it can be answered at once. */
+  /** Returns true if `index` is already applied. Otherwise queues the read. */
   addRead(requestId: number, index: number): boolean {
     if (index <= this.#applied) return true;
     this.#reads.push({ requestId, index });
     return false;
   }
 
-  /** Reads that what is applied by now is enough for. */
+  /** Removes and returns the reads whose index has been applied. */
   takeReads(): readonly number[] {
     if (this.#reads.length === 0) return [];
     const ready = this.#reads.filter(({ index }) => index <= this.#applied);

@@ -1,7 +1,7 @@
 /**
- * What the main thread of a master and its Raft worker say to each other (src/raft/DESIGN.md#node); plain data, copied
- * between threads. Requests carry an id of the main thread's and are answered exactly once, in any order; a request that
- * was not answered before `ended` has an unknown outcome.
+ * Messages between a master's main thread and its Raft worker (src/raft/DESIGN.md#node). They are plain data, copied
+ * between threads. Each request has an id and gets exactly one reply, in any order. A request without a reply before
+ * `ended` has an unknown outcome.
  */
 import type { PlainError } from '../../base/plain-error.js';
 import type { NodeIdentity } from '../../security/identity.js';
@@ -10,16 +10,21 @@ import type { Leadership } from '../core/protocol.js';
 import type { Notice } from '../sqlite/protocol.js';
 
 export type HostRequest =
-  /** One entry. `features`: what its operations need; refused unless every member announces at least that. */
+  /** Proposes one entry. Rejected unless every member has announced at least the feature level `features`. */
   | { readonly kind: 'propose'; readonly requestId: number; readonly data: Uint8Array; readonly features: number }
-  /** Done when everything that was committed before it came is applied here, and its results are told. Leaders only. */
+  /**
+   * Completes once all previously committed entries are applied locally and their results are delivered. Leader only.
+   */
   | { readonly kind: 'read-barrier'; readonly requestId: number }
-  /** Everything the state machine holds now. */
+  /** Reads the entire state of the state machine. */
   | { readonly kind: 'read-state'; readonly requestId: number }
-  /** A question to the state machine of this member, about what it has applied. */
+  /** Queries the local state machine's applied state. */
   | { readonly kind: 'query'; readonly requestId: number; readonly data: Uint8Array }
   | { readonly kind: 'members'; readonly requestId: number }
-  /** Leaders only, as the next two. `timeoutMs`: until the member has introduced itself and caught up. */
+  /**
+   * Leader only, like `remove-member` and `transfer`. `timeoutMs` is the time for the new member to connect and catch
+   * up.
+   */
   | {
       readonly kind: 'add-member';
       readonly requestId: number;
@@ -29,21 +34,21 @@ export type HostRequest =
     }
   | { readonly kind: 'remove-member'; readonly requestId: number; readonly name: string }
   | { readonly kind: 'transfer'; readonly requestId: number; readonly name: string }
-  /** To a new file at an absolute path of this machine. */
+  /** Saves a snapshot to a new file at an absolute local path. */
   | { readonly kind: 'save-snapshot'; readonly requestId: number; readonly path: string }
   /** Answer to `ping`. */
   | { readonly kind: 'pong'; readonly ping: number }
-  /** Hands leadership over if it can, makes durable what is open, answers `ended`. */
+  /** Hands over leadership if possible, commits the open transaction and replies with `ended`. */
   | { readonly kind: 'close' };
 
-/** Beside the requests, and not answered: what this member shows of itself and whom it believes from now on. */
+/** Replaces the worker's TLS certificate and trusted CAs. It has no reply. */
 export interface KeysRenewal {
   readonly kind: 'keys';
   readonly identity: NodeIdentity;
 }
 
 export type HostReply =
-  /** Once, when the directory is open and the transport listens. */
+  /** Sent once, when the database is open and the transport is listening. */
   | { readonly kind: 'opened'; readonly memberId: MemberId; readonly raftAddress: string }
   | { readonly kind: 'result'; readonly requestId: number; readonly index: number; readonly result: Uint8Array }
   | { readonly kind: 'done'; readonly requestId: number }
@@ -52,9 +57,12 @@ export type HostReply =
   | { readonly kind: 'members'; readonly requestId: number; readonly members: MembersPicture }
   | { readonly kind: 'snapshot-saved'; readonly requestId: number; readonly index: number; readonly sizeBytes: number }
   | { readonly kind: 'refused'; readonly requestId: number; readonly error: PlainError }
-  /** Whenever something of it changed. */
+  /** Sent whenever the leadership status changes. */
   | { readonly kind: 'leadership'; readonly picture: LeadershipPicture }
-  /** What the state machine shares with the main threads of all members: all of it before `opened` and after a snapshot, then what changes, before results. */
+  /**
+   * State that every member's main thread mirrors. Sent in full before `opened` and after a snapshot, then as deltas
+   * ahead of the corresponding results.
+   */
   | { readonly kind: 'shared'; readonly data: Uint8Array }
   | { readonly kind: 'ping'; readonly ping: number }
   | {
@@ -63,18 +71,21 @@ export type HostReply =
       readonly message: string;
       readonly fields: Readonly<Record<string, unknown>>;
     }
-  /** Last. `error`: this member cannot go on; without: it was asked to close. */
+  /** The final message. `error` is set after a fatal failure, and undefined after `close`. */
   | { readonly kind: 'ended'; readonly error: PlainError | undefined };
 
 export interface LeadershipPicture extends Leadership {
   readonly memberId: MemberId;
-  /** undefined: this directory is in no cluster yet. */
+  /** Undefined until this directory belongs to a cluster. */
   readonly clusterId: string | undefined;
-  /** Of the cluster whose snapshot this directory was made from; undefined: it was not, or nobody wrote it down. */
+  /**
+   * Id of the cluster from whose snapshot this directory was restored. Undefined if it was not restored or the id was
+   * not recorded.
+   */
   readonly predecessorId?: string | undefined;
-  /** Members that vote. */
+  /** Number of voting members. */
   readonly voters: number;
-  /** What the state machine makes known at once, and the term of the entry it came from. */
+  /** The state machine's latest notice, such as the leader's address, with the term of the entry that set it. */
   readonly notice: Notice;
 }
 
@@ -86,16 +97,16 @@ export interface MemberPicture {
   readonly isLeader: boolean;
   readonly isSelf: boolean;
   readonly isConnected: boolean;
-  /** What this member sends it is not encrypted. */
+  /** Whether the outgoing connection to this member is unencrypted. */
   readonly isInClear: boolean;
-  /** Known by the leader only, of others: everything up to here is durable there; entries. */
+  /** The member's match index. Known only on the leader, for other members. */
   readonly match: number | undefined;
-  /** Known by the leader only: since it was last heard of. Ms. */
+  /** Time since the member's last response. Known only on the leader. */
   readonly silentMs: number | undefined;
   readonly features: number | undefined;
-  /** HOST:PORT where its process answers clients. */
+  /** HOST:PORT of the member's client API. */
   readonly apiAddress: string | undefined;
-  /** Of its software, while it is connected: it may return with another. */
+  /** The member's mesoctl version. Set only while it is connected, because it may restart with another. */
   readonly version?: string | undefined;
 }
 

@@ -1,9 +1,9 @@
 /**
- * A Raft member as the main thread sees it: starts the Raft worker and the log worker, connects them, correlates requests
- * with their answers, answers the watchdog. Decides nothing; nothing here waits for a disk.
+ * The main thread's handle on a Raft member. It starts and connects the Raft worker and the log worker, matches replies
+ * to requests, and answers watchdog pings. It makes no decisions and never blocks on the disk.
  *
- * Invariants: each request is settled once; after `onEnded`, which comes once, everything rejects; a request whose answer did
- * not come before that is OUTCOME_UNKNOWN if it may have changed something.
+ * Invariants: each request settles once; `onEnded` is called at most once, and all later requests reject; mutating
+ * requests that are pending at that point reject with OUTCOME_UNKNOWN.
  */
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -17,10 +17,13 @@ import type { RaftSettings } from './settings.js';
 
 export interface RaftMemberObserver {
   onLeadership(picture: LeadershipPicture): void;
-  /** All that the state machine shares, or what changed of it: in the order of the log, and before the results that go with it. */
+  /**
+   * Receives the state machine's shared state, in full or as a delta, in log order and before the corresponding
+   * results.
+   */
   onShared?(data: Uint8Array): void;
   onLog(line: Extract<HostReply, { readonly kind: 'log' }>): void;
-  /** The member is no more. `error`: it could not go on. */
+  /** Called when the member has stopped. `error` is the cause if it failed. */
   onEnded(error: MesoError | undefined): void;
 }
 
@@ -37,13 +40,13 @@ export interface OpenedMember {
   readonly raftAddress: string;
 }
 
-/** Mesos' own figures: --registry_fetch_timeout and --registry_store_timeout. Ms. */
+/** The open and propose timeouts match the Mesos defaults for --registry_fetch_timeout and --registry_store_timeout. */
 const OPEN_TIMEOUT_MS = 60_000;
 const PROPOSE_TIMEOUT_MS = 20_000;
 const READ_TIMEOUT_MS = 10_000;
 const STATE_TIMEOUT_MS = 60_000;
 const SNAPSHOT_TIMEOUT_MS = 10 * 60_000;
-/** An added member must introduce itself and catch up within this time. */
+/** Time allowed for a new member to connect and catch up. */
 const MEMBERSHIP_TIMEOUT_MS = 60_000;
 const CLOSE_TIMEOUT_MS = 10_000;
 
@@ -101,9 +104,10 @@ export class RaftMember {
     return this.#opened.finally(() => clearTimeout(timer));
   }
 
-  /** Resolves when the entry is committed and applied here: its index and the state machine's answer. */
+  /** Proposes an entry, and resolves to its index and result once it is committed and applied locally. */
   async propose(data: Uint8Array, features: number): Promise<{ readonly index: number; readonly result: Uint8Array }> {
-    // A small Buffer is a view of Node's pool: all 8 KiB of it would travel, and stay in memory as long as the entry does.
+    // Copy the data. A small Buffer is a view of Node's 8 KiB pool, all of which would be cloned and retained with the
+    // entry.
     const own = new Uint8Array(data);
     const answer = await this.#ask('propose', { data: own, features }, PROPOSE_TIMEOUT_MS, true);
     return expect(answer, 'result');
@@ -117,7 +121,7 @@ export class RaftMember {
     return expect(await this.#ask('read-state', {}, STATE_TIMEOUT_MS), 'state');
   }
 
-  /** Asks the state machine of this member; behind a read barrier the answer is linearizable. */
+  /** Queries the local state machine. The result is linearizable after a `readBarrier`. */
   async query(data: Uint8Array): Promise<Uint8Array> {
     return expect(await this.#ask('query', { data }, READ_TIMEOUT_MS), 'queried').data;
   }
@@ -143,13 +147,13 @@ export class RaftMember {
     return expect(await this.#ask('save-snapshot', { path }, SNAPSHOT_TIMEOUT_MS), 'snapshot-saved');
   }
 
-  /** For all connections from now on; those that are open stay. */
+  /** Replaces the TLS identity for new connections. Existing connections stay open. */
   renewKeys(identity: NodeIdentity): void {
     const renewal: KeysRenewal = { kind: 'keys', identity };
     this.#raft.postMessage(renewal);
   }
 
-  /** Ends both threads; leadership is handed over first if it can be. Never rejects. */
+  /** Hands over leadership if possible, then terminates both workers. Never rejects. */
   async close(): Promise<void> {
     if (this.#end === undefined) {
       const closed = new Promise<void>((resolve) => {

@@ -1,9 +1,9 @@
 /**
- * One member of a Raft group as a running thing: log worker, transport, core and membership put together; lives in
- * the Raft worker. Carries effects and events between them and answers the main thread. Decides nothing itself.
+ * Wires up a running Raft member inside the Raft worker. It routes events and effects between the log worker,
+ * transport, core and membership, and replies to the main thread (the host). It makes no decisions.
  *
- * Invariants: every request of the host is answered once, or has an unknown outcome after `ended`; no message of Raft leaves
- * before the directory belongs to a cluster; after the first failure nothing is sent, written or answered any more.
+ * Invariants: every host request gets one reply, or has an unknown outcome after `ended`; no Raft message is sent
+ * before the directory belongs to a cluster; nothing is sent, written or answered after the first failure.
  */
 import { present, unreachable } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
@@ -35,15 +35,15 @@ export interface RaftNodeOptions {
   askLog(request: LogRequest): void;
   createTransport(observer: TransportObserver): Transport;
   tellHost(reply: HostReply): void;
-  /** The main thread hangs for good. */
+  /** Kills the process, after the watchdog has given up on the main thread. */
   endProcess(): void;
 }
 
-/** At closing: longest wait for somebody else to take leadership over. Ms. */
+/** Maximum wait for the leadership handover during shutdown. */
 const HANDOVER_TIMEOUT_MS = 1_000;
-/** Part of the election timeout that leases leave unused. */
+/** Fraction of the election timeout by which leases are shortened to allow for clock drift. */
 const LEASE_DRIFT = 0.1;
-/** What every build that can replicate at all can apply. */
+/** The feature level that every release supports, assumed for members that have not announced one. */
 const FIRST_FEATURES = 1;
 
 export class RaftNode {
@@ -249,7 +249,7 @@ export class RaftNode {
     }
   }
 
-  /** The log thread is gone; what it did not say is not known. */
+  /** Stops the member after the log worker exited. The outcome of its unanswered requests is unknown. */
   onLogClosed(): void {
     this.#finish(new MesoError('INTERNAL', 'the log thread ended without a word'));
   }
@@ -270,7 +270,10 @@ export class RaftNode {
     this.#tellLeadership();
   }
 
-  /** What this member proposed while it led may have been committed, and is applied by no more than this. */
+  /**
+   * Handles an installed snapshot. It may contain this member's earlier proposals but not their results, so those fail
+   * with OUTCOME_UNKNOWN.
+   */
   #onInstalled({ index, notice, shared }: Extract<LogReply, { kind: 'installed' }>): void {
     this.#tellShared(shared);
     const what =
@@ -286,7 +289,7 @@ export class RaftNode {
     if (data !== undefined) this.#options.tellHost({ kind: 'shared', data });
   }
 
-  /** Those that what is applied by now is enough for. */
+  /** Completes the read barriers whose index has been applied. */
   #answerReads(): void {
     for (const requestId of this.#proposals.takeReads()) this.#options.tellHost({ kind: 'done', requestId });
   }
@@ -348,12 +351,12 @@ export class RaftNode {
     );
   }
 
-  /** The directory belongs to a cluster: Raft begins. */
+  /** Starts the Raft core, once the directory belongs to a cluster. */
   #start(clusterId: string, first: Configuration): void {
     const { settings, clock, random } = this.#options;
     const identity = present(this.#identity, 'it is open');
     const found = present(this.#stored, 'it is open');
-    // What the disk held when it was opened, unless it became a member since.
+    // Use the log read at startup, unless the directory has only just become a member.
     const stored = identity.standing.kind === 'member' ? found : newLog(first);
     this.#clusterId = clusterId;
     const core = createRaftCore({
@@ -481,14 +484,14 @@ export class RaftNode {
   }
 
   #fail(error: unknown): void {
-    // Answered by `failed`: the next leader does not know what this member has forgotten, so the directory must.
+    // Record the data loss on disk, because the next leader could not detect it. The log worker replies with `failed`.
     if (error instanceof ForgottenEntries) this.#options.askLog({ kind: 'condemn', why: error.message });
     else if (error instanceof ForeignHistory) this.#finish(lostByOthers(error));
     else
       this.#finish(error instanceof MesoError ? error : new MesoError('INTERNAL', messageOf(error), { cause: error }));
   }
 
-  /** Stops everything at once; the host ends the threads. */
+  /** Stops all activity immediately. The main thread then terminates the workers. */
   #finish(error: MesoError | undefined): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -506,7 +509,7 @@ export class RaftNode {
   }
 }
 
-/** The log of a member that has just become one. */
+/** Returns the empty log of a new member. */
 function newLog(configuration: Configuration): StoredState {
   return {
     hardState: { term: 0, vote: undefined, commit: 0 },

@@ -1,6 +1,6 @@
 /**
- * Thread of the Raft core and its transport: nothing that the main thread does, or does not do, can delay a heartbeat. The
- * log worker and the main thread are at the other ends of its two ports.
+ * The worker thread that runs the Raft core and its transport, so that the main thread can never delay a heartbeat. It
+ * has one port to the main thread and one to the log worker.
  */
 import { writeSync } from 'node:fs';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
@@ -23,7 +23,10 @@ export interface RaftWorkerData {
 const host = present(parentPort, 'runs as a worker thread only');
 const { settings, logPort } = workerData as RaftWorkerData;
 
-/** Entries go with their bytes in one buffer; they stay here as well, for followers. */
+/**
+ * Sends a request to the log worker. Entry data is copied into one transferable buffer; the originals stay here for
+ * replication.
+ */
 function askLog(request: LogRequest): void {
   if (request.kind !== 'persist' || request.batch.entries.length === 0) {
     logPort.postMessage(request);
@@ -46,7 +49,7 @@ const node = new RaftNode({
   createTransport: (observer) => new PeerTransport({ ip, port, credential, secure, observer }),
   tellHost: (reply) => host.postMessage(reply, reply.kind === 'state' ? transferable(reply.state) : []),
   endProcess: () => {
-    // The main thread's own streams would wait for the main thread.
+    // Write directly to the descriptor, because a worker's `process.stderr` goes through the hung main thread.
     writeSync(2, `${JSON.stringify({ level: 60, msg: 'the main thread hung for good: the process ends' })}\n`);
     process.kill(process.pid, 'SIGKILL');
   },

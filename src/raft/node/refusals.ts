@@ -1,4 +1,4 @@
-/** What the reasons of the core mean to whoever asked. */
+/** Maps the Raft core's rejection reasons to errors for the caller. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import type { Rejection, RejectionCode } from '../../base/rejection.js';
 import type { RefusalReason } from '../core/protocol.js';
@@ -30,7 +30,7 @@ export function errorOfRejection({ code, message }: Rejection): MesoError {
   return new MesoError(CODES[code] ?? 'REFUSED', message);
 }
 
-/** The cluster has elected a leader without what it had agreed to: only this member still has that. */
+/** Returns the error for a member that has committed entries which the elected leader is missing. */
 export function lostByOthers(error: Error): MesoError {
   const what = `the other masters have lost changes that this one has (${error.message}): was a work directory of theirs put back from a copy?`;
   return new MesoError('WORK_DIR_CORRUPT', what, {

@@ -1,4 +1,4 @@
-/** What a Raft worker is started with; plain data. */
+/** Startup settings of the Raft worker, as plain data. */
 import type { NodeIdentity } from '../../security/identity.js';
 import type { RaftLimits, RaftTiming } from '../core/options.js';
 
@@ -8,36 +8,39 @@ export interface NamedAddress {
   readonly address: string;
 }
 
-/** Members show each other certificates of masters. */
+/** Mutual TLS settings. Members authenticate each other with master certificates. */
 export interface RaftSecurity {
-  /** The first; `RaftMember.renewKeys` brings others. */
+  /** The initial identity. `RaftMember.renewKeys` replaces it. */
   readonly identity: NodeIdentity;
-  /** Members that speak plainly are taken as well: the cluster is being secured. */
+  /** Whether plaintext peers are also accepted, while the cluster migrates to TLS. */
   readonly plainToo: boolean;
 }
 
 export interface RaftSettings {
-  /** Of this member; unique in its cluster. */
+  /** This member's name, unique in the cluster. */
   readonly name: string;
-  /** Where the peer transport listens; port 0: any. */
+  /** Listen address of the peer transport. Port 0 selects a free port. */
   readonly ip: string;
   readonly port: number;
-  /** What others dial; undefined: the address it listens on. */
+  /** The host that peers dial. Defaults to the listen address. */
   readonly advertisedHost: string | undefined;
-  /** The first members of a new cluster, this one included; undefined: a cluster of one, unless `join` says otherwise. */
+  /**
+   * The initial members of a new cluster, including this one. Without `peers` or `join`, a single-member cluster is
+   * created.
+   */
   readonly peers: readonly NamedAddress[] | undefined;
-  /** HOST:PORT of any member of the cluster that this one is to be a part of. */
+  /** Raft address (HOST:PORT) of any member of the cluster to join. */
   readonly join: string | undefined;
-  /** How long a new directory waits for masters that knew its address before it founds a cluster. Ms. */
+  /** How long an empty directory waits for an existing cluster to connect before it bootstraps a new one. */
   readonly quietMs: number;
   /** See `StateMachine.features`. */
   readonly features: number;
-  /** HOST:PORT where this process answers clients; the others are told. */
+  /** HOST:PORT of this master's client API, announced to peers. */
   readonly apiAddress?: string | undefined;
-  /** Of this software; the others are told. */
+  /** The mesoctl version, announced to peers. */
   readonly version?: string | undefined;
   readonly credential: Uint8Array | undefined;
-  /** undefined: members speak plainly, and whoever reaches them is believed. */
+  /** If undefined, peers connect in plaintext and present no certificates. */
   readonly security?: RaftSecurity | undefined;
   readonly timing: RaftTiming;
   readonly limits: RaftLimits;

@@ -1,7 +1,7 @@
 /**
- * Before a member says anything to the others: is it what it takes itself for? Its directory may be a copy of one that is in use, `--peers` may
- * say that it is where another master is, and the cluster whose snapshot it was made from may live. Bookkeeping of what the transport
- * hears meanwhile; says why the member must not begin.
+ * Identity checks that run before a member joins its peers. Startup fails if the work directory is a copy of one in
+ * use, if another master answers at this member's `--peers` address, or if the directory was restored from a snapshot
+ * of a cluster that is still running. The checks observe transport events.
  */
 import { MesoError } from '../../base/error.js';
 import type { Introduction } from '../core/bootstrap/protocol.js';
@@ -9,10 +9,10 @@ import type { Member, MemberId } from '../core/configuration.js';
 import type { StoredState } from '../core/protocol.js';
 import type { TransportTrouble } from '../transport/transport.js';
 
-/** One attempt to connect, to an address at which nobody answers. Ms. */
+/** Time to wait for a probed address, enough for one connection attempt to time out. */
 const ANSWER_MS = 2_500;
 
-/** `foreign`: a member of another cluster. */
+/** What was found at a probed address. `foreign` is a member of another cluster. */
 type Answer = 'self' | 'nobody' | 'foreign' | Member;
 
 const ANSWER_OF_TROUBLE: Partial<Record<TransportTrouble['code'], Answer>> = {
@@ -25,13 +25,15 @@ export interface Place {
   /** HOST:PORT at which it listens. */
   readonly listening: string;
   readonly stored: StoredState;
-  /** Voters of the cluster whose snapshot this directory was made from; empty: it was not. */
+  /** Voters of the cluster from whose snapshot this directory was restored. Empty if it was not restored. */
   readonly replaced: readonly MemberId[];
-  /** Until then everybody who knows the address of this member has connected. Ms. */
+  /** Time within which every master that knows this member's address will have connected. */
   readonly quietMs: number;
 }
 
-/** Addresses at which others look for this member, and at which it does not listen, as far as it can tell. */
+/**
+ * Returns this member's advertised and configured addresses that differ from its listen address, and so need probing.
+ */
 export function doubtfulAddresses({ self, listening, stored }: Pick<Place, 'self' | 'listening' | 'stored'>): string[] {
   const { configuration } = stored.configurations.at(-1) ?? stored.base;
   const known = configuration.members.find(({ id }) => id === self.id)?.address;
@@ -39,10 +41,10 @@ export function doubtfulAddresses({ self, listening, stored }: Pick<Place, 'self
 }
 
 export class Surroundings {
-  /** Who answers at the addresses that were asked about. */
+  /** Probe results by address. */
   readonly #answers = new Map<string, Answer>();
   readonly #foreigners = new Map<MemberId, Introduction>();
-  /** Nothing is kept after the look. */
+  /** Set when the check is complete. Later events are not recorded. */
   #isOver = false;
   #onNews: () => void = () => undefined;
 
@@ -61,7 +63,7 @@ export class Surroundings {
     this.#onNews();
   }
 
-  /** Throws REFUSED. Resolves with the address at which others look for this member in vain, as far as it can tell. */
+  /** Runs the checks, and throws REFUSED if one fails. Resolves to the advertised address if nothing answers there. */
   async look(place: Place): Promise<string | undefined> {
     const { self, listening, replaced, quietMs } = place;
     const doubtful = doubtfulAddresses(place);
@@ -78,7 +80,7 @@ export class Surroundings {
     return answer === 'nobody' ? self.address : undefined;
   }
 
-  /** Or until the time is over. */
+  /** Waits until the condition holds or the timeout expires. */
   #until(isEnough: () => boolean, timeoutMs: number): Promise<void> {
     if (isEnough()) return Promise.resolve();
     return new Promise((resolve) => {
@@ -92,7 +94,7 @@ export class Surroundings {
   }
 }
 
-/** A directory made from a snapshot has never led: its first leadership writes an entry. */
+/** Whether the directory was restored from a snapshot and has never led, since leading would have appended an entry. */
 function isUntouched({ replaced, stored }: Place): boolean {
   return replaced.length > 0 && stored.lastIndex === stored.base.index;
 }
@@ -115,7 +117,7 @@ function livingCluster(living: readonly Introduction[]): MesoError {
   });
 }
 
-/** Of a member that found another process with its own id. */
+/** Returns the error for finding another process with this member's id at `address`. */
 export function twinAt(address: string): MesoError {
   return new MesoError('REFUSED', `a master runs at ${address} with this work directory, or a copy of it`, {
     suggestions: [

@@ -1,11 +1,13 @@
 /**
- * Watches the main thread of a master from its Raft worker: a thread that does not answer must not keep its member in office
- * (src/raft/DESIGN.md#node). After `RESIGN_AFTER_MS` of silence the member gives leadership away and stays ineligible until
- * an answer comes; after `END_AFTER_MS` the process must end. Decides only; time is a parameter.
+ * Monitors the master's main thread from the Raft worker, so that a hung master does not remain leader
+ * (src/raft/DESIGN.md#node). After `RESIGN_AFTER_MS` without a pong, the member steps down and does not campaign until
+ * the thread responds. After `END_AFTER_MS` the process must exit. This class only returns actions, and the caller
+ * supplies the time.
  *
- * The only voter stays in office: nobody could take it, and to get it back costs every agent and framework its connection.
+ * A sole voter does not step down: no other member could take over, and re-election would disconnect every agent and
+ * framework.
  *
- * A machine that slept is not a thread that hangs: the silence counts from pings that were sent while this thread ran.
+ * Time during which this thread did not run either, as when the machine is suspended, is not counted.
  */
 
 export const PING_INTERVAL_MS = 500;
@@ -45,7 +47,7 @@ export class Watchdog {
     return [{ kind: 'resign' }, ping];
   }
 
-  /** Old answers count as well: the thread runs. */
+  /** Records a pong. Even one for an old ping proves that the thread is running. */
   onPong(nowMs: number): readonly WatchdogAction[] {
     this.#answeredMs = nowMs;
     if (!this.#hasResigned) return [];

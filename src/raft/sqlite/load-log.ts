@@ -1,6 +1,6 @@
 /**
- * Reads everything that a member finds in its database when it starts, verifies each row of it and that the rows agree with
- * each other. Throws WORK_DIR_CORRUPT naming the file: the Raft core only ever sees a log without gaps or doubts.
+ * Loads a member's Raft state at startup, verifying each row and the consistency between rows. Throws WORK_DIR_CORRUPT
+ * with the file name, so the Raft core only ever sees a valid log.
  */
 import type { Database } from 'better-sqlite3';
 import type { Configuration } from '../core/configuration.js';
@@ -11,7 +11,7 @@ import { type Applied, type Base, type RaftTables, sizeOnDisk } from './raft-tab
 export interface LoadedLog {
   readonly stored: StoredState;
   readonly applied: Applied;
-  /** Of all entries, as `sizeOnDisk` counts. */
+  /** Total size of all entries, as measured by `sizeOnDisk`. */
   readonly bytes: number;
 }
 
@@ -63,7 +63,7 @@ function scanEntries(entries: Iterable<Entry>, recentBytes: number): Scan {
     bytes += sizeOnDisk(entry);
     keptBytes += sizeOnDisk(entry);
     while (keptBytes > recentBytes) keptBytes -= sizeOnDisk(recent[dropped++] as Entry);
-    // In lots: moving what stays costs as much as what is dropped.
+    // Drop entries in batches, to amortize the cost of copying the rest.
     if (dropped > recent.length / 2) {
       recent = recent.slice(dropped);
       dropped = 0;

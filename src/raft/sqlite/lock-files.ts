@@ -1,2 +1,2 @@
-/** Beside the database of a member: what is locked while it runs, and who has locked it. */
+/** Files next to a member's database: the lock held while it runs, and the pid of the lock's owner. */
 export const LOCK_FILES = { lock: 'owner.lock', pid: 'owner.pid' } as const;

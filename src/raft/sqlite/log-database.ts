@@ -1,11 +1,10 @@
 /**
- * Opens the database of a member and leaves it only when it is sound, ours alone and of a format this build knows.
- * Every failure is a MesoError that names the file and what to do: a log that cannot be trusted is never used.
+ * Opens a member's database, and returns it only if it is intact, exclusively locked and in a known format. Every
+ * failure is a MesoError that names the file and the fix.
  *
- * The exclusive lock is a transaction that stays open in an empty database beside it (gone with the process, whatever kills
- * it); the pid file only serves the error message. The log itself is not locked against readers of this process, so that
- * a snapshot can be written from a second connection. Settings: WAL, synchronous=FULL: a commit that returned survives a
- * power cut.
+ * The lock is an open transaction in a separate, empty database, so it is released however the process dies. The pid
+ * file is only for error messages. The log database itself stays readable, so that a second connection can write
+ * snapshots. With WAL and synchronous=FULL, a completed commit survives a power failure.
  */
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, readSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,30 +17,35 @@ import { publishFile, syncDirectory } from './publish-file.js';
 import { OWN_TABLES, RaftTables } from './raft-tables.js';
 import { findWalDamage } from './wal-check.js';
 
-/** Of a SQLite database. */
+/** Size of the SQLite database header. */
 const HEADER_BYTES = 100;
 
-/** Pages in the write-ahead log after which a commit also writes them back: fewer of them cost throughput, more cost latency. */
+/**
+ * WAL size in pages that triggers a checkpoint. A lower value reduces throughput, and a higher one increases latency.
+ */
 const CHECKPOINT_PAGES = 4_000;
-/** What a write-ahead log that had to grow, because a snapshot was being written, shrinks to. */
+/** Size to which the WAL is truncated after it grew while a snapshot was being written. */
 const KEPT_WAL_BYTES = 64 * 1024 * 1024;
-/** Someone with the sqlite3 command may be looking. Ms. */
+/** How long to wait for a lock, which an operator's sqlite3 shell may hold. */
 const BUSY_TIMEOUT_MS = 5_000;
 
-/** Step `i` leads from format `i` to format `i + 1`. Format 0 is an empty file. A step that was released never changes. */
+/**
+ * A schema migration. Migration `i` upgrades format `i` to `i + 1`, and format 0 is an empty file. Released migrations
+ * never change.
+ */
 export interface Migration {
   (database: Database, file: string): void;
   /**
-   * Taken when the state machine needs its format, not when a database is opened: what holds nothing new stays readable for earlier versions. Only the
-   * last steps may be so.
+   * Defers the migration until the state machine needs the new format, so that older releases can still read the
+   * database until then. Only trailing migrations may set this.
    */
   readonly isOnDemand?: boolean;
 }
 
 export interface LogDatabaseOptions {
-  /** Its directory is made if need be, and is for this database alone. */
+  /** Path of the database. Its directory is created if necessary and must not be shared. */
   readonly file: string;
-  /** All there ever were; the newest format is their number. One of them calls `createRaftTables`. */
+  /** All migrations in order. Their count is the latest format. One of them must call `createRaftTables`. */
   readonly migrations: readonly Migration[];
 }
 
@@ -49,7 +53,7 @@ export interface LogDatabase {
   readonly database: Database;
   readonly file: string;
   readonly tables: RaftTables;
-  /** Also gives up the directory. */
+  /** Closes the database and releases the directory lock. */
   close(): void;
 }
 
@@ -74,7 +78,7 @@ export function openLogDatabase({ file, migrations }: LogDatabaseOptions): LogDa
     syncDirectory(directory);
     const tables = new RaftTables(database, file);
     checkSchema(database, tables, file, formatOf(database));
-    // Frames of an unfinished transaction must not lie behind those of a later one: the check of the log relies on it.
+    // Empty the WAL. The WAL check assumes that no stale frames of an unfinished transaction follow a later one.
     database.pragma('wal_checkpoint(TRUNCATE)');
     return { database, file, tables, close };
   } catch (error) {
@@ -97,8 +101,8 @@ function lockDirectory(directory: string, file: string): Database {
 }
 
 /**
- * A database gets its name when it is whole. So one that is shorter than its header is damaged, and is never taken for a new
- * one, whose member has not voted.
+ * Creates the database under a temporary name and publishes it when complete. A truncated file therefore always means
+ * corruption, and is never mistaken for a new member that has not voted.
  */
 function createDatabase(file: string, migrations: readonly Migration[]): void {
   const part = `${file}.part`;
@@ -113,7 +117,7 @@ function createDatabase(file: string, migrations: readonly Migration[]): void {
   publishFile(part, file);
 }
 
-/** What SQLite itself would pass over. */
+/** Detects header and WAL corruption that SQLite would silently accept. */
 function checkFiles(file: string): void {
   const header = Buffer.alloc(HEADER_BYTES);
   const descriptor = openSync(file, 'r');
@@ -122,7 +126,7 @@ function checkFiles(file: string): void {
   } finally {
     closeSync(descriptor);
   }
-  // Which versions may write and read it: equal and known, or it would be opened for reading only.
+  // The write and read format versions must be equal and known, or SQLite would open the file read-only.
   const [mayWrite, mayRead] = [header[18], header[19]];
   if (mayWrite !== mayRead || mayWrite === undefined || mayWrite < 1 || mayWrite > 2)
     throw corrupt(file, 'its header is wrong');
@@ -130,7 +134,10 @@ function checkFiles(file: string): void {
   if (damage !== undefined) throw corrupt(file, damage);
 }
 
-/** Masters from before there was a lock file hold the database itself. */
+/**
+ * Opens and configures the database. It may be busy, because masters that predate the lock file lock the database
+ * itself.
+ */
 function openDatabase(file: string, directory: string): Database {
   const database = new Sqlite(file, { timeout: 0 });
   try {
@@ -179,7 +186,7 @@ export function checkFormat(database: Database, file: string, known: number): nu
   return format;
 }
 
-/** The whole check, indexes too: the state machine finds its rows by them. */
+/** Runs the full integrity check, including indexes, because the state machine looks up rows through them. */
 function checkIntegrity(database: Database, file: string, format: number): void {
   const verdict = database.pragma('integrity_check(1)', { simple: true });
   if (verdict !== 'ok') throw corrupt(file, String(verdict));
@@ -188,12 +195,15 @@ function checkIntegrity(database: Database, file: string, format: number): void 
   if (format > 0 && tables === 0) throw corrupt(file, 'it has a format but no tables');
 }
 
-/** What every database has at least. */
+/** Returns the format that every database is migrated to, which excludes on-demand migrations. */
 function usualFormat(migrations: readonly Migration[]): number {
   return migrations.filter(({ isOnDemand = false }) => !isOnDemand).length;
 }
 
-/** All steps in one transaction, that of the caller if there is one: a crash leaves the old format or the new one. Never takes one back. */
+/**
+ * Migrates to format `to` in one transaction, joining the caller's if there is one, so a crash leaves either the old or
+ * the new format. Never downgrades.
+ */
 export function migrate(
   database: Database,
   file: string,
@@ -209,14 +219,14 @@ export function migrate(
   })();
 }
 
-/** A flipped bit in the format or in a CREATE statement would make sound rows into other ones. */
+/** Verifies the format and schema checksum. A flipped bit in either would cause valid rows to be misread. */
 function checkSchema(database: Database, tables: RaftTables, file: string, format: number): void {
   const stored = tables.findFormat();
   if (stored?.format !== format || stored.schemaCrc !== schemaCrcOf(database, 'main'))
     throw corrupt(file, 'its tables are not those of its format');
 }
 
-/** Of all CREATE statements of an attached database. */
+/** Returns the CRC-32 of all CREATE statements in the attached database `name`. */
 export function schemaCrcOf(database: Database, name: string): number {
   const rows = database
     .prepare<[], string>(

@@ -1,6 +1,6 @@
 /**
- * Every failure of a member's directory as a MesoError that names the file and what to do. A directory that cannot be trusted
- * is never used; what it held is on the other members or in a snapshot.
+ * Converts failures of a member's work directory into MesoErrors that name the file and the fix. A suspect directory is
+ * never used; its data is recovered from other members or a snapshot.
  */
 import { dirname } from 'node:path';
 import { AssertionError } from '../../base/assert.js';
@@ -37,18 +37,21 @@ export function newer(file: string, format: number, known: number): MesoError {
   );
 }
 
-/** What better-sqlite3 throws for failures of SQLite itself. By its name: clients read snapshots, and have no SQLite. */
+/**
+ * Whether `error` is better-sqlite3's SqliteError. Checks the name, because clients read snapshots without loading
+ * SQLite.
+ */
 export function isSqliteError(error: unknown): error is Error & { readonly code: string } {
   return error instanceof Error && error.name === 'SqliteError';
 }
 
-/** The MesoError of anything that opening, reading or writing `file` threw; broken invariants stay what they are. */
+/** Converts an error from opening, reading or writing `file` into a MesoError. Assertion errors pass through. */
 export function fileError(file: string, error: unknown): Error {
   if (error instanceof MesoError || error instanceof AssertionError) return error;
   if (isSqliteError(error)) {
     const { code } = error;
     if (/^SQLITE_(CORRUPT|NOTADB)/.test(code)) return corrupt(file, error.message, error);
-    // Our statements are sound: if SQLite finds them wrong, the schema is not what it was.
+    // The SQL statements are known to be valid, so a generic error means a damaged schema.
     if (code === 'SQLITE_ERROR') return corrupt(file, error.message, error);
     if (/^SQLITE_(CANTOPEN|PERM|READONLY)/.test(code)) return notWritable(file, error);
     if (isDiskFull(dirname(file), error)) return diskFull(file, error);

@@ -1,9 +1,9 @@
 /**
- * Which part of the log stays because somebody is being sent a snapshot that the log must continue: while it is written
- * and read, and for a while after, until the receiver has asked for what follows it. Bounded by its caller.
+ * Protects the log entries after a snapshot from compaction while it is written and sent, and for a while afterwards so
+ * that the follower can fetch them. The caller limits how much is retained.
  */
 export class LogHolds {
-  /** The newest begun snapshot's index, and until when what follows it stays. */
+  /** The pinned snapshot index and the time at which the pin expires. */
   #held: { readonly index: number; readonly untilMs: number } | undefined;
 
   constructor(
@@ -11,17 +11,20 @@ export class LogHolds {
     private readonly nowMs: () => number,
   ) {}
 
-  /** A snapshot of everything up to `index` is written. */
+  /** Pins the entries after `index`, for a snapshot that is about to be written. */
   begin(index: number): void {
     this.#held = { index: Math.min(index, this.#living ?? index), untilMs: this.nowMs() + this.holdMs };
   }
 
-  /** Nobody reads it any more. */
+  /** Keeps the entries after `index` pinned for `holdMs` after the snapshot's last reader has finished. */
   release(index: number): void {
     this.begin(index);
   }
 
-  /** The oldest index that the log must continue, `reading` included. */
+  /**
+   * Returns the lowest index after which entries must be retained. `reading` is the index of the oldest snapshot being
+   * sent.
+   */
   oldest(reading: number | undefined): number | undefined {
     const living = this.#living;
     if (living === undefined || reading === undefined) return living ?? reading;

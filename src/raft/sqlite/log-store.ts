@@ -1,11 +1,11 @@
 /**
- * A member's log and state machine in one SQLite database, synchronous: runs in the log worker, never where an fsync would
- * delay a heartbeat. Carries out what the Raft core asks for (core/protocol.ts) in the order in which it is called.
+ * A member's Raft log and state machine in one SQLite database. It is synchronous and runs in the log worker, where an
+ * fsync cannot delay a heartbeat. It executes the core's storage effects (core/protocol.ts) in call order.
  *
- * Invariants: entries are base + 1 to `lastIndex` without a gap; base <= applied <= lastIndex; log, vote, tables of the state
- * machine and the applied index change in the same transactions. Nothing of a `persist` may be acknowledged before
- * `commit` has returned. What was applied may be told at once: after a crash it is applied again from the log.
- * After the first error nothing works any more, and what was not committed is gone.
+ * Invariants: entries run from base + 1 to `lastIndex` without gaps; base <= applied <= lastIndex; the log, vote, state
+ * machine tables and applied index share transactions. A `persist` must not be acknowledged before `commit` returns.
+ * Apply results may be reported immediately, because a crash replays them from the log. The first error closes the
+ * store and rolls back uncommitted changes.
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -28,26 +28,30 @@ import { UnappliedTail } from './unapplied-tail.js';
 import { checkVerdict, keepVerdict } from './verdict.js';
 
 const MIB = 1024 * 1024;
-/** Time of one part of applying, between which persists come in, and what is read at once for it: not much more than it can take in. */
+/**
+ * Time budget of one apply slice; persists run between slices. `APPLY_READ_BYTES` is roughly what one slice can apply.
+ */
 const APPLY_SLICE_MS = 5;
 const APPLY_READ_BYTES = 64 * 1024;
-/** Entries between two looks at the clock. */
+/** Number of entries applied between clock checks. */
 const ENTRIES_PER_LOOK = 32;
-/** Entries that are deleted together. */
+/** Number of entries deleted in one compaction batch. */
 const COMPACT_LOT = 2_000;
 const MAX_LOTS_PER_SLICE = 4;
 
 export interface LogStoreLimits {
-  /** What stays in the log behind the applied index, for members that lag a little: whichever is less. */
+  /** How many applied entries and bytes the log retains for lagging followers. The smaller limit applies. */
   readonly keepEntries: number;
   readonly keepBytes: number;
-  /** The end of the log that `load` returns with its entries. Bytes. */
+  /** Size of the log tail that `load` returns in memory. */
   readonly recentBytes: number;
-  /** Behind a snapshot that somebody is being sent, so that the log continues it: at most so many times more is kept. */
+  /** Factor by which the retention limits may be exceeded while a snapshot is being sent. */
   readonly holdFactor: number;
-  /** How long it is kept after the snapshot was read. Ms. */
+  /** How long the entries after a snapshot are retained once it has been sent. */
   readonly holdMs: number;
-  /** While a snapshot is written, what is written meanwhile waits: beyond this the snapshot is given up. Bytes. */
+  /**
+   * WAL size at which a snapshot in progress is aborted. The WAL grows for as long as the snapshot is being written.
+   */
   readonly maxSnapshotWalBytes: number;
 }
 
@@ -64,9 +68,9 @@ export interface LogStoreOptions {
   readonly file: string;
   readonly migrations: readonly Migration[];
   createStateMachine(options: StateMachineOptions): StateMachine;
-  /** Random, never the same twice: names members and snapshots. */
+  /** Generates a unique random id for a member or snapshot. */
   newId(): string;
-  /** Monotonic. */
+  /** Returns the monotonic time in ms. */
   nowMs(): number;
   readonly limits?: Partial<LogStoreLimits> | undefined;
 }
@@ -74,11 +78,11 @@ export interface LogStoreOptions {
 export interface AppliedPart {
   readonly index: number;
   readonly results: readonly { readonly index: number; readonly term: number; readonly result: Uint8Array }[];
-  /** Set when an entry wrote it, the same or another one. */
+  /** Set if an applied entry wrote the notice, even with an unchanged value. */
   readonly notice: Notice;
-  /** Set when an entry changed something of what all members share. */
+  /** Delta of the shared state, if an applied entry changed it. */
   readonly shared: Uint8Array | undefined;
-  /** Set when the log became shorter. */
+  /** The new base index, if the log was compacted. */
   readonly compacted: number | undefined;
 }
 
@@ -96,7 +100,7 @@ export class LogStore {
   #applied: Applied;
   #lastIndex: number;
   #bytes: number;
-  /** Of the log, in order; not that of the base. */
+  /** The configuration entries in the log, in order, excluding the base. */
   #configurations: { readonly index: number; readonly configuration: Configuration }[];
   #notice: Notice;
   #loaded: LoadedLog | undefined;
@@ -151,20 +155,20 @@ export class LogStore {
   get baseIndex(): number {
     return this.#base.index;
   }
-  /** What everybody may know now. */
+  /** The state machine's latest notice, such as the leader's address. */
   get notice(): Notice {
     return this.#notice;
   }
-  /** All that the main threads of members have in memory. */
+  /** The full shared state that every member's main thread mirrors. */
   get shared(): Uint8Array | undefined {
     return this.#machine.encodeShared?.();
   }
-  /** Whether something waits for `commit`. */
+  /** Whether a transaction is open and waiting for `commit`. */
   get isOpen(): boolean {
     return this.#failure === undefined && !this.#isClosed && this.#opened.database.inTransaction;
   }
 
-  /** What it held when it was opened; once. */
+  /** Returns the state that was read at startup. May be called only once. */
   load(): Omit<Extract<LogReply, { readonly kind: 'opened' }>, 'kind'> {
     const { stored } = present(this.#loaded, 'what was found is taken once');
     this.#loaded = undefined;
@@ -173,7 +177,10 @@ export class LogStore {
     return { identity: this.#identity, stored, notice: this.#notice, shared: this.shared, replaced, predecessorId };
   }
 
-  /** Durable when `commit` has returned. Returns the index that a received snapshot took this member to, and commits then itself. */
+  /**
+   * Writes a batch, which is durable after `commit`. A batch that installs a snapshot commits immediately and returns
+   * the snapshot's index.
+   */
   persist(batch: PersistBatch): number | undefined {
     return this.#guard(() => {
       if (batch.chunk !== undefined) this.#reception.write(batch.chunk);
@@ -190,7 +197,10 @@ export class LogStore {
     });
   }
 
-  /** Everything up to `index` is agreed on: takes in some of it, at least one entry. Results are told from `resultsFrom` on. */
+  /**
+   * Applies one time slice (at least one entry) of the committed entries up to `index`. Returns the results from index
+   * `resultsFrom` on.
+   */
   apply(index: number, resultsFrom = 0): AppliedPart {
     return this.#guard(() => {
       assert(index <= this.#lastIndex, 'what is agreed on is in the log');
@@ -206,7 +216,7 @@ export class LogStore {
     });
   }
 
-  /** About `maxBytes`, at least one entry; none if `fromIndex` is not in the log. */
+  /** Reads about `maxBytes` of entries, and at least one. Returns none if `fromIndex` is not in the log. */
   readLog(fromIndex: number, toIndex: number, maxBytes: number): readonly Entry[] {
     return this.#guard(() => {
       const to = Math.min(toIndex, this.#lastIndex);
@@ -215,7 +225,10 @@ export class LogStore {
     });
   }
 
-  /** Durable when `commit` has returned. A new member's log begins with `configuration`. */
+  /**
+   * Writes the bootstrap state, which is durable after `commit`. `configuration` becomes the base of a new member's
+   * log.
+   */
   keepStanding(standing: Standing, configuration: Configuration | undefined): void {
     this.#guard(() => {
       this.#begin();
@@ -245,7 +258,10 @@ export class LogStore {
     return this.#guard(() => present(this.#machine.query?.(data), 'this state machine answers questions'));
   }
 
-  /** Of everything applied, or a little older; undefined: it failed, and may be tried again. One is written at a time. */
+  /**
+   * Opens a snapshot for sending, reusing a recent one if possible. Resolves to undefined after a retryable failure.
+   * Only one snapshot is written at a time.
+   */
   openSnapshot(): Promise<SnapshotInfo | undefined> {
     const known = this.#shelf.reuse(this.#base.index);
     if (known !== undefined) return Promise.resolve(known);
@@ -257,7 +273,7 @@ export class LogStore {
     return this.#writing;
   }
 
-  /** undefined: it is not open. */
+  /** Reads a chunk of a snapshot. Returns undefined if the snapshot is not open. */
   readSnapshot(id: string, offset: number, maxBytes: number): Uint8Array | undefined {
     return this.#guard(() => this.#shelf.read(id, offset, maxBytes));
   }
@@ -270,8 +286,8 @@ export class LogStore {
   }
 
   /**
-   * Of everything applied, to a new file; durable when it resolves. Rejects with REFUSED, DISK or NOT_ALLOWED, and leaves
-   * nothing at `path` then; the store goes on.
+   * Saves a durable snapshot of the applied state to a new file. On failure, rejects with REFUSED, DISK or NOT_ALLOWED
+   * and writes nothing to `path`; the store stays usable.
    */
   async saveSnapshot(path: string): Promise<SnapshotInfo> {
     const id = this.#options.newId();
@@ -281,7 +297,7 @@ export class LogStore {
     return info;
   }
 
-  /** It is not opened any more. Throws what every later start will say. */
+  /** Marks the directory as having lost data, and throws the error that every later start will report. */
   condemn(why: string): void {
     this.#guard(() => {
       const directory = dirname(this.file);
@@ -290,7 +306,7 @@ export class LogStore {
     });
   }
 
-  /** Commits what is open, and ends. */
+  /** Commits the open transaction and closes the store. */
   close(): void {
     if (this.#isClosed) return;
     try {
@@ -300,7 +316,7 @@ export class LogStore {
     }
   }
 
-  /** Ends without committing what is open, as a crash would. */
+  /** Closes the store without committing, as a crash would. */
   abandon(): void {
     if (!this.#isClosed) this.#end();
   }
@@ -327,7 +343,7 @@ export class LogStore {
     this.#isClosed = true;
     this.#shelf.close();
     this.#reception.discard();
-    // What is still open is rolled back.
+    // Closing rolls back any open transaction.
     this.#opened.close();
   }
 
@@ -368,7 +384,7 @@ export class LogStore {
   #applySlice(index: number, resultsFrom: number): AppliedPart['results'] {
     const results: { index: number; term: number; result: Uint8Array }[] = [];
     const untilMs = this.#options.nowMs() + APPLY_SLICE_MS;
-    // One term only: the slice's notice is of that term then.
+    // Limit a slice to one term, so that its notice has an unambiguous term.
     let term: number | undefined;
     let seen = 0;
     while (this.applied < index) {
@@ -423,7 +439,10 @@ export class LogStore {
     return this.#base.index > before ? this.#base.index : undefined;
   }
 
-  /** Up to where the log may go now. What continues a snapshot stays, unless the log grows far beyond what it should be. */
+  /**
+   * Returns the index up to which the log may be compacted. Entries pinned by a snapshot stay unless the log exceeds
+   * `holdFactor` times its limits.
+   */
   #compactable(): number {
     const held = this.#holds.oldest(this.#shelf.oldestIndex) ?? this.applied;
     return Math.max(
@@ -432,14 +451,17 @@ export class LogStore {
     );
   }
 
-  /** At most up to `limit`, of a log that may be `factor` times as long as usual: a whole lot, or what there is too much of. */
+  /**
+   * Returns the next compaction point, at most `limit`, with the retention limits multiplied by `factor`. It covers a
+   * full batch or the excess bytes.
+   */
   #findCut(limit: number, factor: number): number {
     const { keepEntries, keepBytes } = this.#limits;
     const base = this.#base.index;
     const to = Math.min(limit, base + COMPACT_LOT);
     if (this.applied - base >= keepEntries * factor + COMPACT_LOT) return to;
     const surplus = this.#bytes - keepBytes * factor;
-    // An eighth more, so that not every slice has something to delete.
+    // Delete an extra eighth, so that not every slice has to compact.
     return surplus <= 0 ? base : this.#opened.tables.findCut(base + 1, to, surplus + keepBytes / 8);
   }
 
@@ -459,7 +481,7 @@ export class LogStore {
   async #shelve(): Promise<SnapshotInfo | undefined> {
     const id = this.#options.newId();
     try {
-      // Before the first wait, so that the log stays from here on.
+      // Pin the log before the first await, so that it cannot be compacted in between.
       this.#holds.begin(this.applied);
       const info = await this.#writeSnapshot(id, this.#shelf.pathOf(id), false);
       return this.#guard(() => {
@@ -489,7 +511,7 @@ export class LogStore {
     return { id, index, term, configuration, sizeBytes };
   }
 
-  /** One transaction: the tables of the state machine, the log and the vote change together. */
+  /** Installs a received snapshot, replacing the state machine tables, log and vote in one transaction. */
   #install(batch: PersistBatch, snapshot: SnapshotInfo): number {
     const { standing } = this.#identity;
     assert(standing.kind === 'member', 'only members receive snapshots');
@@ -534,7 +556,7 @@ function putNewMember({ database, tables }: LogDatabase, memberId: string): void
   )();
 }
 
-/** Files of a process that did not end in peace. */
+/** Deletes temporary snapshot files left by a crash. */
 function removeLeftovers(directory: string): void {
   const names = readdirSync(directory).filter(
     (name) => SnapshotShelf.isLeftover(name) || SnapshotReception.isLeftover(name),

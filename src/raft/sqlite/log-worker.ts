@@ -1,10 +1,10 @@
 /**
- * The loop of the log worker: requests come over a port, a `LogStore` carries them out in their order, replies go back.
- * Requests that wait together share one transaction, so group commit comes by itself: while one fsync runs, the next
- * batch gathers. Applying goes on in slices whenever nothing waits for the disk.
+ * The log worker's loop. It receives requests on a port, executes them in order on a `LogStore`, and replies. Queued
+ * requests share a transaction, which gives group commit: the next batch accumulates during each fsync. Entries are
+ * applied in slices whenever no write is waiting.
  *
- * Invariant: no reply that claims something durable leaves before `commit` has returned. After the first failure
- * everything is answered by `failed`.
+ * Invariants: no reply claims durability before `commit` has returned. After the first failure, every request gets
+ * `failed`.
  */
 import { type MessagePort, receiveMessageOnPort, type TransferListItem } from 'node:worker_threads';
 import { unreachable } from '../../base/assert.js';
@@ -13,21 +13,23 @@ import type { LogStore } from './log-store.js';
 import { gather, pack, transferable } from './pack.js';
 import { APPLY_COMMIT_MS, type LogReply, type LogRequest } from './protocol.js';
 
-/** Of entries and chunks in one transaction; what waits beyond it gets the next. Bytes. */
+/**
+ * Size of entries and snapshot chunks at which a group commit is closed. Further requests go into the next transaction.
+ */
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
 
 export interface LogWorkerOptions {
   readonly port: MessagePort;
-  /** Called once, at once. What it throws is answered by `failed`. */
+  /** Opens the store at startup. An exception is reported as `failed`. */
   open(): LogStore;
 }
 
-/** Returns at once; the port is closed after `close` was answered. */
+/** Starts the loop and returns immediately. The port is closed after the reply to `close`. */
 export function runLogWorker({ port, open }: LogWorkerOptions): void {
   new LogWorker(port).start(open);
 }
 
-/** Must not be answered before everything up to `index` is applied. */
+/** A request that must wait until the entries up to `index` are applied. */
 interface Waiting {
   readonly index: number;
   readonly request: Extract<LogRequest, { kind: 'read-state' | 'query' | 'open-snapshot' | 'save-snapshot' }>;
@@ -61,7 +63,7 @@ class LogWorker {
     this.#port.on('message', (request: LogRequest) => this.#onRequests(request));
   }
 
-  /** `first`, and all that came with it. */
+  /** Handles `first` and all other requests already queued on the port. */
   #onRequests(first: LogRequest): void {
     let request: LogRequest | undefined = first;
     while (request !== undefined) {
@@ -119,7 +121,7 @@ class LogWorker {
   }
 
   #persist(store: LogStore, { batch }: Extract<LogRequest, { kind: 'persist' }>): void {
-    // An installation commits what came before it by itself.
+    // Installing a snapshot also commits all earlier writes.
     const installed = store.persist(batch);
     if (installed !== undefined) {
       const { notice, shared } = store;
@@ -138,7 +140,7 @@ class LogWorker {
     this.#uncommitted = [];
   }
 
-  /** Everything that came is written: commit it, apply a slice, answer who waited for that. */
+  /** Commits pending writes, applies one slice, and answers the requests that were waiting for it. */
   #turn(): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     this.#attempt((store) => {
@@ -188,7 +190,7 @@ class LogWorker {
   #readSnapshot(store: LogStore, request: Extract<LogRequest, { kind: 'read-snapshot' }>): void {
     const { to, snapshotId, offset, maxBytes } = request;
     const data = store.readSnapshot(snapshotId, offset, maxBytes);
-    // Who asks for one that was closed has forgotten it.
+    // No reply is needed for a closed snapshot, because its transfer was abandoned.
     if (data !== undefined) this.#post({ kind: 'snapshot-read', to, snapshotId, offset, data }, transferable(data));
   }
 
@@ -220,7 +222,7 @@ class LogWorker {
     });
   }
 
-  /** What was applied does not stay open for long. */
+  /** Ensures that an open transaction is committed within `APPLY_COMMIT_MS`. */
   #watchOpen(store: LogStore): void {
     if (!store.isOpen || this.#commitTimer !== undefined) return;
     this.#commitTimer = setTimeout(() => {

@@ -1,12 +1,12 @@
 /**
- * Bytes on their way between threads: a message copies all of the buffer behind every view in it, however small the view, so
- * views are packed into one buffer first, which is handed over and not copied again.
+ * Packs byte arrays for sending between threads. `postMessage` clones the entire backing buffer of every view, so views
+ * are first copied into one buffer, which is then transferred.
  */
 import type { Entry } from '../core/protocol.js';
 
 const EMPTY = new Uint8Array(0);
 
-/** The same entries with all their data in one buffer, which is transferred once. */
+/** Returns copies of the entries whose data shares one transferable buffer. */
 export function gather(entries: readonly Entry[]): {
   readonly entries: readonly Entry[];
   readonly buffer: ArrayBuffer;
@@ -19,7 +19,7 @@ export function gather(entries: readonly Entry[]): {
   return { entries: gathered, buffer };
 }
 
-/** Copies into one buffer. (A message copies all of the buffer behind every view in it, however small the view.) */
+/** Copies `parts` into one transferable buffer and returns a view of each. */
 export function pack(parts: readonly Uint8Array[]): {
   readonly views: readonly Uint8Array[];
   readonly buffer: ArrayBuffer;
@@ -34,7 +34,10 @@ export function pack(parts: readonly Uint8Array[]): {
   return { views, buffer: all.buffer };
 }
 
-/** Bytes that are a whole buffer of their own move to the other thread; others are copied. */
+/**
+ * Returns the transfer list for `bytes`: its buffer if the view covers all of it. Otherwise the list is empty and the
+ * data is cloned.
+ */
 export function transferable(bytes: Uint8Array): readonly ArrayBuffer[] {
   const { buffer } = bytes;
   return buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength ? [buffer] : [];

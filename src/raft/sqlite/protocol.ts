@@ -1,11 +1,11 @@
 /**
- * What the Raft worker and the log worker say to each other, and what the log worker needs of a state machine. Plain data:
- * it is copied between threads, so large contents are bytes and not objects.
+ * Messages between the Raft worker and the log worker, and the state machine interface. Messages are copied between
+ * threads, so large payloads are bytes rather than objects.
  *
- * Order: requests are carried out in the order in which they came; persists that wait together share one transaction.
- * Applying needs no disk write of its own: an entry that is committed is durable in the log, so `applied` may be said
- * while the transaction is still open; it is committed with the next persist or within `APPLY_COMMIT_MS`. After a crash
- * those entries are applied again from the log: the state machine is deterministic and `applied` went back with it.
+ * Requests execute in order, and queued persists share a transaction. Applying needs no fsync of its own, because
+ * committed entries are already durable in the log. `applied` may therefore be reported while the transaction is open;
+ * it commits with the next persist or within `APPLY_COMMIT_MS`. A crash rolls back the tables and the applied index
+ * together, and the entries are replayed deterministically.
  */
 import type { Database } from 'better-sqlite3';
 import type { PlainError } from '../../base/plain-error.js';
@@ -13,32 +13,41 @@ import type { Standing } from '../core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../core/configuration.js';
 import type { Entry, PersistBatch, SnapshotInfo, StoredState } from '../core/protocol.js';
 
-/** Longest time that applied entries stay in an open transaction when nothing else is written. Ms. */
+/** Maximum time that applied entries stay in an open transaction when nothing else is written. */
 export const APPLY_COMMIT_MS = 50;
 
 /**
- * The registry, or whatever else is replicated, as tables in the same database. Called inside a transaction of the log
- * worker; must be deterministic: a function of the tables and the entry.
+ * The replicated state machine (the registry), stored as tables in the log's database. It is called inside the log
+ * worker's transaction and must be a deterministic function of its tables and the entry.
  */
 export interface StateMachine {
-  /** The newest kind of operation it can apply. Entries that need a newer one are never skipped: `apply` throws WORK_DIR_NEWER. */
+  /**
+   * The highest feature level that this build can apply. For an entry that needs more, `apply` throws WORK_DIR_NEWER
+   * instead of skipping it.
+   */
   readonly features: number;
-  /** The answer for whoever proposed the entry. Throws MesoError WORK_DIR_NEWER or WORK_DIR_CORRUPT; asserts on anything else. */
+  /**
+   * Applies an entry and returns the result for its proposer. Throws WORK_DIR_NEWER or WORK_DIR_CORRUPT; any other
+   * failure is an assertion.
+   */
   apply(entry: { readonly index: number; readonly term: number; readonly data: Uint8Array }): Uint8Array;
-  /** Everything it holds, encoded by it; for the main thread of a new leader. */
+  /** Encodes the entire state, for a new leader's main thread. */
   encodeState(): Uint8Array;
-  /** What everybody may know at once without the whole state, for example the leader's address; undefined: nothing yet. */
+  /**
+   * Encodes the notice: a small value, such as the leader's address, that members need without reading the whole state.
+   * Undefined until one is written.
+   */
   encodeNotice(): Uint8Array | undefined;
   /**
-   * The same, if an entry applied since the last call wrote it; undefined: none did. What was written again without a change is
-   * news too: it holds in a later term.
+   * Returns the notice if an entry has written it since the last call. An unchanged value is returned too, because it
+   * now belongs to a later term.
    */
   takeNotice(): Uint8Array | undefined;
-  /** What the main thread of every member has in memory, all of it; absent: nothing. */
+  /** Encodes the shared state, which every member's main thread mirrors in memory. */
   encodeShared?(): Uint8Array;
-  /** What entries applied since the last call changed of that; undefined: nothing. */
+  /** Returns the changes to the shared state since the last call, if any. */
   takeShared?(): Uint8Array | undefined;
-  /** A part of what it holds, for whoever asks; question and answer are its own. Absent: it answers nothing. */
+  /** Answers a query about part of the state. The state machine defines both encodings. */
   query?(data: Uint8Array): Uint8Array;
   /** Verifies checksums of its rows; throws WORK_DIR_CORRUPT naming what is wrong. */
   check(): void;
@@ -48,15 +57,18 @@ export interface StateMachineOptions {
   readonly database: Database;
   /** For error messages. */
   readonly file: string;
-  /** Before the first row that an earlier format has no place for: brings the database to `format`, within the transaction of `apply`. */
+  /**
+   * Migrates the database to `format` inside the `apply` transaction. Call it before writing the first row that needs
+   * that format.
+   */
   raiseFormat(format: number): void;
 }
 
-/** What a member's directory says besides the log. */
+/** The persisted identity and bootstrap state of a work directory. */
 export interface Identity {
-  /** Random, made with the directory. */
+  /** A random id, generated when the directory is created. */
   readonly memberId: MemberId;
-  /** `--name` at its first start; empty for a directory that was made before members had names. */
+  /** The stored `--name`. Empty if none has been recorded, as in directories that predate member names. */
   readonly name: string;
   readonly standing: Standing;
 }
@@ -64,11 +76,14 @@ export interface Identity {
 export type LogRequest =
   /** One transaction, or a part of one; answered by `persisted`. */
   | { readonly kind: 'persist'; readonly batch: PersistBatch }
-  /** Everything up to `index` is agreed on; answered by `applied`, in one or more parts. */
+  /** Applies the committed entries up to `index`. Answered by one or more `applied` replies. */
   | { readonly kind: 'apply'; readonly index: number; readonly resultsFrom?: number | undefined }
-  /** Durable when answered by `standing-kept`. A `member` gets `configuration` as the base of its log at index 0. */
+  /**
+   * Persists the bootstrap state; answered by `standing-kept`. For a `member`, `configuration` becomes the log's base
+   * at index 0.
+   */
   | { readonly kind: 'keep-standing'; readonly standing: Standing; readonly configuration: Configuration | undefined }
-  /** `--name` or the cluster's word for it changed. */
+  /** Persists a changed member name. */
   | { readonly kind: 'keep-name'; readonly name: string }
   | {
       readonly kind: 'read-log';
@@ -88,17 +103,20 @@ export type LogRequest =
   | { readonly kind: 'close-snapshot'; readonly snapshotId: string }
   /** Answered by `state`. */
   | { readonly kind: 'read-state'; readonly requestId: number }
-  /** To the state machine, when everything asked for before is applied; answered by `queried`. */
+  /** Queries the state machine once all earlier `apply` requests are complete. Answered by `queried`. */
   | { readonly kind: 'query'; readonly requestId: number; readonly data: Uint8Array }
   /** Writes a snapshot of everything applied to a new file at an absolute path; answered by `snapshot-saved`. */
   | { readonly kind: 'save-snapshot'; readonly requestId: number; readonly path: string }
-  /** The directory has forgotten what others count on: it is not opened any more. Answered by `failed`. */
+  /**
+   * Marks the directory as having lost acknowledged entries, so that it can never be opened again. Answered by
+   * `failed`.
+   */
   | { readonly kind: 'condemn'; readonly why: string }
-  /** Commits what is open, and ends; answered by `closed`. */
+  /** Commits the open transaction and closes the store. Answered by `closed`. */
   | { readonly kind: 'close' };
 
 export type LogReply =
-  /** First, once. */
+  /** The first reply, sent once with the state read from disk. */
   | {
       readonly kind: 'opened';
       readonly identity: Identity;
@@ -106,18 +124,21 @@ export type LogReply =
       readonly notice: Notice;
       /** `encodeShared` of the state machine. */
       readonly shared?: Uint8Array | undefined;
-      /** Voters of the cluster whose snapshot the directory was made from; empty: it was not. */
+      /** Voters of the cluster from whose snapshot the directory was restored. Empty if it was not restored. */
       readonly replaced: readonly MemberId[];
-      /** The id of that cluster, where it is known. */
+      /** Id of the cluster that the directory was restored from, if recorded. */
       readonly predecessorId?: string | undefined;
     }
   | { readonly kind: 'persisted'; readonly batch: number }
-  /** `results` of data entries only, in order, for those from `resultsFrom` of the request on; without it of all. */
+  /**
+   * Entries up to `index` were applied. `results` covers the data entries in order, starting at the request's
+   * `resultsFrom` if given.
+   */
   | {
       readonly kind: 'applied';
       readonly index: number;
       readonly results: readonly { readonly index: number; readonly term: number; readonly result: Uint8Array }[];
-      /** Set when an entry wrote it, the same or another one. */
+      /** Set if an applied entry wrote the notice, even with an unchanged value. */
       readonly notice: Notice;
       /** `takeShared` of the state machine. */
       readonly shared?: Uint8Array | undefined;
@@ -140,19 +161,19 @@ export type LogReply =
       readonly offset: number;
       readonly data: Uint8Array;
     }
-  /** It compacts by itself when the log is longer than it should be. */
+  /** The log exceeded its retention limits and was compacted up to `index`. */
   | { readonly kind: 'compacted'; readonly index: number }
   | { readonly kind: 'state'; readonly requestId: number; readonly index: number; readonly state: Uint8Array }
   | { readonly kind: 'queried'; readonly requestId: number; readonly data: Uint8Array }
   | {
       readonly kind: 'snapshot-saved';
       readonly requestId: number;
-      /** undefined: it failed, see `error`; nothing is left at the path. */
+      /** Undefined if saving failed with `error`. No file is left behind. */
       readonly snapshot: SnapshotInfo | undefined;
       readonly error: PlainError | undefined;
     }
   | { readonly kind: 'closed' }
-  /** Final: nothing of what was asked and not answered is known to have happened. The member must end. */
+  /** A fatal storage error. The outcome of all unanswered requests is unknown, and the member must stop. */
   | { readonly kind: 'failed'; readonly error: PlainError };
 
 /** `encodeNotice` of the state machine, with the term of the entry that wrote it last. */

@@ -1,13 +1,16 @@
-/** Gives a finished, durable file its name: all of it appears there, or nothing, and never in the place of another file. */
+/** Atomically moves a complete, synced file to its final name without overwriting an existing file. */
 import { closeSync, fsyncSync, linkSync, lstatSync, openSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { fileError } from './log-error.js';
 
-/** What link(2) says where there are no hard links: FAT and many network and FUSE file systems. */
+/** Errors from link(2) on file systems without hard links: FAT, and many network and FUSE file systems. */
 const NO_HARD_LINKS: ReadonlySet<string | undefined> = new Set(['EPERM', 'EOPNOTSUPP', 'ENOTSUP', 'ENOSYS', 'EMLINK']);
 
-/** Throws REFUSED when something has that name, DISK or NOT_ALLOWED; `part` is gone in any case. */
+/**
+ * Moves the temporary file `part` to `path`. Throws REFUSED if `path` exists, or DISK or NOT_ALLOWED. `part` is always
+ * removed.
+ */
 export function publishFile(part: string, path: string): void {
   try {
     if (!maybeLink(part, path)) moveToFreeName(part, path);
@@ -19,7 +22,7 @@ export function publishFile(part: string, path: string): void {
   syncDirectory(dirname(path));
 }
 
-/** False: this file system has no hard links, or what it says means that as well. */
+/** Creates a hard link. Returns false if the error may mean that hard links are unsupported. */
 function maybeLink(part: string, path: string): boolean {
   try {
     linkSync(part, path);
@@ -31,8 +34,8 @@ function maybeLink(part: string, path: string): boolean {
 }
 
 /**
- * A rename replaces what is there, and Node has none that does not. Between the look and the rename only somebody who saves to
- * the same name in the same moment can come; the directory of a log is locked.
+ * Renames `part` unless `path` exists. Node has no non-replacing rename, so this can race, but only with a simultaneous
+ * save to the same name; log directories are locked.
  */
 function moveToFreeName(part: string, path: string): void {
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) throw taken(path);

@@ -1,9 +1,9 @@
 /**
- * The tables that a member keeps beside those of its state machine, and their rows: prepared statements, protobuf and
- * checksums. Every row is verified when it is read; what does not match is WORK_DIR_CORRUPT, never a guess.
+ * Access to Raft's own tables: prepared statements, protobuf encoding and checksums. Every row is verified when read,
+ * and a mismatch throws WORK_DIR_CORRUPT.
  *
- * Tables whose name begins with `raft_` are the member's own (log, vote, identity) and never leave it; all other tables
- * are the state machine's and are what a snapshot holds. Writes must happen inside a transaction of the caller.
+ * Tables prefixed `raft_` (log, vote, identity) are local to the member. All other tables belong to the state machine
+ * and make up a snapshot. The caller must wrap writes in a transaction.
  */
 import { crc32 } from 'node:zlib';
 import type { Database, Statement } from 'better-sqlite3';
@@ -28,7 +28,7 @@ import type { Identity } from './protocol.js';
 
 export const OWN_TABLES = 'raft_';
 
-/** A step of a migration: the tables as they are since the log has members. A released step never changes. */
+/** The migration step that creates the Raft tables. It has been released and must not change. */
 export function createRaftTables(database: Database): void {
   database.exec(`
     CREATE TABLE raft_entries (
@@ -49,7 +49,7 @@ export function createRaftTables(database: Database): void {
 export interface Applied {
   readonly index: number;
   readonly term: number;
-  /** Of the entry that the state machine's notice came from; 0: it has none. */
+  /** Term of the entry that last wrote the state machine's notice, or 0 if there is none. */
   readonly noticeTerm: number;
 }
 
@@ -65,9 +65,9 @@ const CONFIGURATION = 2;
 type EntryRow = readonly [index: number, term: number, kind: number, body: Buffer, crc: number];
 
 const EMPTY = new Uint8Array(0);
-/** What an entry counts for beside its data. */
+/** Size counted for each entry in addition to its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
-/** Entries of one INSERT: half the cost of one each. */
+/** Rows per INSERT. Batching halves the cost per entry. */
 const LOT = 8;
 
 export class RaftTables {
@@ -113,7 +113,7 @@ export class RaftTables {
 
   /* ---------------------------------------------------------------- entries */
 
-  /** Behind the last one there is. */
+  /** Appends entries after the last stored one. */
   putEntries(entries: readonly Entry[]): void {
     const values = this.#values;
     let at = 0;
@@ -136,12 +136,14 @@ export class RaftTables {
     this.#deleteTo.run(index);
   }
 
-  /** What the entries of this range count for, both ends included. */
+  /** Returns the total `sizeOnDisk` of the entries in an inclusive range. */
   bytesBetween(from: number, to: number): number {
     return this.#sumBytes.get(from, to) ?? 0;
   }
 
-  /** The first index from `from` to `to` up to which entries count for `bytes` or more together; `to` if there is none. */
+  /**
+   * Returns the first index at which the entries starting at `from` total at least `bytes`, or `to` if they never do.
+   */
   findCut(from: number, to: number, bytes: number): number {
     let sum = 0;
     for (const [index, length] of this.#lengths.iterate(from, to)) {
@@ -151,7 +153,7 @@ export class RaftTables {
     return to;
   }
 
-  /** Every entry of the range is in the log. About `maxBytes`, at least one entry. */
+  /** Reads about `maxBytes` of entries, and at least one. The whole range must be in the log. */
   readEntries(from: number, to: number, maxBytes: number): Entry[] {
     const entries: Entry[] = [];
     let bytes = 0;
@@ -163,7 +165,7 @@ export class RaftTables {
     return entries;
   }
 
-  /** Verified entries from `from` on without a gap; it is damage if one is missing before `to`. */
+  /** Yields the verified entries from `from` to `to`. Throws WORK_DIR_CORRUPT if one is missing. */
   *iterate(from: number, to: number): Generator<Entry, void, undefined> {
     let expected = from;
     for (const row of this.#select.iterate(from, to)) {
@@ -198,7 +200,7 @@ export class RaftTables {
     header.writeDoubleLE(term, 8);
     header[16] = kind;
     const crc = crc32(header);
-    // Of no bytes crc32 answers 0 or what it was given, depending on where they are not.
+    // For empty input, `crc32` returns either 0 or the initial value, depending on how the buffer was allocated.
     return body.length === 0 ? crc : crc32(body, crc);
   }
 
@@ -233,7 +235,9 @@ export class RaftTables {
     return { memberId: row.member_id, name: row.name, standing: this.#standingOf(row) };
   }
 
-  /** Whether nothing was ever kept here. Verifies every row, so that one under a damaged name is not taken for none. */
+  /**
+   * Whether the database is newly initialized. Verifies every row, so that one with a corrupted key is not overlooked.
+   */
   isUntouched(): boolean {
     const rows = this.#database
       .prepare<[], { key: string; value: Buffer; crc: number }>('SELECT * FROM raft_state')
@@ -257,18 +261,21 @@ export class RaftTables {
     this.#put('base', raft.Base, { index, term, configuration: configurationToWire(configuration) });
   }
 
-  /** Of a directory that was made from a snapshot: where the cluster stood that the snapshot is from. */
+  /** Records the source cluster's id, log position and configuration in a directory restored from a snapshot. */
   putOrigin({ index, term, configuration }: Base, clusterId: string): void {
     const wire = configurationToWire(configuration);
     this.#put('origin', raft.Base, { index, term, configuration: wire, cluster_id: clusterId });
   }
 
-  /** The id of that cluster; undefined: there is none, or a release restored the directory that did not write it down. */
+  /**
+   * Returns the id of the cluster that this directory was restored from. Undefined if it was not restored, or by a
+   * release that did not record the id.
+   */
   findPredecessor(): string | undefined {
     return this.#find('origin', raft.Base)?.cluster_id;
   }
 
-  /** Voters of that cluster; none: the directory is no such one. */
+  /** Returns the voters of the cluster that this directory was restored from. Empty if it was not restored. */
   getReplaced(): readonly MemberId[] {
     if (this.#getState.get('origin') === undefined) return [];
     return this.#configuration(this.#get('origin', raft.Base).configuration).voters;
@@ -333,7 +340,7 @@ export class RaftTables {
   }
 }
 
-/** What an entry counts for in bounds. Bytes. */
+/** Returns the size in bytes that an entry counts towards storage limits. */
 export function sizeOnDisk({ body }: Entry): number {
   return ENTRY_OVERHEAD_BYTES + (body.kind === 'data' ? body.data.length : 0);
 }
@@ -359,7 +366,7 @@ function standingToWire(standing: Standing): Omit<raft.Identity, 'member_id' | '
   }
 }
 
-/** Of a database whose log begins: what it needs before it can be opened as one. */
+/** The rows that a database needs before it can be opened as a Raft log. */
 export interface FirstRows {
   readonly identity: Identity;
   readonly hardState: HardState;
@@ -367,7 +374,7 @@ export interface FirstRows {
   readonly applied: Applied;
 }
 
-/** For migrations from formats that had no members, new directories and restored ones. */
+/** Initializes the Raft state of a new directory, a restored one, or one migrated from a format without members. */
 export function putFirstRows(tables: RaftTables, { identity, hardState, base, applied }: FirstRows): void {
   assert(applied.index >= base.index, 'what is not in the log is in the state machine');
   tables.putIdentity(identity);

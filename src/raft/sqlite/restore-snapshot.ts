@@ -1,7 +1,7 @@
 /**
- * Makes the directory of a new cluster of one from a snapshot, after the loss of a quorum. The cluster and its only member get
- * new ids, so that old members cannot come back; what was agreed on after the snapshot is unknowable here. The database gets
- * its name when it is whole: a crash leaves no directory that could be started.
+ * Creates the work directory of a new single-member cluster from a snapshot, after quorum was lost. The cluster and the
+ * member get new ids, so old members cannot rejoin. Entries committed after the snapshot are lost. The database is
+ * published only when complete, so a crash never leaves a startable directory.
  */
 import { closeSync, constants, copyFileSync, fsyncSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -17,18 +17,18 @@ import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
 import { unsealSnapshot } from './snapshot-reception.js';
 
 /**
- * The lost cluster went on electing leaders after the snapshot, nobody knows how many. Agents that follow the new one take no leader of a lower
- * term than they have seen.
+ * Added to the snapshot's term. The lost cluster may have held any number of later elections, and agents reject a
+ * leader with a lower term than they have seen.
  */
 const LOST_TERMS = 1_000_000;
 
 export interface RestoreOptions {
-  /** The snapshot; it stays as it is. */
+  /** Path of the snapshot, which is not modified. */
   readonly snapshotFile: string;
-  /** The database to make; its directory is new or empty. */
+  /** Path of the database to create. Its directory must be new or empty. */
   readonly file: string;
   readonly migrations: readonly Migration[];
-  /** The only member: its id is made here. */
+  /** Name of the only member. Its id is generated. */
   readonly name: string;
   readonly address: string;
   newId(): string;
@@ -40,11 +40,14 @@ export interface Restored {
   readonly configuration: Configuration;
   readonly index: number;
   readonly term: number;
-  /** What does not come back: the old cluster's id and its members; whatever came after `index` as well. */
+  /** The old cluster's id and members, which are discarded along with any entries after `index`. */
   readonly dropped: { readonly clusterId: string; readonly members: readonly Member[] };
 }
 
-/** Throws WORK_DIR_CORRUPT or WORK_DIR_NEWER of the snapshot, REFUSED where something is in the way, NOT_ALLOWED or DISK. */
+/**
+ * Restores a snapshot. Throws WORK_DIR_CORRUPT or WORK_DIR_NEWER for a bad snapshot, REFUSED if the directory is not
+ * empty, NOT_ALLOWED or DISK.
+ */
 export function restoreSnapshot(options: RestoreOptions): Restored {
   const { snapshotFile, file, migrations } = options;
   const info = readSnapshotFile(snapshotFile);

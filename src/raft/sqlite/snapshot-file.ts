@@ -1,10 +1,10 @@
 /**
- * The file of a snapshot: a SQLite database with the tables of the state machine (those of the member are there and
- * empty, so that migrations find what they expect), and behind it what it is of:
+ * The snapshot file format: a SQLite database with the state machine's tables, followed by metadata. The Raft tables
+ * are present but empty, because migrations expect them.
  *
- *   database | SnapshotTrailer | SHA-256 of both | length of the trailer, 4 bytes | magic, 8 bytes
+ * Layout: database | SnapshotTrailer | SHA-256 of both | trailer length (4 bytes) | magic (8 bytes)
  *
- * `sqlite3 FILE` can read it. It never holds votes, identity or log of the member that wrote it.
+ * `sqlite3 FILE` can read it. It never contains the vote, identity or log of the member that wrote it.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -26,16 +26,16 @@ export interface SnapshotFileInfo {
   readonly clusterId: string;
   readonly index: number;
   readonly term: number;
-  /** Of the last entry that is in it. */
+  /** The configuration as of the snapshot's last entry. */
   readonly configuration: Configuration;
-  /** Of its tables: how many migrations made them. */
+  /** The schema format: the number of migrations applied. */
   readonly format: number;
   readonly noticeTerm: number;
   readonly databaseBytes: number;
   readonly sizeBytes: number;
 }
 
-/** What follows a database of `databaseBytes` bytes of which `hash` has seen all. */
+/** Encodes everything that follows the database in the file. `hash` must already cover the whole database. */
 export function encodeTrailer(info: Omit<SnapshotFileInfo, 'sizeBytes'>, hash: Hash): Uint8Array {
   const trailer = encodeProtobuf(raft.SnapshotTrailer, {
     version: VERSION,

@@ -1,7 +1,7 @@
 /**
- * Receives a snapshot into a file and puts it in the place of the state machine. Each chunk is durable before it is
- * acknowledged. The received file is only read by the installing transaction: it changes one database, so a crash leaves the
- * old state or the new one, and what is left of the file goes when the member starts again.
+ * Receives a snapshot into a file and installs its tables. Each chunk is synced before it is acknowledged. The
+ * installing transaction only reads the file and writes a single database, so a crash leaves either the old or the new
+ * state. A leftover file is deleted at the next start.
  */
 import { closeSync, fdatasyncSync, ftruncateSync, openSync, rmSync, truncateSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,11 +14,11 @@ import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
 
 const RECEIVED = 'received.snapshot';
 
-/** Where a snapshot is to be put. */
+/** The database into which a snapshot is installed. */
 export interface SnapshotPlace {
   readonly clusterId: string;
   readonly migrations: readonly Migration[];
-  /** That the database there has now. */
+  /** The current format of the target database. */
   readonly format: number;
 }
 
@@ -36,7 +36,7 @@ export class SnapshotReception {
     return name.startsWith(RECEIVED);
   }
 
-  /** Durable when it returns. */
+  /** Writes a chunk and syncs it to disk. */
   write({ snapshot, offset, data }: Chunk): void {
     if (offset === 0) this.#begin(snapshot.id);
     const receiving = this.#receiving;
@@ -47,7 +47,10 @@ export class SnapshotReception {
     receiving.bytes += data.length;
   }
 
-  /** Verifies what was received and brings its tables to the format of the place, if that is the newer one. The result's format is the one they have then. */
+  /**
+   * Verifies the received file and migrates it to the target's format if that is newer. Returns its metadata with the
+   * resulting format.
+   */
   finish(snapshot: SnapshotInfo, { clusterId, migrations, format }: SnapshotPlace): SnapshotFileInfo {
     const receiving = this.#receiving;
     assert(
@@ -62,7 +65,7 @@ export class SnapshotReception {
     return { ...info, format: unsealSnapshot(this.path, info, migrations, format) };
   }
 
-  /** Nothing is being received any more. */
+  /** Closes and deletes the received file. */
   discard(): void {
     this.#end();
     rmSync(this.path, { force: true });
@@ -81,7 +84,10 @@ export class SnapshotReception {
   }
 }
 
-/** Makes a verified snapshot into a plain database: of `wanted` or what this build needs or what it is, whichever is newest. Returns its format. */
+/**
+ * Strips the trailer from a verified snapshot and migrates it to at least `wanted` and this build's minimum format.
+ * Returns the resulting format.
+ */
 export function unsealSnapshot(
   path: string,
   { databaseBytes, format }: SnapshotFileInfo,

@@ -1,6 +1,7 @@
 /**
- * Snapshot files that this member gives to others: one file serves everybody who asks while the log still continues it.
- * Ids are never used twice. Files live in the member's directory and go with their last reader, or when it starts again.
+ * Reference-counted snapshot files that are being sent to followers. One file serves all followers as long as the log
+ * still has the entries after it. Ids are never reused. A file is deleted when its last reader finishes, or at the next
+ * start.
  */
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,13 +34,13 @@ export class SnapshotShelf {
     return join(this.#directory, `${PREFIX}${id}`);
   }
 
-  /** The oldest index that somebody is being sent. */
+  /** The lowest index of any open snapshot. */
   get oldestIndex(): number | undefined {
     const indexes = [...this.#shelved.values()].map(({ info }) => info.index);
     return indexes.length === 0 ? undefined : Math.min(...indexes);
   }
 
-  /** One more reader for a snapshot that the log beginning behind `baseIndex` continues. */
+  /** Adds a reader to an open snapshot whose index is at least `baseIndex`, and returns it if there is one. */
   reuse(baseIndex: number): SnapshotInfo | undefined {
     for (const shelved of this.#shelved.values()) {
       if (shelved.info.index < baseIndex) continue;
@@ -49,14 +50,14 @@ export class SnapshotShelf {
     return undefined;
   }
 
-  /** Written to `pathOf(info.id)`; its first reader has it. */
+  /** Registers the file at `pathOf(info.id)` with one reader. */
   add(info: SnapshotInfo): void {
     assert(!this.#shelved.has(info.id), 'an id names one file');
     const path = this.pathOf(info.id);
     this.#shelved.set(info.id, { info, path, descriptor: openSync(path, 'r'), readers: 1 });
   }
 
-  /** undefined: nobody has opened it, or not any more. */
+  /** Reads a chunk. Returns undefined if the snapshot is not open. */
   read(id: string, offset: number, maxBytes: number): Uint8Array | undefined {
     const shelved = this.#shelved.get(id);
     if (shelved === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * Writes a snapshot while the log goes on: a second connection holds a read transaction on the state of one moment (WAL
- * gives it that), rows are copied in slices of a few milliseconds, and between the slices the thread does its other work.
- * What the write-ahead log grows by meanwhile is bounded: a snapshot that takes too long is given up.
+ * Writes a snapshot without blocking the log. A second connection holds a read transaction, which WAL mode keeps
+ * consistent, and copies rows in slices of a few milliseconds. The snapshot is aborted if the WAL grows too large in
+ * the meantime.
  */
 import { createHash } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
@@ -16,20 +16,20 @@ import { BLOCK_BYTES, encodeTrailer, type SnapshotFileInfo } from './snapshot-fi
 const SLICE_MS = 2;
 
 export interface SnapshotJob {
-  /** The database of the member; what it holds when the job begins is what the snapshot holds. */
+  /** The member's database. The snapshot captures its contents at the start of the job. */
   readonly sourceFile: string;
-  /** Must not be there; nothing is left of it when the job fails. */
+  /** The output file, which must not exist. It is deleted if the job fails. */
   readonly path: string;
   readonly info: Omit<SnapshotFileInfo, 'format' | 'sizeBytes' | 'databaseBytes'>;
-  /** Whether it must survive a power cut. */
+  /** Whether to fsync the finished file. */
   readonly isDurable: boolean;
   readonly maxWalBytes: number;
   nowMs(): number;
-  /** The member ends: stop as soon as possible. */
+  /** Whether the member is shutting down, which aborts the job. */
   isAbandoned(): boolean;
 }
 
-/** The connection is opened before this returns. Rejects with DISK, or REFUSED if it was given up. */
+/** Writes a snapshot. The read transaction starts synchronously. Rejects with DISK, or with REFUSED if aborted. */
 export async function writeSnapshot(job: SnapshotJob): Promise<SnapshotFileInfo> {
   let source: Database | undefined;
   try {
@@ -64,7 +64,7 @@ class Pace {
     return this.job.nowMs() >= this.#untilMs;
   }
 
-  /** Lets others work. */
+  /** Yields to the event loop, then throws if the snapshot must be aborted. */
   async pause(): Promise<void> {
     await nextTurn();
     if (this.job.isAbandoned()) throw new MesoError('REFUSED', 'the snapshot was given up: the member ends');
@@ -81,7 +81,7 @@ async function copyTables(source: Database, job: SnapshotJob, format: number): P
   const pace = new Pace(job);
   const target = new Sqlite(job.path);
   try {
-    // Until it is sealed nobody takes the file for a snapshot: it needs no journal.
+    // No journal is needed, because the file is not a valid snapshot until its trailer is written.
     target.pragma('journal_mode = OFF');
     target.pragma('synchronous = OFF');
     target.pragma('cache_size = -2000');
@@ -114,12 +114,12 @@ async function copyTable(source: Database, target: Database, table: string, pace
   );
   for (const row of rows.iterate()) {
     insert.run(row);
-    // One may be as large as a thousand others.
+    // Check the time after every row, because row sizes vary a thousandfold.
     if (pace.isOver) await pace.pause();
   }
 }
 
-/** Appends what makes a database into a snapshot. */
+/** Appends the snapshot trailer and checksum to the copied database. */
 async function seal(job: SnapshotJob, format: number): Promise<SnapshotFileInfo> {
   const pace = new Pace(job);
   const handle = await open(job.path, 'r+');

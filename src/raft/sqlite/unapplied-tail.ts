@@ -1,8 +1,8 @@
 /**
- * The end of the log in memory, from what was written to what was applied: entries are usually agreed on right after they
- * were written, and need not be read back. Bounded: beyond that they come from the disk.
+ * Caches entries that are written but not yet applied. They usually commit right away, so this avoids reading them
+ * back. If the cache overflows, entries are read from disk.
  *
- * Invariant: `entries` is the end of the log without gaps, or empty.
+ * Invariant: `#entries` is a contiguous suffix of the log, or empty.
  */
 import type { Entry } from '../core/protocol.js';
 import { sizeOnDisk } from './raft-tables.js';
@@ -13,7 +13,7 @@ export class UnappliedTail {
   #entries: Entry[] = [];
   #bytes = 0;
 
-  /** Directly behind the last ones. */
+  /** Appends entries, which must directly follow the previous ones. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#entries.push(entry);
@@ -29,7 +29,7 @@ export class UnappliedTail {
     }
   }
 
-  /** From `from` to `to`; they and what is before them leave it. undefined: they are not here. */
+  /** Returns the entries from `from` to `to`, or undefined if they are not cached. */
   take(from: number, to: number): readonly Entry[] | undefined {
     const first = this.#entries[0]?.index;
     if (first === undefined || first > from) return undefined;
@@ -37,7 +37,7 @@ export class UnappliedTail {
     return taken.length === 0 ? undefined : taken;
   }
 
-  /** Everything up to `index` is not asked for any more. */
+  /** Evicts the entries up to `index`. */
   forgetTo(index: number): void {
     const first = this.#entries[0]?.index;
     if (first === undefined || index < first) return;

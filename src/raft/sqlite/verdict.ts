@@ -1,6 +1,7 @@
 /**
- * A directory that has forgotten what its member acknowledged: most often somebody put it back from a copy. Only the leader of that moment
- * can notice, and the next one would count on what is not there. So the verdict is kept, as a file beside the database.
+ * A marker file for a directory that has lost acknowledged entries, usually because it was restored from a copy. The
+ * loss is only detectable under the leader that received the acknowledgements, and the next leader would trust the
+ * member. The marker makes the failure permanent.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ export function keepVerdict(directory: string, why: string): void {
   syncDirectory(directory);
 }
 
-/** Throws WORK_DIR_CORRUPT if there is one. */
+/** Throws WORK_DIR_CORRUPT if the directory has a data-loss marker. */
 export function checkVerdict(directory: string): void {
   const file = join(directory, NAME);
   if (!existsSync(file)) return;
