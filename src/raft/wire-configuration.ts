@@ -1,6 +1,6 @@
 /**
- * Configurations and descriptions of snapshots between memory and protobuf. Decoding trusts nothing: what breaks an
- * invariant of a configuration, or is of a newer version, is a Rejection and never used.
+ * Converts configurations and snapshot metadata to and from protobuf. Decoding rejects configurations that violate an
+ * invariant or have a newer version.
  */
 import { AssertionError } from '../base/assert.js';
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
@@ -22,7 +22,10 @@ export function configurationToWire({ members, voters, outgoing, learners }: Con
   };
 }
 
-/** A Rejection 'unimplemented' says that a newer version wrote it, 'invalid' that it breaks an invariant. */
+/**
+ * Decodes a configuration. Returns `unimplemented` if it has a newer version, and `invalid` if it violates an
+ * invariant.
+ */
 export function configurationFromWire(wire: raft.Configuration): Configuration | Rejection {
   const { version, members = [], voters = [], outgoing = [], learners = [] } = wire;
   if (version > CONFIGURATION_VERSION)
@@ -62,7 +65,7 @@ export function snapshotInfoFromWire(wire: raft.SnapshotInfo): SnapshotInfo | Re
   return { id: wire.id, index, term, configuration, sizeBytes };
 }
 
-/** Indexes, terms and sizes are counted in doubles everywhere; undefined: too large for one. */
+/** Converts a wire index, term or size to a number. Returns undefined if it is negative or not a safe integer. */
 export function wholeNumber(value: Int64): number | undefined {
   return typeof value === 'number' && value >= 0 ? value : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Lengths and sizes as they are drawn: closed set of distributions, sampled from a given generator only, so that a seed makes
- * the same work every time. Lengths are never negative: what a normal distribution has below zero is drawn again.
+ * Probability distributions for task durations and job sizes. Sampling uses only the given generator, so a seed always
+ * produces the same workload. Negative samples of a normal distribution are redrawn.
  */
 import type { Random } from '../base/random.js';
 
@@ -9,12 +9,12 @@ export type Distribution =
   | { readonly kind: 'uniform'; readonly min: number; readonly max: number }
   | { readonly kind: 'exponential'; readonly mean: number }
   | { readonly kind: 'normal'; readonly mean: number; readonly sd: number }
-  /** The median of it, and the standard deviation of its logarithm. */
+  /** A log-normal distribution. `sigma` is the standard deviation of the logarithm. */
   | { readonly kind: 'lognormal'; readonly median: number; readonly sigma: number }
   /** One of the recorded values, each as likely as the others. */
   | { readonly kind: 'recorded'; readonly values: readonly number[] };
 
-/** Draws of a normal distribution that may fall below zero before it counts as zero. */
+/** Number of attempts to draw a positive normal sample before returning zero. */
 const MAX_REDRAWS = 16;
 
 export function sample(distribution: Distribution, random: Random): number {
@@ -34,7 +34,7 @@ export function sample(distribution: Distribution, random: Random): number {
   }
 }
 
-/** At least 1. */
+/** Draws a sample and rounds it to an integer of at least 1. */
 export function sampleCount(distribution: Distribution, random: Random): number {
   return Math.max(1, Math.round(sample(distribution, random)));
 }
@@ -51,7 +51,7 @@ function positiveNormal(mean: number, sd: number, random: Random): number {
   return 0;
 }
 
-/** Box and Muller; one of the pair is thrown away, which keeps the draws independent of who drew before. */
+/** Box-Muller transform. The second value is discarded, so that no state carries over between callers. */
 function standardNormal(random: Random): number {
   return Math.sqrt(-2 * Math.log(1 - random.next())) * Math.cos(2 * Math.PI * random.next());
 }

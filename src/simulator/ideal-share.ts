@@ -1,33 +1,36 @@
 /**
- * The division that DRF would make if the cluster were one machine and tasks could be cut at will: progressive filling (Ghodsi
- * et al., NSDI 2011, section 4.2), by weights along the tree of roles, guarantees first, never beyond limits or demand. What
- * the allocator did is measured against it. Works in steps of a small part of the cluster, so the answer is exact to about
- * one step. Amounts are columns of one number for each scalar of the cluster.
+ * Computes the ideal DRF shares, as if the cluster were one machine and tasks were infinitely divisible. The
+ * allocator's fairness is measured against them. Uses progressive filling (Ghodsi et al., NSDI 2011, section 4.2) with
+ * hierarchical role weights: guarantees first, and never beyond limits or demand. The result is accurate to about one
+ * filling step. Amounts are vectors with one element per scalar resource.
  */
 import { present } from '../base/assert.js';
 import type { RolePolicy } from './scenario.js';
 
-/** A framework that wants tasks now. */
+/** A framework's current demand for tasks. */
 export interface Demand {
   readonly role: string;
-  /** Of one task. */
+  /** The resources of one task. */
   readonly perTask: Float64Array;
-  /** That run or wait; may be Infinity. */
+  /** Number of running and waiting tasks, possibly Infinity. */
   readonly tasks: number;
 }
 
 export interface IdealCluster {
   readonly names: readonly string[];
   readonly totals: Float64Array;
-  /** Names that do not count for shares. */
+  /** Resource names that are excluded from fair sharing. */
   readonly excluded: ReadonlySet<string>;
   readonly roles: ReadonlyMap<string, RolePolicy>;
 }
 
-/** Parts of the cluster by which dominant shares grow at a time, at least; and for each framework, so that all get some. */
+/**
+ * The cluster is filled in `STEPS` increments, or `STEPS_OF_EACH` per framework if that is more, so that each gets
+ * some.
+ */
 const STEPS = 2000;
 const STEPS_OF_EACH = 4;
-/** Rests that rounding leaves. */
+/** Tolerance for floating-point rounding. */
 const NOTHING = 1e-9;
 
 interface Node {
@@ -35,21 +38,21 @@ interface Node {
   readonly weight: number;
   readonly has: Float64Array;
   readonly children: Node[];
-  /** undefined: nothing is set. */
+  /** The role's quota guarantees, if any. */
   readonly guarantees: Float64Array | undefined;
   readonly limits: Float64Array | undefined;
-  /** Of a framework. */
+  /** Set for leaves, which are frameworks. */
   readonly demand: Demand | undefined;
   left: number;
-  /** Among its siblings. */
+  /** Index among the siblings, used to break ties. */
   readonly place: number;
-  /** Dominant share for each unit of weight. */
+  /** The dominant share divided by the weight. */
   share: number;
-  /** The children that can grow: a heap, the one with the least share first. */
+  /** A min-heap by share of the children that can still grow. */
   open: Node[];
 }
 
-/** The dominant share of each demand, 0 to 1, in their order; weights are in it, not divided out of it. */
+/** Computes the ideal dominant share (0 to 1) of each demand, in input order. The results are not divided by weight. */
 export class IdealShares {
   readonly #counted: readonly boolean[];
   #step = 1 / STEPS;
@@ -71,7 +74,7 @@ export class IdealShares {
     return leaves.map((leaf) => this.shareOf(leaf.has));
   }
 
-  /** Largest part of any counted scalar. */
+  /** Returns the dominant share of a resource vector. */
   shareOf(has: Float64Array): number {
     const { totals } = this.cluster;
     let share = 0;
@@ -82,7 +85,7 @@ export class IdealShares {
     return share;
   }
 
-  /** Lets whoever has least grow, until nobody of `may` can. */
+  /** Repeatedly grows the leaf with the lowest share, until no leaf that satisfies `may` can grow. */
   #fill(root: Node, leaves: readonly Node[], free: Float64Array, may: (leaf: Node) => boolean): void {
     const able = new Set(leaves.filter((leaf) => leaf.left > NOTHING && may(leaf)));
     openBelow(root, able);
@@ -92,7 +95,7 @@ export class IdealShares {
     }
   }
 
-  /** It was the first at every level, and has more now. */
+  /** Updates the shares and heaps on the path of a leaf that has just grown. It was the heap minimum at every level. */
   #settle(leaf: Node, canGrow: boolean): void {
     let isOpen = canGrow;
     for (let at = leaf; at.parent !== undefined; at = at.parent) {
@@ -104,7 +107,7 @@ export class IdealShares {
     }
   }
 
-  /** Returns whether it can grow again. */
+  /** Gives a leaf one step of resources. Returns whether it can grow further. */
   #grow(leaf: Node, free: Float64Array): boolean {
     const demand = present(leaf.demand, 'frameworks grow');
     const ofOne = this.shareOf(demand.perTask);
@@ -117,7 +120,7 @@ export class IdealShares {
     return given === wanted && leaf.left > NOTHING;
   }
 
-  /** What guarantees lack although nobody asks for it stays free. */
+  /** Removes unmet guarantees from the free resources, even if their role has no demand. */
   #keepGuarantees(roles: readonly Node[], free: Float64Array): void {
     for (const { guarantees, has } of roles)
       guarantees?.forEach((amount, i) => {
@@ -159,7 +162,7 @@ export class IdealShares {
   }
 }
 
-/** Its nearest guarantee, its own or an ancestor's, is not met in something that it uses. */
+/** Whether the leaf's nearest guarantee is unmet for a resource that its tasks use. */
 function lacksGuarantee(leaf: Node): boolean {
   let at: Node | undefined = leaf;
   while (at !== undefined && at.guarantees === undefined) at = at.parent;
@@ -169,7 +172,7 @@ function lacksGuarantee(leaf: Node): boolean {
   );
 }
 
-/** Tasks that fit into what is free and below all limits. */
+/** Returns how many tasks fit within the free resources and all quota limits. */
 function roomFor(leaf: Node, perTask: Float64Array, free: Float64Array): number {
   let room = Number.POSITIVE_INFINITY;
   perTask.forEach((amount, i) => {
@@ -181,10 +184,10 @@ function roomFor(leaf: Node, perTask: Float64Array, free: Float64Array): number 
   return room;
 }
 
-/** Returns whether one of `able` is there. */
+/** Builds the heaps of growable children in a subtree. Returns whether it contains a leaf in `able`. */
 function openBelow(node: Node, able: ReadonlySet<Node>): boolean {
   if (node.demand !== undefined) return able.has(node);
-  // What is in order is a heap.
+  // A sorted array is a valid heap.
   node.open = node.children.filter((child) => openBelow(child, able)).sort((a, b) => (isBefore(a, b) ? -1 : 1));
   return node.open.length > 0;
 }
@@ -206,7 +209,7 @@ function removeFirst(heap: Node[]): void {
   sinkFirst(heap);
 }
 
-/** The first has more than before. */
+/** Sifts the root down after its share increased. */
 function sinkFirst(heap: Node[]): void {
   const node = present(heap[0], 'somebody can grow');
   let at = 0;

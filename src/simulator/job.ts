@@ -1,7 +1,8 @@
 /**
- * One job of a simulated framework: tasks that are alike, in one or more stages, each with the agents where its input lies.
- * Says which task may start on an agent; knows nothing of offers. Delay scheduling: a job lets offers pass until it has
- * waited `delayMs` since its last launch, then takes any agent (Zaharia et al., EuroSys 2010, with one level of locality).
+ * A job of a simulated framework: identical tasks in one or more stages, each with the agents that store its input. It
+ * decides which task may start on an agent, and does not deal with offers. With delay scheduling, a job skips non-local
+ * agents for `delayMs` and then accepts any; each launch resets the wait (Zaharia et al., EuroSys 2010, with one
+ * locality level).
  */
 import { assert } from '../base/assert.js';
 import { type Random, seededRandom } from '../base/random.js';
@@ -10,43 +11,43 @@ import type { LocalitySpec } from './scenario.js';
 
 export interface JobOptions {
   readonly arrivedMs: number;
-  /** Tasks of each stage; Infinity: a backlog without an end. */
+  /** Tasks per stage. Infinity means an endless backlog. */
   readonly tasks: number;
   readonly stages: number;
   readonly parallelism: number;
-  /** Of one task, tagged with the role of the framework. */
+  /** The resources of one task, tagged with the framework's role. */
   readonly resources: Resources;
-  /** undefined: drawn for each task. */
+  /** A fixed task duration. If undefined, it is sampled per task. */
   readonly lengthMs: number | undefined;
   readonly locality: LocalitySpec | undefined;
 }
 
 export interface JobContext {
-  /** Of the cluster. */
+  /** Number of agents in the cluster. */
   readonly agents: number;
   readonly seed: number;
 }
 
-/** Tells the generator of places from that of lengths. */
+/** XORed into the seed, so that input locations and durations use different random streams. */
 const PLACES = 0x9e3779b9;
 
-/** Where a task may start: on an agent that has its input, on one that has not, nowhere yet. */
+/** Whether a task starts on an agent with its input, on another agent, or not yet. */
 export type Placement = 'local' | 'remote' | 'none';
 
 export class Job {
   readonly resources: Resources;
   readonly arrivedMs: number;
   readonly lengthMs: number | undefined;
-  /** The lengths of its tasks are drawn from it, in the order of their launch. */
+  /** The generator for task durations, sampled in launch order. */
   readonly lengths: Random;
   readonly #places: Random;
   readonly #agents: number;
-  /** When the tasks that wait now began to wait. */
+  /** Time at which the current stage's tasks became ready. */
   readyMs: number;
   waiting: number;
   running = 0;
   #stagesLeft: number;
-  /** By agent: tasks whose input lies there; those that have started are dropped when they are met. */
+  /** Tasks by the agent that stores their input. Started tasks are removed lazily. */
   readonly #tasksAt = new Map<number, number[]>();
   /** By task of the stage: whether it has started. */
   #started = new Uint8Array(0);
@@ -77,7 +78,7 @@ export class Job {
     return this.waiting === 0 && this.running === 0 && this.#stagesLeft === 0;
   }
 
-  /** Tasks that would run now if there were room: what the ideal share is reckoned from. */
+  /** Number of tasks that would be running with unlimited capacity. This is the demand for the ideal share. */
   get wanted(): number {
     return Math.min(this.waiting + this.running, this.options.parallelism);
   }
@@ -93,7 +94,7 @@ export class Job {
     return placement;
   }
 
-  /** Returns whether a next stage begins. */
+  /** Records a finished task. Returns whether that starts the next stage. */
   endTask(nowMs: number): boolean {
     this.running--;
     if (this.waiting > 0 || this.running > 0 || this.#stagesLeft === 0) return false;
@@ -104,7 +105,7 @@ export class Job {
     return true;
   }
 
-  /** What waits will never start: the framework has stopped. */
+  /** Cancels the waiting tasks and remaining stages when the framework stops. */
   cancelWaiting(): void {
     this.waiting = 0;
     this.#stagesLeft = 0;

@@ -1,6 +1,6 @@
 /**
- * Watches a simulation and says at the end what came of it: utilisation, shares against the ideal, waiting times. It changes
- * nothing; the same events with another sample distance give the same utilisation, waits and launches.
+ * Records a simulation and computes its results: utilization, actual and ideal shares, and waiting times. It does not
+ * affect the run, so utilization, waits and launches are independent of the sampling interval.
  */
 import { present } from '../base/assert.js';
 import type { Resources } from '../offers/resources/resources.js';
@@ -38,7 +38,7 @@ export class Observer {
   readonly #used: UsageMeter;
   readonly #offered: UsageMeter;
   readonly #watched = new Map<SimulatedFramework, Watched>();
-  /** Of the frameworks subscribed to exactly this role. */
+  /** Usage by role, excluding subroles. */
   readonly #roles = new Map<string, RoleWatched>();
   readonly #timesMs: number[] = [];
   readonly #usedSeries: Float64Array[] = [];
@@ -130,7 +130,7 @@ export class Observer {
     this.#roles.get(framework.spec.role)?.used.change(nowMs, columns, sign);
   }
 
-  /** Its tasks as if they were all like their mean. */
+  /** Returns the framework's demand, treating all its tasks as having the mean size. */
   #demandOf(framework: SimulatedFramework): Demand {
     const { names, totals } = this.#scalars;
     const wanted = [...framework.wantedTasks()];
@@ -207,7 +207,10 @@ export class Observer {
     };
   }
 
-  /** With jobs that come and go, demand never settles. */
+  /**
+   * Returns the largest steady-state fairness error. Undefined unless all frameworks have a backlog, since demand
+   * otherwise keeps changing.
+   */
   #settledError(meanTaskMs: number): number | undefined {
     const { frameworks } = this.scenario;
     if (frameworks.some(({ arrivals }) => arrivals.kind !== 'backlog')) return undefined;

@@ -1,12 +1,12 @@
 /**
- * The same work on a cluster that is cut up: each partition has some of the agents and some of the frameworks, and what is
- * idle in one is of no use to another. What a shared cluster gains over it.
+ * Compares a shared cluster with static partitioning. Each partition gets some of the agents and frameworks, and cannot
+ * use another's idle resources.
  */
 import type { Quantiles, SimulationResult } from './result.js';
 import type { AgentGroup, Scenario } from './scenario.js';
 
 export interface Partition {
-  /** Groups of frameworks. */
+  /** Names of the framework groups in this partition. */
   readonly frameworks: readonly string[];
   readonly agents: number;
 }
@@ -16,25 +16,25 @@ export interface Comparison {
   readonly groups: readonly ComparedGroup[];
 }
 
-/** Parts of the total that tasks used on average, 0 to 1. */
+/** Mean utilization of one resource (0 to 1) in the shared and the partitioned cluster. */
 export interface ComparedResource {
   readonly name: string;
   readonly shared: number;
   readonly partitioned: number;
 }
 
-/** Frameworks that are copies of one. */
+/** Results for one group of identical frameworks in the shared and the partitioned cluster. */
 export interface ComparedGroup {
   readonly name: string;
   readonly tasksEnded: { readonly shared: number; readonly partitioned: number };
   readonly jobsDone: { readonly shared: number; readonly partitioned: number };
-  /** Milliseconds a job on average; undefined: none was done. */
+  /** Mean job completion time. Undefined if no job completed. */
   readonly jobMs: { readonly shared: number | undefined; readonly partitioned: number | undefined };
-  /** How many times as fast jobs are on the shared cluster; undefined: not known. */
+  /** Partitioned job time divided by shared job time. Undefined if either is missing. */
   readonly speedUp: number | undefined;
 }
 
-/** A scenario for each partition; agents are dealt out in their order. */
+/** Returns one scenario per partition, assigning agents in order. */
 export function partitionScenarios(scenario: Scenario, partitions: readonly Partition[]): readonly Scenario[] {
   const left = scenario.agents.map((group) => ({ group, taken: 0 }));
   return partitions.map(({ frameworks, agents }) => ({

@@ -1,13 +1,16 @@
-/** What a simulation found. Shares and parts are 0 to 1, times milliseconds of virtual time; series have a point a sample. */
+/**
+ * The results of a simulation. Shares and fractions range from 0 to 1, times are virtual milliseconds, and each series
+ * has one point per sample.
+ */
 
 export interface SimulationResult {
   readonly name: string;
   readonly seed: number;
   readonly durationMs: number;
   readonly agents: number;
-  /** Points in time of all series. */
+  /** The sample times of all series. */
   readonly timesMs: readonly number[];
-  /** By scalar of the cluster. */
+  /** Utilization of each scalar resource. */
   readonly resources: readonly ResourceUse[];
   readonly frameworks: readonly FrameworkOutcome[];
   readonly roles: readonly RoleOutcome[];
@@ -16,25 +19,25 @@ export interface SimulationResult {
   readonly launched: number;
   readonly ended: number;
   readonly offers: number;
-  /** Of tasks with a preference, the part that ran where its input lies; undefined: there were none. */
+  /** Fraction of the tasks with a locality preference that ran where their input is. Undefined if there were none. */
   readonly locality: number | undefined;
   readonly allocationRuns: number;
-  /** Lengths of the tasks that were launched. */
+  /** Mean duration of the launched tasks. */
   readonly meanTaskMs: number;
 }
 
 export interface ResourceUse {
   readonly name: string;
   readonly total: number;
-  /** Parts of the total that tasks used. */
+  /** Mean fraction of `total` that tasks used. `max` and `series` are fractions too. */
   readonly mean: number;
   readonly max: number;
   readonly series: readonly number[];
-  /** Part of the total that was in offers, on average. */
+  /** Mean fraction of `total` that was in outstanding offers. */
   readonly meanOffered: number;
 }
 
-/** Milliseconds. */
+/** Summary statistics of durations, in ms. */
 export interface Quantiles {
   readonly count: number;
   readonly mean: number;
@@ -50,7 +53,7 @@ export interface Outcome {
   readonly jobsArrived: number;
   readonly jobsDone: number;
   readonly offers: number;
-  /** Tasks at the end; undefined: a backlog, there is no end of them. */
+  /** Tasks still waiting at the end. Undefined for an endless backlog. */
   readonly waiting: number | undefined;
   readonly running: number;
   /** Dominant share of what its tasks used, averaged from the start of the simulation. */
@@ -58,10 +61,10 @@ export interface Outcome {
   readonly meanIdealShare: number;
   readonly shares: readonly number[];
   readonly idealShares: readonly number[];
-  /** Mean and largest distance of the two, at sample times. */
+  /** Mean absolute difference between the actual and the ideal share over all samples. `maxError` is the largest. */
   readonly meanError: number;
   readonly maxError: number;
-  /** undefined: no task was launched, or those of a backlog only. */
+  /** Task waiting times. Undefined if no task was launched, or only backlog tasks. */
   readonly waits: Quantiles | undefined;
   readonly jobTimes: Quantiles | undefined;
   readonly locality: number | undefined;
@@ -79,11 +82,17 @@ export interface RoleOutcome extends Outcome {
   readonly frameworks: number;
 }
 
-/** Distance of the dominant shares from those of ideal DRF; of all frameworks the largest, at each sample time. */
+/**
+ * The fairness error: at each sample, the largest difference between any framework's dominant share and its ideal DRF
+ * share.
+ */
 export interface Fairness {
   readonly series: readonly number[];
   readonly mean: number;
   readonly max: number;
-  /** Largest a mean task length and more after a framework came or stopped; undefined: never, or demand is not steady. */
+  /**
+   * The largest error, ignoring one mean task duration after each framework starts or stops. Undefined if no sample
+   * remains or demand is not steady.
+   */
   readonly settledMax: number | undefined;
 }

@@ -1,4 +1,4 @@
-/** Numbers that are collected one by one and asked for their quantiles at the end. Exact: all of them are kept. */
+/** Collects numbers and computes exact quantiles by storing all of them. */
 export class Samples {
   #values = new Float64Array(64);
   #size = 0;
@@ -28,7 +28,7 @@ export class Samples {
     for (let i = 0; i < other.#size; i++) this.push(other.#values[i] ?? 0);
   }
 
-  /** The smallest value that at least `part` of all do not exceed; 0 of none. */
+  /** Returns the nearest-rank quantile `part` (0 to 1), or 0 if there are no samples. */
   quantile(part: number): number {
     if (!this.#isSorted) this.#values.subarray(0, this.#size).sort();
     this.#isSorted = true;

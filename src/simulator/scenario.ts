@@ -1,6 +1,6 @@
 /**
- * What is simulated, read and checked: a cluster, who wants what of it, and the rules of sharing. Data only. Times are
- * milliseconds of virtual time from the start; resources are plain (not tagged with a role).
+ * A parsed and validated scenario: the cluster, the frameworks and the sharing policies. Times are virtual milliseconds
+ * from the start. Resources are not tagged with a role.
  */
 import type { AllocatorOptions } from '../offers/allocator/allocator.js';
 import type { Resources } from '../offers/resources/resources.js';
@@ -11,7 +11,7 @@ export interface Scenario {
   readonly name: string;
   readonly seed: number;
   readonly durationMs: number;
-  /** Distance of the points in time that series are made of. */
+  /** The sampling interval of the result series. */
   readonly sampleMs: number;
   readonly agents: readonly AgentGroup[];
   readonly roles: ReadonlyMap<string, RolePolicy>;
@@ -19,16 +19,16 @@ export interface Scenario {
   readonly policies: Policies;
 }
 
-/** Agents that are alike. */
+/** A group of identical agents. */
 export interface AgentGroup {
-  /** Id and hostname of a single one; of several, `name-1` and so on. */
+  /** The id and hostname of a single agent. Several agents are named `name-1`, `name-2` and so on. */
   readonly name: string;
   readonly count: number;
   readonly resources: Resources;
   readonly attributes: readonly mesos.Attribute[];
 }
 
-/** Amounts by name, in natural units. */
+/** A role's weight and quota. Amounts are by resource name, in natural units (cores, MB). */
 export interface RolePolicy {
   readonly weight: number;
   readonly guarantees: ReadonlyMap<string, number>;
@@ -37,20 +37,22 @@ export interface RolePolicy {
 
 export interface Policies extends Omit<AllocatorOptions, 'seed' | 'domain'> {
   readonly allocationIntervalMs: number;
-  /** Held offers that are older are taken back while a framework without offers waits for them; undefined: never. */
+  /**
+   * Age at which a held offer is rescinded if a framework without offers is waiting for it. Undefined disables this.
+   */
   readonly rescindHeldOffersAfterMs?: number | undefined;
 }
 
 export interface FrameworkSpec {
-  /** Unique. */
+  /** The framework's unique name. */
   readonly name: string;
-  /** What it is a copy of, when the scenario says "four of these"; else its name. */
+  /** The name shared by all copies of a framework. Equal to `name` if there is only one. */
   readonly group: string;
   readonly role: string;
   readonly capabilities: readonly mesos.FrameworkInfo_Capability_Type[];
-  /** It subscribes then. */
+  /** Time at which the framework subscribes. */
   readonly startMs: number;
-  /** No job begins from then on; what runs ends by itself. */
+  /** Time after which no more jobs start. Running tasks finish normally. */
   readonly endMs: number;
   readonly taskResources: Resources;
   readonly taskLengthMs: Distribution;
@@ -61,14 +63,16 @@ export interface FrameworkSpec {
 
 export interface JobShape {
   readonly tasks: Distribution;
-  /** One after the other, each of that many tasks; the next begins when the last task of one has ended. */
+  /**
+   * Number of sequential stages of `tasks` tasks each. A stage starts when all tasks of the previous one have finished.
+   */
   readonly stages: number;
-  /** Tasks of one job that run at the same time at most; Infinity: as many as there is room for. */
+  /** Maximum concurrent tasks per job, possibly Infinity. */
   readonly parallelism: number;
 }
 
 export type Arrivals =
-  /** There are always more tasks waiting; nobody counts how long they waited. */
+  /** An endless supply of waiting tasks. Waiting times are not recorded. */
   | { readonly kind: 'backlog' }
   | { readonly kind: 'poisson'; readonly meanGapMs: number; readonly limit: number }
   | { readonly kind: 'fixed'; readonly everyMs: number; readonly limit: number }
@@ -80,29 +84,29 @@ export type Arrivals =
 export interface RecordedJob {
   readonly atMs: number;
   readonly tasks: number;
-  /** undefined: as the framework's other tasks. */
+  /** The task duration. If undefined, the framework's distribution applies. */
   readonly lengthMs: number | undefined;
   readonly resources: Resources | undefined;
 }
 
 export interface SchedulerSpec {
-  /** `refuse_seconds` of what it declines and of the rest of what it accepts; 0: no filter. */
+  /** Refuse filter duration for declined and unused resources. 0 means no filter. */
   readonly filterMs: number;
-  /** From an offer to its answer. */
+  /** Time from receiving an offer to answering it. */
   readonly latencyMs: number;
-  /** Keeps what it cannot use for so long, in case that work comes; 0: declines at once. */
+  /** How long unused offers are held in case work arrives. 0 declines them immediately. */
   readonly holdMs: number;
-  /** Suppresses its role while nothing waits, revives when something does. */
+  /** Whether the framework suppresses offers while idle and revives them when work arrives. */
   readonly suppresses: boolean;
-  /** undefined: every agent is as good as another. */
+  /** Data locality settings. If undefined, tasks have no preferred agents. */
   readonly locality: LocalitySpec | undefined;
 }
 
-/** The input of each task lies on some agents; the task would rather run there. */
+/** Data locality: each task's input is stored on `replicas` agents, where the task prefers to run. */
 export interface LocalitySpec {
   readonly replicas: number;
-  /** How long a job lets offers pass that are not local before it takes one (delay scheduling). */
+  /** How long a job skips non-local offers before accepting one (delay scheduling). */
   readonly delayMs: number;
-  /** How many times as long a task takes that is not local. */
+  /** Factor by which a non-local task runs longer. */
   readonly remoteFactor: number;
 }

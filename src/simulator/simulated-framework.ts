@@ -1,7 +1,7 @@
 /**
- * A framework as the allocator meets it: jobs arrive, offers are answered, tasks run for as long as was drawn. It decides what
- * a scheduler decides and nothing else; what it does to the cluster goes through `Cluster`. Arrivals and sizes come from a
- * generator of its own, lengths and places of inputs from one of each job, so that the work is the same whatever others do.
+ * A simulated scheduler: jobs arrive, offers are answered, and tasks run for their sampled duration. It acts on the
+ * cluster only through `Cluster`. Arrivals and job sizes use a per-framework generator, and durations and input
+ * locations a per-job one, so the workload does not depend on other frameworks.
  */
 import { present } from '../base/assert.js';
 import { type Random, seededRandom } from '../base/random.js';
@@ -19,25 +19,25 @@ export interface Cluster {
   readonly agents: number;
   after(delayMs: number, action: () => void): void;
   agentIndexOf(agentId: string): number;
-  /** Launches out of an offer. */
+  /** Launches a task on offered resources. */
   accept(framework: SimulatedFramework, agentId: string, resources: Resources): void;
-  /** The rest of an offer, or all of it; unused for `filterMs`. */
+  /** Declines an offer or its remainder, with a refuse filter of `filterMs`. */
   decline(framework: SimulatedFramework, agentId: string, resources: Resources): void;
-  /** So many offers are not outstanding any more: nothing is left of them. */
+  /** Reports that `count` offers are no longer outstanding. */
   offersEnded(framework: SimulatedFramework, count: number): void;
-  /** It begins to hold an offer that it has no use for. */
+  /** Reports that the framework has started holding an unused offer, which may be rescinded later. */
   watchHeld(framework: SimulatedFramework, offer: OpenOffer): void;
-  /** A task ended. */
+  /** Releases the resources of a finished task. */
   release(framework: SimulatedFramework, agentId: string, resources: Resources): void;
   suppress(framework: SimulatedFramework): void;
   revive(framework: SimulatedFramework): void;
 }
 
-/** Offers of one agent, or what is left of them. */
+/** The unused resources of a framework's offers from one agent. */
 export interface OpenOffer {
   readonly agentId: string;
   readonly agent: number;
-  /** When the first of them was made. */
+  /** Time of the earliest of these offers. */
   readonly sinceMs: number;
   rest: Resources;
   offers: number;
@@ -49,10 +49,10 @@ export interface FrameworkCounts {
   jobsArrived: number;
   jobsDone: number;
   offers: number;
-  /** Of tasks that have a preference. */
+  /** Launches on an agent that has the task's input. Like `remote`, it counts only tasks with a locality preference. */
   local: number;
   remote: number;
-  /** Drawn for the tasks that were launched. */
+  /** Total duration of the launched tasks. */
   lengthMs: number;
 }
 
@@ -67,13 +67,13 @@ export class SimulatedFramework {
     remote: 0,
     lengthMs: 0,
   };
-  /** Milliseconds that tasks waited for their launch, a backlog's left out. */
+  /** Task waiting times in ms, excluding backlog tasks. */
   readonly waits = new Samples();
   /** Milliseconds from the arrival of a job to its end. */
   readonly jobTimes = new Samples();
-  /** Of arrivals and sizes, which come in the same order always. */
+  /** The generator for arrivals and job sizes, which are always sampled in the same order. */
   readonly #random: Random;
-  /** In the order of arrival; those that have nothing waiting are dropped when they are met. */
+  /** Jobs in arrival order. Those without waiting tasks are removed lazily. */
   #queue: Job[] = [];
   readonly #unfinished = new Set<Job>();
   readonly #held = new Map<string, OpenOffer>();
@@ -97,14 +97,14 @@ export class SimulatedFramework {
     return this.spec.arrivals.kind === 'backlog';
   }
 
-  /** Tasks that wait and may start. */
+  /** Number of waiting tasks that are ready to start. */
   get waiting(): number {
     let waiting = 0;
     for (const job of this.#unfinished) waiting += job.wanted - job.running;
     return waiting;
   }
 
-  /** Tasks that run or may start, by the resources of one of them. */
+  /** Returns the number of running or ready tasks for each task size. */
   wantedTasks(): ReadonlyMap<Resources, number> {
     const wanted = new Map<Resources, number>();
     for (const job of this.#unfinished)
@@ -112,7 +112,7 @@ export class SimulatedFramework {
     return wanted;
   }
 
-  /** It has just subscribed. */
+  /** Starts job arrivals, after the framework has subscribed. */
   start(): void {
     const { arrivals, endMs } = this.spec;
     const { cluster } = this;
@@ -154,7 +154,7 @@ export class SimulatedFramework {
     return this.#held.get(offer.agentId) === offer;
   }
 
-  /** What it holds of the agent is taken back. */
+  /** Drops a held offer that was rescinded. */
   onRescind(offer: OpenOffer): void {
     this.#held.delete(offer.agentId);
   }
@@ -200,7 +200,7 @@ export class SimulatedFramework {
     this.#onMoreStartable();
   }
 
-  /** Also when a job of bounded width may start one more. */
+  /** Called when more tasks can start, including when a job drops below its parallelism limit. */
   #onMoreStartable(): void {
     this.#serveFromHeld();
     this.#settleSuppression();

@@ -1,10 +1,10 @@
 /**
- * Runs a scenario to its end in virtual time: the allocator and its schedule are those of the master, the frameworks are
- * simulated, and nothing else exists (no network, no failures). Discrete events in the order of (time, arming), no clock, no
- * randomness but from the seed: the same scenario gives the same result to the last bit.
+ * Runs a scenario in virtual time, with the master's real allocator and schedule and simulated frameworks. There is no
+ * network and nothing fails. Events fire in order of time and then of scheduling, and all randomness comes from the
+ * seed, so results are exactly reproducible.
  *
- * When resources are offered follows the master (docs/architecture.md#when-resources-are-offered): at once after a
- * subscription, a revival or the end of a task; at the next allocation interval what was declined, and when a filter ends.
+ * Offers are timed as in the master (docs/architecture.md#when-resources-are-offered): immediately after a
+ * subscription, revive or task exit, and at the next allocation interval after a decline or filter expiry.
  */
 import { present } from '../base/assert.js';
 import { Timers } from '../base/timers.js';
@@ -40,7 +40,7 @@ export class Simulation implements Cluster {
     return this.#agentIndex.size;
   }
 
-  /** Goes on to `untilMs` of virtual time; where it is cut makes no difference. */
+  /** Advances to virtual time `untilMs`. Splitting a run into several calls does not change the result. */
   advance(untilMs: number): void {
     const endMs = Math.min(untilMs, this.scenario.durationMs);
     for (let next = this.#timers.nextDeadlineMs(); next !== undefined && next <= endMs; ) {
@@ -51,7 +51,7 @@ export class Simulation implements Cluster {
     }
   }
 
-  /** Once, after its end. */
+  /** Returns the results. Call it once, after the run has finished. */
   result(): SimulationResult {
     return this.#observer.resultAt(this.scenario.durationMs, this.#allocator.allocationRuns);
   }
@@ -107,7 +107,10 @@ export class Simulation implements Cluster {
     this.#schedule.requestNow(this.nowMs, 'all');
   }
 
-  /** As the master does: only for who has nothing, and not to be offered to its holder for as long again. */
+  /**
+   * Rescinds a held offer if a framework without offers is waiting for it, and filters it from the holder for
+   * `afterMs`, as the master does.
+   */
   #maybeTakeBack(framework: SimulatedFramework, offer: OpenOffer, afterMs: number): void {
     if (!framework.isHolding(offer)) return;
     const { agentId, rest: resources } = offer;
@@ -149,14 +152,14 @@ export class Simulation implements Cluster {
     for (let run = this.#schedule.currentRun(); run !== undefined; run = this.#schedule.currentRun()) {
       const { offers } = this.#allocator.allocate(run.agentIds, this.nowMs);
       this.#schedule.endRun();
-      // An offer that was not all of an agent leaves something for the next run.
+      // A partial offer leaves resources for the next run.
       if (offers.length > 0 && this.scenario.policies.maxOfferFraction !== undefined)
         this.#schedule.requestAtInterval(this.nowMs);
       this.#deliver(offers);
     }
   }
 
-  /** As OFFERS events: all of one run for a framework together. */
+  /** Delivers a run's offers as one OFFERS event per framework. */
   #deliver(offers: readonly OfferDecision[]): void {
     const byFramework = new Map<string, OfferDecision[]>();
     for (const offer of offers) {
@@ -205,7 +208,7 @@ export class Simulation implements Cluster {
   }
 }
 
-/** Frameworks of one scenario draw from different generators, whatever their order (FNV-1a). */
+/** Derives a framework's seed from its name (FNV-1a), so that it does not depend on the order of frameworks. */
 function mixedSeed(seed: number, name: string): number {
   let hash = 0x811c9dc5 ^ seed;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);

@@ -1,7 +1,13 @@
-/** Which of the offered resources a task takes: what is reserved first, because only few may use it, then the rest. Pure. */
+/**
+ * Selects a task's resources from an offer. Reserved resources are used first, because fewer frameworks can use them.
+ * Pure.
+ */
 import type { ResourceEntry, Resources } from '../offers/resources/resources.js';
 
-/** Both tagged with the role; `task` names plain amounts. undefined: it does not fit. */
+/**
+ * Returns the offered resources that `task` would use, or undefined if it does not fit. Both are role-tagged, and
+ * `task` has no reservations.
+ */
 export function takeTask(offered: Resources, task: Resources): Resources | undefined {
   if (!offered.entries.some(isReserved)) return offered.contains(task) ? task : undefined;
   const scalars = task.filter(({ kind }) => kind.type === 'SCALAR');
@@ -29,7 +35,9 @@ function isReserved({ kind }: ResourceEntry): boolean {
   return kind.reservations.length > 0;
 }
 
-/** Volumes and whole disks are not what a task of plain amounts asks for, nor is what may be taken away again. */
+/**
+ * Whether an ordinary task can use part of this entry. Volumes, separate disks and revocable resources are excluded.
+ */
 function isDivisible({ kind }: ResourceEntry): boolean {
   return kind.type === 'SCALAR' && !kind.whole && !kind.revocable && kind.disk === undefined;
 }

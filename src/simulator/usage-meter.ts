@@ -1,10 +1,10 @@
 /**
- * Who uses how much over virtual time: exact integrals between changes, and points of series at the sample times. Amounts are
- * columns of one number for each scalar of the cluster, in natural units.
+ * Measures resource usage over virtual time, as exact integrals and as samples. Amounts are vectors with one element
+ * per scalar resource, in natural units.
  */
 import type { Resources } from '../offers/resources/resources.js';
 
-/** The scalars of a cluster and how many of each there are. */
+/** The names and totals of a cluster's scalar resources. */
 export class Scalars {
   readonly names: readonly string[];
   readonly totals: Float64Array;
@@ -19,7 +19,7 @@ export class Scalars {
     this.totals = Float64Array.from(totals.values());
   }
 
-  /** Of the few objects that tasks are made of, remembered. */
+  /** Converts resources to a vector. Results are cached, because tasks share a few `Resources` objects. */
   columnsOf(resources: Resources): Float64Array {
     const known = this.#columnsOf.get(resources);
     if (known !== undefined) return known;
@@ -33,7 +33,7 @@ export class Scalars {
   }
 }
 
-/** Amounts that change at moments and stay in between. */
+/** Integrates a piecewise-constant resource vector over time. */
 export class UsageMeter {
   readonly now: Float64Array;
   readonly #integral: Float64Array;
@@ -53,7 +53,7 @@ export class UsageMeter {
     for (let i = 0; i < amounts.length; i++) this.now[i] = (this.now[i] ?? 0) + sign * (amounts[i] ?? 0);
   }
 
-  /** Means from the start until now. */
+  /** Returns the time-weighted means from the start until `nowMs`. */
   meansAt(nowMs: number): Float64Array {
     this.#advance(nowMs);
     const passedMs = nowMs - this.startMs;

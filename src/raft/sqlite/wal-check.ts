@@ -1,11 +1,12 @@
 /**
- * Looks for damage in a write-ahead log before SQLite reads it. SQLite ends a log at the first frame whose checksum is wrong,
- * which is right for a write that a crash tore, and loses acknowledged transactions without a word if the frame was
- * damaged later. The two are told apart here. Source: "WAL-mode file format", sqlite.org/walformat.html.
+ * Checks a write-ahead log (WAL) for corruption before SQLite reads it. SQLite stops at the first frame with a bad
+ * checksum. That is correct for a torn write, but silently loses acknowledged transactions if the frame was corrupted
+ * later. Source: "WAL-mode file format", sqlite.org/walformat.html.
  *
- * A transaction is on the disk before the next one is begun. So a bad frame is damage if anything of a later transaction
- * lies behind it; and in the last transaction, if exactly one flipped bit explains it (a torn write differs in sectors).
- * What cannot be told from a crash: a log cut off between transactions, and wider damage in the very last one.
+ * Each transaction is synced before the next begins, so a bad frame is corruption if a later transaction follows it. In
+ * the last transaction, it is corruption if a single flipped bit explains it, since torn writes affect whole sectors.
+ * Two cases look like a crash and go undetected: truncation between transactions, and larger corruption in the last
+ * one.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 
@@ -23,7 +24,7 @@ interface Wal {
   readonly frames: number;
 }
 
-/** What is wrong with the log at `path`; undefined: nothing, or there is none. */
+/** Returns a description of any corruption in the WAL at `path`. Undefined if it is intact or missing. */
 export function findWalDamage(path: string): string | undefined {
   const bytes = readWal(path);
   // SQLite makes the header durable before the first frame; until then there is nothing to lose.
@@ -67,13 +68,13 @@ function checkFrames(wal: Wal, header: Sums): string | undefined {
   return undefined;
 }
 
-/** `bad` is the first frame that SQLite will not read. */
+/** Decides whether `bad`, the first frame that SQLite would reject, is corruption rather than a torn write. */
 function explain(wal: Wal, bad: number, before: Sums): string | undefined {
   const at = offsetOf(wal, bad);
   const damage = `frame ${bad + 1} of its write-ahead log has a wrong checksum`;
   if (isFlipped(wal, at, before)) return damage;
   let hasCommit = wal.bytes.readUInt32BE(at + 4) !== 0 && hasSalt(wal, at);
-  // Each frame is checked from the sums that its predecessor claims, so damage before it does not matter.
+  // Verify each frame against its predecessor's stored checksum, so that earlier corruption does not affect it.
   for (let frame = bad + 1; frame < wal.frames; frame++) {
     const next = offsetOf(wal, frame);
     if (!hasSalt(wal, next)) return undefined;
@@ -85,7 +86,7 @@ function explain(wal: Wal, bad: number, before: Sums): string | undefined {
   return undefined;
 }
 
-/** Whether one flipped bit makes the difference between this frame and a good one. */
+/** Whether the frame differs from a valid one by exactly one bit. */
 function isFlipped(wal: Wal, at: number, before: Sums): boolean {
   const { bytes, isBigEndian, pageBytes } = wal;
   const computed = frameSums(wal, at, before);
@@ -97,7 +98,7 @@ function isFlipped(wal: Wal, at: number, before: Sums): boolean {
   if (saltBits > 0) return false;
   if (bitsApart(computed[0], stored[0]) + bitsApart(computed[1], stored[1]) === 1) return true;
   const delta: Sums = [(stored[0] - computed[0]) | 0, (stored[1] - computed[1]) | 0];
-  // The sums are linear in every word: from the last pair back, how much a change of 1 in each word adds to both.
+  // The checksum is linear. Working backwards, track how much adding 1 to each word of a pair changes both sums.
   let [firstBy0, firstBy1, secondBy0, secondBy1] = [1, 1, 0, 1];
   for (let pair = (8 + pageBytes) / 8 - 1; pair >= 0; pair--) {
     const offset = pair === 0 ? at : at + FRAME_HEADER_BYTES + (pair - 1) * 8;
@@ -113,7 +114,9 @@ function stepBack(by0: number, by1: number): [number, number] {
   return [(by0 + by1) | 0, (by0 + 2 * by1) | 0];
 }
 
-/** Whether flipping one bit of `word`, of which each unit adds `by0` and `by1` to the sums, makes up for `delta`. */
+/**
+ * Whether flipping one bit of `word` accounts for `delta`. `by0` and `by1` are the word's coefficients in the two sums.
+ */
 function isOneBit(word: number, delta: Sums, by0: number, by1: number): boolean {
   for (let bit = 0; bit < 32; bit++) {
     const change = (word >>> bit) & 1 ? -(1 << bit) : 1 << bit;
@@ -126,7 +129,7 @@ function offsetOf({ pageBytes }: Wal, frame: number): number {
   return HEADER_BYTES + frame * (FRAME_HEADER_BYTES + pageBytes);
 }
 
-/** Frames of an older round of the log carry its salt. */
+/** Whether the frame has the header's salt. Frames left from before a WAL reset have an older one. */
 function hasSalt({ bytes }: Wal, at: number): boolean {
   return bytes.compare(bytes, 16, 24, at + 8, at + 16) === 0;
 }

@@ -1,10 +1,10 @@
 /**
- * Append messages between memory and protobuf, by hand: they are nearly all that travels between members, hundreds of entries
- * at a time. What is written is ordinary protobuf (peer.proto); what is read is only what this file itself writes, and
- * anything else, valid or not, is left to the tables (undefined).
+ * A hand-written protobuf codec for append messages, which make up nearly all peer traffic and carry hundreds of
+ * entries each. The output is ordinary protobuf (peer.proto). The decoder handles only this encoder's layout; for
+ * anything else it returns undefined, and the generic decoder takes over.
  *
- * Invariants: an encoded record is one allocation, length line included; entries of a decoded append are views of `bytes`, so
- * the caller decides what they keep alive; nothing is allocated by a number that the bytes claim.
+ * Invariants: an encoded record, including its length line, is one allocation; decoded entries are views of the input,
+ * so the caller controls what they retain; no allocation is sized by a length read from the input.
  */
 import { assert } from '../../base/assert.js';
 import type { AppendRequest, Entry } from '../core/protocol.js';
@@ -25,10 +25,10 @@ const ENTRY_CONFIGURATION_TAG = 0x1a;
 const ENTRY_TAGS = 3;
 const TWO_28 = 2 ** 28;
 const TWO_32 = 2 ** 32;
-/** Bits 32 to 52: what a whole number can have in its upper half. */
+/** The largest value of the upper 32 bits of a safe integer (bits 32 to 52). */
 const MAX_HIGH = 0x1f_ffff;
 
-/** One RecordIO record with the append in it. `entries` follow `prevIndex` without gaps. */
+/** Encodes an append as one RecordIO record. Its entries must follow `prevIndex` without gaps. */
 export function encodeAppendRecord(message: AppendRequest): Buffer {
   const { term, prevIndex, prevTerm, commit, entries } = message;
   const bodies = entries.map(bodyBytes);
@@ -105,15 +105,18 @@ function varintSize(value: number): number {
   return size;
 }
 
-/** What an append record says, apart from its sender and receiver. */
+/** An append message without its sender and receiver. */
 export type DecodedAppend = Pick<AppendRequest, 'term' | 'prevIndex' | 'prevTerm' | 'commit' | 'entries'>;
 
-/** Whether it is worth a call of `decodeAppend`. */
+/** Whether a record starts with the append tag, so that `decodeAppend` may apply. */
 export function startsAppend(bytes: Buffer): boolean {
   return bytes[0] === ((APPEND_TAG & 0x7f) | 0x80) && bytes[1] === APPEND_TAG >> 7;
 }
 
-/** undefined: this is no append, or not written as `encodeAppendRecord` does. `bytes`: the record without its length line. */
+/**
+ * Decodes a record without its length line. Returns undefined unless it is an append in the layout of
+ * `encodeAppendRecord`.
+ */
 export function decodeAppend(bytes: Buffer): DecodedAppend | undefined {
   const cursor = new Cursor(bytes);
   if (cursor.varint() !== APPEND_TAG || cursor.varint() !== cursor.left) return undefined;
@@ -131,7 +134,7 @@ export function decodeAppend(bytes: Buffer): DecodedAppend | undefined {
   return { term, prevIndex, prevTerm, commit, entries };
 }
 
-/** Entries without data and with a configuration are rare: the tables read them. */
+/** Reads a data entry. The rare no-op and configuration entries are left to the generic decoder. */
 function readEntry(cursor: Cursor, index: number): Entry | undefined {
   const size = cursor.field(ENTRY_TAG);
   const end = cursor.at + size;
@@ -142,7 +145,7 @@ function readEntry(cursor: Cursor, index: number): Entry | undefined {
   return { index, term, body: { kind: 'data', data: cursor.view(length) } };
 }
 
-/** Answers -1 for whatever is not as expected. */
+/** A protobuf reader that returns -1 for unexpected input. */
 class Cursor {
   readonly #bytes: Buffer;
   at = 0;
@@ -184,7 +187,7 @@ class Cursor {
     return -1;
   }
 
-  /** The next `length` bytes, which the caller has checked to be there. */
+  /** Returns a view of the next `length` bytes. The caller must check the bounds. */
   view(length: number): Uint8Array {
     const view = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + this.at, length);
     this.at += length;

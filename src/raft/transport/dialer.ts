@@ -1,6 +1,6 @@
 /**
- * Keeps trying one address: one attempt at a time, with a deadline, and waits between attempts that grow and are drawn at
- * random. It knows sockets, not peers. Nothing happens after `stop`.
+ * Connects to one address and retries with jittered exponential backoff. Attempts run one at a time and have a timeout.
+ * It deals only with sockets, not the peer protocol, and does nothing after `stop`.
  */
 import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.js';
@@ -15,21 +15,21 @@ export interface DialerOptions {
   readonly limits: TransportLimits;
   readonly random: Random;
   readonly trust?: Trust | undefined;
-  /** Connected. The next attempt waits for `again`. */
+  /** Receives the connected socket. No further attempt is made until the owner calls `again`. */
   readonly onSocket: (socket: Socket) => void;
   readonly onFailed: (detail: string) => void;
 }
 
-/** How a connection ended, and with it how soon it is worth another attempt. */
+/** How the last connection went, which determines the retry delay. */
 export type Outlook =
-  | 'good' // it worked for a while
+  | 'good' // the connection was healthy for a while
   | 'bad'
-  | 'hopeless' // one end refused the other: a person has to mend it
-  | 'self'; // it leads back to this member
+  | 'hopeless' // the handshake was refused, which an operator must fix
+  | 'self'; // the address leads back to this member
 
-/** Longest wait doubles at most this many times. */
+/** Cap on the backoff exponent. */
 const MAX_DOUBLINGS = 30;
-/** An address that leads back to this member may come to be somebody else's. */
+/** Retry delay for an address that leads to this member. It may later be reassigned to another. */
 const SELF_RETRY_MS = 30_000;
 
 export class Dialer {
@@ -38,7 +38,7 @@ export class Dialer {
   #timer: NodeJS.Timeout | undefined;
   /** Attempts without success since the last good connection. */
   #failures = 0;
-  /** Whether a sign of life of the peer may shorten the wait; once for each. */
+  /** Whether `hurry` may skip the current delay. Allowed once per attempt. */
   #canHurry = false;
 
   constructor(options: DialerOptions) {
@@ -51,7 +51,7 @@ export class Dialer {
     else this.#connect(target, this.#options.trust);
   }
 
-  /** The connection is over: waits, and tries again. */
+  /** Schedules the next attempt after a connection closed or failed. */
   again(outlook: Outlook): void {
     if (outlook === 'good') this.#failures = 0;
     this.#canHurry = outlook === 'good' || outlook === 'bad';
@@ -66,7 +66,7 @@ export class Dialer {
     return Math.min(reconnectMaxMs, reconnectMinMs * 2 ** Math.min(this.#failures, MAX_DOUBLINGS));
   }
 
-  /** The peer was heard of: it is up, and is tried at once. */
+  /** Retries immediately, because the peer has connected to this member and so is up. */
   hurry(): void {
     if (this.#timer === undefined || !this.#canHurry) return;
     this.#canHurry = false;
@@ -101,7 +101,7 @@ export class Dialer {
       socket.destroy();
       if (this.#attempt !== socket) return;
       this.#attempt = undefined;
-      // First, so that whoever hears of it may stop this dialer.
+      // Schedule the retry first, so that the callback can cancel it with `stop`.
       this.again('bad');
       this.#options.onFailed(detail);
     };
@@ -133,14 +133,14 @@ export class Dialer {
 }
 
 /**
- * A port of this machine that nobody listens on can be drawn as the port to dial from: the system then connects the socket
- * with itself, and would keep the peer from listening there.
+ * Detects a TCP self-connection. When dialling an unused local port, the kernel may pick that same port as the source.
+ * The socket then connects to itself and prevents the peer from binding.
  */
 function isOwnEcho({ localAddress, localPort, remoteAddress, remotePort }: Socket): boolean {
   return localPort === remotePort && localAddress === remoteAddress;
 }
 
-/** All addresses of a name that failed come as one error without a text. */
+/** Returns the error's message. If all addresses of a hostname fail, Node throws an AggregateError without one. */
 function textOf(error: Error): string {
   const first = error instanceof AggregateError ? (error.errors[0] as unknown) : undefined;
   return first instanceof Error ? first.message : error.message;

@@ -1,16 +1,19 @@
-/** May two members talk to each other? Pure; both ends ask it about the other and come to the same answer. */
+/** Validates the peer handshake. Both sides run the same checks and reach the same result. Pure. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Introduction } from '../core/bootstrap/protocol.js';
 import { type Hello, PEER_VERSION, type Refusal } from './peer-protocol.js';
 
 export interface Self {
   readonly introduction: Introduction;
-  /** Of this process, in hexadecimal. */
+  /** This process's random instance id, in hexadecimal. */
   readonly instance: string;
   readonly credential: Uint8Array | undefined;
 }
 
-/** What is wrong with a peer that says `hello`; undefined: nothing. Strangers learn nothing before their credential is right. */
+/**
+ * Returns the reason to refuse a peer's Hello, or undefined to accept it. Cluster details are revealed only after the
+ * credential matches.
+ */
 export function refusalOf(hello: Hello, self: Self): Refusal | undefined {
   const { min, max } = PEER_VERSION;
   if (hello.minVersion > max || hello.maxVersion < min)
@@ -28,7 +31,7 @@ export function refusalOf(hello: Hello, self: Self): Refusal | undefined {
   return clusterRefusal(hello.introduction, self.introduction);
 }
 
-/** Also after the handshake, when either end became a member. */
+/** Refuses a peer that belongs to another cluster. Checked again whenever either side becomes a member. */
 export function clusterRefusal(other: Introduction, own: Introduction): Refusal | undefined {
   if (other.standing !== 'member' || own.standing !== 'member' || other.clusterId === own.clusterId) return undefined;
   return {
@@ -41,7 +44,7 @@ export function sameIdText({ member }: Introduction): string {
   return `two processes say that they are member ${member.id} (${member.name} at ${member.address}): was its directory copied?`;
 }
 
-/** Takes the same time wherever they differ, and whatever their lengths. */
+/** Compares credentials in constant time, by hashing them to equal lengths. */
 function sameCredential(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   const digest = (bytes: Uint8Array | undefined) =>
     createHash('sha256')

@@ -1,7 +1,7 @@
 /**
- * Raft's messages between memory and protobuf. Decoding checks everything that can be said of a message by itself, so that the
- * core may rely on it: whole numbers, terms in order, chunks inside their snapshot. Sender and receiver are the ends of the
- * connection, never what a peer claims.
+ * Encodes and decodes Raft messages as protobuf. Decoding validates everything that needs no state, so the core can
+ * rely on it: safe integers, ordered terms, and chunks within their snapshot. Sender and receiver come from the
+ * connection, never from the message.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { encodeProtobuf } from '../../wire/codec.js';
@@ -13,7 +13,7 @@ import { configurationFromWire, snapshotInfoFromWire, snapshotInfoToWire, wholeN
 import { type DecodedAppend, encodeAppendRecord } from './append-codec.js';
 import type { Direction } from './peer-protocol.js';
 
-/** A whole RecordIO record. */
+/** Encodes a message as a complete RecordIO record. */
 export function encodeMessage(message: Message): Buffer {
   return message.kind === 'append' ? encodeAppendRecord(message) : encodePeerRecord(messageToWire(message));
 }
@@ -69,13 +69,13 @@ export function messageFromWire(wire: peer.PeerRecord, direction: Direction): Me
   return brokenNumber(unchecked) ?? brokenRule(unchecked) ?? unchecked;
 }
 
-/** An append as append-codec.ts has read it. */
+/** Validates an append decoded by append-codec.ts, and adds its sender and receiver. */
 export function appendFrom(decoded: DecodedAppend, { from, to }: Direction): Message | Rejection {
   const message: AppendRequest = { kind: 'append', from, to, ...decoded };
   return brokenAppend(message) ?? message;
 }
 
-/** What is no whole number becomes NaN here, and is found by `brokenNumber`. */
+/** Converts an int64. Out-of-range values become NaN, which `brokenNumber` rejects. */
 function whole(value: Int64): number {
   return wholeNumber(value) ?? Number.NaN;
 }
@@ -228,7 +228,7 @@ function brokenRule(message: Message): Rejection | undefined {
   }
 }
 
-/** Members without a term answer, and never ask. */
+/** Rejects a request with term 0. A member in term 0 only sends responses. */
 function brokenTerm({ kind, term }: Message): Rejection | undefined {
   return term === 0 ? reject('invalid', `a ${kind} of term 0`) : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Records of a peer connection, except Raft's own messages (message-codec.ts). Encoding answers a whole RecordIO record.
- * Decoding trusts nothing: what breaks a rule is a Rejection that says which.
+ * Encodes and decodes the records of a peer connection, except Raft messages (message-codec.ts). Encoders return
+ * complete RecordIO records. Decoders validate all input and return a Rejection that names the violated rule.
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { decodeProtobuf } from '../../wire/codec.js';
@@ -12,9 +12,9 @@ import { decodeAppend, startsAppend } from './append-codec.js';
 import { appendFrom, encodePeerRecord, messageFromWire } from './message-codec.js';
 import type { Direction, Hello, PeerFrame, Refusal, RefusalCode } from './peer-protocol.js';
 
-/** Longest id, name, address or digest that a peer may say. Characters. */
+/** Maximum length, in characters, of an id, name, address or digest from a peer. */
 const MAX_TEXT = 1024;
-/** Longest text of a refusal that is shown. Characters. */
+/** A peer's refusal message is truncated to this many characters. */
 const MAX_SHOWN = 500;
 const INSTANCE_BYTES = 16;
 
@@ -111,8 +111,8 @@ function bootstrapToWire(message: BootstrapMessage): peer.PeerRecord {
 /* ---------------------------------------------------------------- decoding */
 
 /**
- * What a record (without its length line) says. `direction`: undefined where no messages are to come; they are refused there.
- * Entries of an append are views of memory that holds little else.
+ * Decodes a record without its length line. If `direction` is undefined, Raft and bootstrap messages are rejected. An
+ * append's entries are views of a buffer that contains little else.
  */
 export function decodePeerRecord(record: Buffer, direction: Direction | undefined): PeerFrame | Rejection {
   if (direction !== undefined && startsAppend(record)) {
@@ -123,7 +123,7 @@ export function decodePeerRecord(record: Buffer, direction: Direction | undefine
   return isRejection(wire) ? wire : frameFromWire(wire, direction);
 }
 
-/** Keeps entries from keeping a whole chunk of the socket alive: a record that is a small part of its buffer is copied. */
+/** Copies a record that is a small part of its buffer, so that its entries do not retain a whole socket chunk. */
 function withoutBallast(record: Buffer): Buffer {
   if (record.length * 4 >= record.buffer.byteLength * 3) return record;
   const copy = Buffer.allocUnsafeSlow(record.length);
@@ -169,7 +169,7 @@ function helloFrame(wire: peer.Hello): PeerFrame | Rejection {
 function refusedFrame(wire: peer.Refused): PeerFrame {
   const name = peer.Refused_Code.nameOf.get(wire.code);
   const code: RefusalCode = name === undefined || name === 'UNKNOWN' ? 'PROTOCOL' : name;
-  // It goes to a log: no control characters, no novel.
+  // The message is logged, so truncate it and remove control characters.
   return { kind: 'refused', refusal: { code, message: wire.message.slice(0, MAX_SHOWN).replace(/\p{Cc}/gu, ' ') } };
 }
 
@@ -197,7 +197,7 @@ function introductionFromWire(wire: peer.Introduction): Introduction | Rejection
   };
 }
 
-/** undefined: it is none. */
+/** Decodes a bootstrap message. Returns undefined for other kinds of records. */
 function bootstrapFromWire(wire: peer.PeerRecord): BootstrapMessage | Rejection | undefined {
   const { prepare, promise, found, admit, refuse } = wire;
   if (prepare !== undefined) {

@@ -1,9 +1,9 @@
 /**
- * The socket of one peer connection: frames records, gathers what is sent together into one write, bounds what waits,
- * notices silence and standstill. It knows no handshake (peer-transport.ts does).
+ * The socket of one peer connection. It frames records, coalesces writes, limits the send queue, and detects idle and
+ * stalled peers. The handshake is in peer-transport.ts.
  *
- * Invariants: records leave in the order of `send`; at most one write is under way, so that a peer that does not read holds at
- * most `maxQueuedBytes` and what is not begun can still be gathered; `onClosed` is called exactly once and nothing after it.
+ * Invariants: records are written in `send` order; only one write is in flight, so a stalled peer ties up at most
+ * `maxQueuedBytes` and queued records can still be coalesced; `onClosed` is called exactly once, as the last callback.
  */
 import type { Socket } from 'node:net';
 import { isRejection } from '../../base/rejection.js';
@@ -15,9 +15,9 @@ import type { TransportLimits } from './transport.js';
 /** Why a connection ended. */
 export type CloseReason =
   | 'peer-closed'
-  | 'silent' // nothing came for too long, or nothing was taken
+  | 'silent' // a read or write timed out
   | 'protocol'
-  | 'closed'; // by us
+  | 'closed'; // closed by this member
 
 export interface PeerConnectionObserver {
   onFrame(frame: PeerFrame): void;
@@ -30,12 +30,12 @@ export interface PeerConnectionOptions {
   readonly observer: PeerConnectionObserver;
 }
 
-/** How often `tick` is to be called: so many times within `idleTimeoutMs`. */
+/** Number of `tick` calls expected per `idleTimeoutMs`. */
 export const TICKS_PER_IDLE_TIMEOUT = 6;
 
-/** Gathered into one write. Larger records travel alone. */
+/** Maximum size of a coalesced write. Larger records are written on their own. */
 const MAX_WRITE_BYTES = 1024 * 1024;
-/** How long a closing connection waits for the peer to take what is queued. */
+/** How long a closing connection waits for its queue to drain. */
 const FLUSH_DEADLINE_MS = 1_000;
 
 export class PeerConnection {
@@ -43,11 +43,11 @@ export class PeerConnection {
   readonly #limits: TransportLimits;
   readonly #observer: PeerConnectionObserver;
   #decoder: RecordDecoder;
-  /** Set: messages may come. */
+  /** Set once the peer may send messages on this connection. */
   #direction: Direction | undefined;
   #pending: Buffer[] = [];
   #pendingBytes = 0;
-  /** Of the write under way. */
+  /** Size of the write in flight. */
   #writingBytes = 0;
   #isFlushScheduled = false;
   #silentTicks = 0;
@@ -71,14 +71,14 @@ export class PeerConnection {
     return this.#isClosed;
   }
 
-  /** Bytes that the system has not taken yet. */
+  /** Bytes that the kernel has not accepted yet. */
   get queuedBytes(): number {
     return this.#pendingBytes + this.#writingBytes;
   }
 
   /**
-   * Messages may come from now on, and records up to `maxFrameBytes`. Call it from `onFrame`, before the own Hello is sent:
-   * whoever sends more before that breaks the rules and is cut. Returns whether it was not.
+   * Starts accepting messages, and records up to `maxFrameBytes`. Call it from `onFrame` before replying with Hello.
+   * Returns false and closes the connection if the peer sent more data without waiting for that reply.
    */
   admitMessages(direction: Direction): boolean {
     if (this.#decoder.pendingBytes > 0) {
@@ -90,7 +90,7 @@ export class PeerConnection {
     return true;
   }
 
-  /** Queues one record. Returns false when it does not fit, or the connection is closed: it goes nowhere. */
+  /** Queues a record. Returns false and drops it if it does not fit or the connection is closed. */
   send(record: Buffer): boolean {
     if (this.#isClosed || !this.#fits(record.length)) return false;
     this.#pending.push(record);
@@ -104,8 +104,8 @@ export class PeerConnection {
   }
 
   /**
-   * To be called by one timer for all connections. Silence is counted in calls and not in time: a process that was stopped for a
-   * while has not heard its peers, and must not blame them for it.
+   * Checks timeouts and sends keep-alives; one timer calls this for all connections. Idleness is counted in ticks
+   * rather than elapsed time, so a process that was suspended does not time out its peers.
    */
   tick(): void {
     if (this.#isClosed) return;
@@ -119,12 +119,12 @@ export class PeerConnection {
     else if (this.#unsentTicks >= TICKS_PER_IDLE_TIMEOUT / 3 && this.queuedBytes === 0) this.send(KEEP_ALIVE_RECORD);
   }
 
-  /** Ends the connection after what is queued. `onClosed` comes at once. */
+  /** Closes the connection after flushing the queue. `onClosed` is called immediately. */
   close(reason: CloseReason, detail: string): void {
     this.#finish(reason, detail, true);
   }
 
-  /** Ends the connection; what is queued is lost. */
+  /** Closes the connection and discards the queue. */
   destroy(reason: CloseReason, detail: string): void {
     this.#finish(reason, detail);
   }
@@ -180,7 +180,7 @@ export class PeerConnection {
     }
   }
 
-  /** The peer broke a rule, and is told which. */
+  /** Reports a protocol violation to the peer and closes the connection. */
   #breach(detail: string): void {
     this.send(encodeRefusal({ code: 'PROTOCOL', message: detail }));
     this.close('protocol', detail);

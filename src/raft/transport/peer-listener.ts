@@ -1,6 +1,6 @@
 /**
- * The listening socket of a peer transport. Accepts, and turns what went wrong at listening into an error that says what to do.
- * Whether the address may be listened on at all is decided before (daemon/lifecycle/listen-address.ts).
+ * The listening socket of the peer transport. It accepts connections and turns bind failures into errors with a
+ * suggested fix. daemon/lifecycle/listen-address.ts has already checked that the address is allowed.
  */
 import type { Server, Socket } from 'node:net';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -18,7 +18,10 @@ export class PeerListener {
     this.#server = createSocketServer(onSocket, secure);
   }
 
-  /** `onTrouble`: accepting failed later on, for example for want of file descriptors; the listener goes on. */
+  /**
+   * Binds the socket. `onTrouble` reports later accept errors, such as descriptor exhaustion; the listener keeps
+   * running.
+   */
   async listen(ip: string, port: number, onTrouble: (detail: string) => void): Promise<Endpoint> {
     const bound = await listen(this.#server, { ip, port, backlog: BACKLOG }, onTrouble).catch((error) => {
       throw listenError(error, ip, port);

@@ -1,6 +1,6 @@
 /**
- * Constants and types of the peer protocol that both ends share. Messages: src/wire/proto/mesoctl/peer.proto; bounds and
- * their reasons: src/raft/DESIGN.md.
+ * Constants and types of the peer protocol. The messages are defined in src/wire/proto/mesoctl/peer.proto, and
+ * src/raft/DESIGN.md explains the limits.
  */
 import type { BootstrapMessage, Introduction } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
@@ -25,7 +25,7 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   maxAccepted: 256,
 };
 
-/** Why one end sends the other away. */
+/** Why one side refuses a peer connection. */
 export type RefusalCode = 'VERSION' | 'CREDENTIAL' | 'CLUSTER' | 'SELF' | 'PROTOCOL';
 
 export interface Refusal {
@@ -37,13 +37,13 @@ export interface Hello {
   readonly minVersion: number;
   readonly maxVersion: number;
   readonly credential: Uint8Array | undefined;
-  /** Of the process that says it, in hexadecimal. */
+  /** The sending process's random instance id, in hexadecimal. */
   readonly instance: string;
-  /** undefined: of a version that has none. */
+  /** The sender's status. Undefined if its protocol version does not include one. */
   readonly introduction: Introduction | undefined;
 }
 
-/** What one record says. */
+/** A decoded record of the peer protocol. */
 export type PeerFrame =
   | { readonly kind: 'hello'; readonly hello: Hello }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
@@ -52,7 +52,7 @@ export type PeerFrame =
   | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage }
   | { readonly kind: 'message'; readonly message: Message };
 
-/** Both ends of a connection, from the point of view of what travels on it. */
+/** The sender and receiver of the messages on a connection. */
 export interface Direction {
   readonly from: MemberId;
   readonly to: MemberId;

@@ -1,23 +1,23 @@
 /**
- * Who is connected: every member with its connections of both directions. Decides which connection carries messages, which
- * ones a restarted member makes stale, and when a member is gone. Opens and closes nothing.
+ * Tracks each member's inbound and outbound connections. It decides which connection to send on, which ones a restart
+ * has made stale, and when a member is disconnected. It performs no I/O.
  */
 import type { Introduction } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 
-/** The other end of one connection, after both have introduced themselves. */
+/** The remote side of a connection that has completed its handshake. */
 export interface Peer<Link> {
   readonly link: Link;
-  /** Messages travel from the end that dialled. */
+  /** Whether this member dialled or accepted. Messages flow only from the dialling side. */
   readonly side: 'dialled' | 'accepted';
-  /** Of the process at the other end. */
+  /** The remote process's instance id. */
   readonly instance: string;
   introduction: Introduction;
 }
 
-/** Processes of one member whose place others have taken; what is older is forgotten. */
+/** Number of replaced process instances remembered per member. */
 const MAX_REPLACED = 16;
-/** Members whose replaced processes are remembered. */
+/** Number of members for which replaced instances are remembered. */
 const MAX_MEMBERS = 256;
 
 export class PeerRoster<Link> {
@@ -25,15 +25,15 @@ export class PeerRoster<Link> {
   readonly #replaced = new Map<MemberId, readonly string[]>();
 
   /**
-   * Whether another process has taken this one's place and is still there: a process that ended does not come back, so both are
-   * running, with the same directory or copies of it. When the other one is gone, this one has its place again.
+   * Whether this instance was replaced by another that is still connected. An exited process cannot reconnect, so both
+   * must be running with the same directory or copies of it. The instance is accepted again once the other disconnects.
    */
   isReplaced(id: MemberId, instance: string): boolean {
     const hasOther = this.#peers.get(id)?.some((peer) => peer.instance !== instance) ?? false;
     return hasOther && (this.#replaced.get(id)?.includes(instance) ?? false);
   }
 
-  /** Answers the connections with earlier processes of that member, which are to be closed. */
+  /** Adds a connection. Returns the connections to earlier processes of that member, which the caller must close. */
   add(peer: Peer<Link>): readonly Peer<Link>[] {
     const { id } = peer.introduction.member;
     const known = this.#peers.get(id) ?? [];
@@ -54,12 +54,12 @@ export class PeerRoster<Link> {
     return left.length === 0;
   }
 
-  /** The newest connection that messages to that member can travel on. */
+  /** Returns the newest outbound connection to the member, which is used for sending. */
   carrier(id: MemberId): Link | undefined {
     return this.#peers.get(id)?.findLast(({ side }) => side === 'dialled')?.link;
   }
 
-  /** Everybody with a carrier. */
+  /** Returns the members to which there is an outbound connection. */
   reachable(): ReadonlySet<MemberId> {
     return new Set([...this.#peers.keys()].filter((id) => this.carrier(id) !== undefined));
   }

@@ -1,10 +1,10 @@
 /**
- * The peer transport: handshakes of both sides, who may stay, where messages go. Sockets are peer-connection.ts's, attempts
- * dialer.ts's, who is connected peer-roster.ts's.
+ * The peer transport: handshakes, connection admission and message routing. Sockets are handled in peer-connection.ts,
+ * retries in dialer.ts, and the set of connected members in peer-roster.ts.
  *
- * Invariants: nothing of a peer reaches the owner before both ends have introduced themselves and found nothing wrong; what a
- * peer sends never throws, it ends that connection; `onDisconnected` follows `onIntroduction`, once, when the member has no
- * connection left; after `close` nothing is told.
+ * Invariants: no peer message reaches the owner before the handshake succeeds; bad input closes its connection and
+ * never throws; after `onIntroduction`, `onDisconnected` is called once when the member's last connection closes; no
+ * callback runs after `close`.
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -43,25 +43,25 @@ interface Target {
   dropped: number;
 }
 
-/** One connection, from its first byte on. */
+/** The state of one connection, before and after its handshake. */
 interface Link {
   readonly connection: PeerConnection;
-  /** undefined: it was accepted. */
+  /** The dialled address, or undefined for an inbound connection. */
   readonly target: Target | undefined;
   readonly isEncrypted: boolean;
   readonly openedMs: number;
   readonly helloTimer: NodeJS.Timeout;
-  /** What is known of the other end, for people. */
+  /** The best known address of the peer, for log messages. */
   address: string;
-  /** What we said of ourselves last. */
+  /** The local status that was last sent on this connection. */
   told: Introduction | undefined;
-  /** Set once both ends have introduced themselves. */
+  /** Set once the handshake is complete. */
   peer: Peer<Link> | undefined;
-  /** Set when one end refused the other. */
+  /** The retry class, set if either side refused the other. */
   outlook: Outlook | undefined;
 }
 
-/** A connection that lasted this long was a good one: the next attempt comes at once. */
+/** A connection that lasted this long counts as healthy and resets the backoff. */
 const GOOD_CONNECTION_MS = 1_000;
 
 const TROUBLE_OF_REFUSAL: Readonly<Record<Refusal['code'], TransportTrouble['code']>> = {
@@ -84,9 +84,9 @@ export class PeerTransport implements Transport {
   readonly #instance = randomBytes(16).toString('hex');
   readonly #roster = new PeerRoster<Link>();
   readonly #targets = new Map<string, Target>();
-  /** Everything that is open, oldest first. */
+  /** All open connections, oldest first. */
   readonly #links = new Set<Link>();
-  /** The same and what is still being closed. */
+  /** All sockets, including those that are still closing. */
   readonly #sockets = new Set<Socket>();
   readonly #stopRenewals: (() => void) | undefined;
   #introduction: Introduction | undefined;
@@ -191,7 +191,7 @@ export class PeerTransport implements Transport {
     link.told = introduction;
     const refusal = clusterRefusal(peer.introduction, introduction);
     if (refusal !== undefined) this.#refuse(link, refusal);
-    // It must be in front of what is sent after it; the next connection begins with it.
+    // A status change must precede later messages. If it cannot be queued, reconnect: the next Hello includes it.
     else if (!connection.send(encodeIntroduction(introduction)))
       connection.destroy('silent', 'it does not read, and has to hear that this member has changed');
   }
@@ -236,7 +236,10 @@ export class PeerTransport implements Transport {
     else this.#boundAccepted(link.address);
   }
 
-  /** The oldest stranger is cut: it has had the most time to say who it is. The newest connection is one, so there is one. */
+  /**
+   * Enforces the inbound connection limits by closing the oldest connection without a handshake. There always is one,
+   * because the newest has none yet.
+   */
   #boundAccepted(address: string): void {
     const accepted = [...this.#links].filter(({ target }) => target === undefined);
     const strangers = accepted.filter(({ peer }) => peer === undefined);
@@ -289,7 +292,9 @@ export class PeerTransport implements Transport {
     if (isGone && !this.#isClosed) this.#observer.onDisconnected(peer.introduction.member.id);
   }
 
-  /** That a peer closed a connection which worked is no trouble: `onDisconnected`, or the next attempt, says what is wrong. */
+  /**
+   * Reports abnormal closes. A peer closing a working connection is covered by `onDisconnected` or the next attempt.
+   */
   #reportClosed({ peer, target, address }: Link, reason: CloseReason, detail: string): void {
     const isStranger = peer === undefined && target === undefined;
     if (reason === 'protocol' || (reason === 'silent' && isStranger))
@@ -330,7 +335,7 @@ export class PeerTransport implements Transport {
 
   #refuseHello(link: Link, refusal: Refusal, introduction: Introduction | undefined): void {
     const isTwin = refusal.code === 'PROTOCOL' && introduction?.member.id === this.#self.member.id;
-    // Whoever dialled must know who answers here, and ends.
+    // Reply with Hello, so that the dialling process detects the duplicate id and exits.
     if (isTwin && link.target === undefined) link.connection.send(this.#hello());
     this.#refuse(link, refusal);
     if (isTwin && link.target !== undefined)
@@ -379,12 +384,12 @@ export class PeerTransport implements Transport {
     });
   }
 
-  /** The other end is told why. */
+  /** Sends the reason to the peer and closes the connection. */
   #refuse(link: Link, refusal: Refusal): void {
     link.outlook = refusal.code === 'SELF' ? 'self' : 'hopeless';
     link.connection.send(encodeRefusal(refusal));
     link.connection.close('closed', refusal.message);
-    // Of a member that dialled itself, the end that dialled knows the address.
+    // For a self-connection only the dialling side reports, because it knows the address.
     if (refusal.code === 'SELF' && link.target === undefined) return;
     this.#troubles.report({ address: link.address, code: TROUBLE_OF_REFUSAL[refusal.code], detail: refusal.message });
   }

@@ -1,11 +1,11 @@
 /**
- * Peer transport as its owner sees it (src/raft/DESIGN.md#transport): batched, pipelined messages over persistent
- * connections, versioned, with cluster id and a credential field. A slow or dead peer never holds up the others, nor its
- * sender.
+ * The interface of the peer transport (src/raft/DESIGN.md#transport): batched, pipelined messages over persistent
+ * connections, with a protocol version, cluster id and credential. A slow or dead peer never blocks the sender or other
+ * peers.
  *
- * Each member dials every address it is told of and sends over the connections it has dialled; what it accepts it only
- * reads from. Both ends introduce themselves (Hello) before anything else, and again when what they said has changed.
- * Delivery: in order per connection, or not at all; what does not fit into a peer's queue is dropped, and Raft repeats it.
+ * Each member dials all configured addresses, sends on outbound connections and receives on inbound ones. Both sides
+ * announce their status in a Hello first, and again whenever it changes. Messages arrive in order per connection or not
+ * at all. Those that overflow a peer's queue are dropped, and Raft retries them.
  */
 import type { KeyRing } from '../../net/key-ring.js';
 import type { BootstrapMessage, Introduction } from '../core/bootstrap/protocol.js';
@@ -13,16 +13,19 @@ import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
 
 export interface TransportObserver {
-  /** A peer said who it is, on a new connection of either direction or because it changed. */
+  /** Called with a peer's status, for each new inbound or outbound connection and on each change. */
   onIntroduction(introduction: Introduction): void;
-  /** The data of its entries are views of one buffer that holds little else: they may be kept, and must not be transferred. */
+  /**
+   * Called with a Raft message. Its entries are views of one compact buffer, which may be retained but must not be
+   * transferred.
+   */
   onMessage(message: Message): void;
   onBootstrapMessage(from: Introduction, message: BootstrapMessage): void;
   /** The last connection of either direction with that member closed. */
   onDisconnected(id: MemberId): void;
-  /** A member of another cluster said who it is; it is refused. */
+  /** Called when a member of another cluster is refused during the handshake. */
   onForeigner(introduction: Introduction): void;
-  /** A connection could not be made, or was refused by either end; for the log. Repeated at most every 30 s for the same reason. */
+  /** Reports a failed or refused connection for logging, at most once every 30 s per address and code. */
   onTrouble(trouble: TransportTrouble): void;
 }
 
@@ -30,22 +33,22 @@ export interface TransportTrouble {
   readonly address: string;
   readonly code:
     | 'unreachable'
-    | 'wrong-cluster' // both ends are members (`standing`), of clusters with different ids
+    | 'wrong-cluster' // the peer is a member of a different cluster
     | 'version' // no common protocol version
     | 'credential'
-    | 'protocol' // it broke a rule; `detail` says which
-    | 'self' // the address leads to this very member
-    | 'twin' // it leads to another process with this member's id: one of the two has a copy of the other's directory
+    | 'protocol' // a protocol violation, described in `detail`
+    | 'self' // the address leads back to this member
+    | 'twin' // another process has this member's id, so a work directory was copied
     | 'queue-full';
   readonly detail: string;
 }
 
 export interface TransportOptions {
   readonly ip: string;
-  /** 0: any free port. */
+  /** The listen port. 0 selects a free one. */
   readonly port: number;
   readonly credential: Uint8Array | undefined;
-  /** Peers are masters of the cluster, and prove it; undefined: nothing is encrypted. */
+  /** Enables mutual TLS with master certificates. If undefined, connections are plaintext. */
   readonly secure?: { readonly keys: KeyRing; readonly plainToo: boolean } | undefined;
   readonly observer: TransportObserver;
   readonly limits?: Partial<TransportLimits> | undefined;
@@ -56,43 +59,49 @@ export interface TransportLimits {
   readonly helloTimeoutMs: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
-  /** A connection that carries nothing at all for this long is dead. Keep-alives travel at a third of it. */
+  /** A connection that is idle for this long is closed. Keep-alives are sent after a third of it. */
   readonly idleTimeoutMs: number;
-  /** Before Hello, bytes: strangers do not get to fill memory. */
+  /** Maximum record size before the handshake, so that unauthenticated clients cannot exhaust memory. */
   readonly maxHelloBytes: number;
   readonly maxFrameBytes: number;
-  /** What may wait for one peer, bytes; beyond it messages are dropped. */
+  /** Send queue limit per peer. Further messages are dropped. */
   readonly maxQueuedBytes: number;
-  /** Accepted connections that have not introduced themselves yet, and all accepted ones. */
+  /** Maximum inbound connections without a completed handshake. `maxAccepted` limits all inbound connections. */
   readonly maxStrangers: number;
   readonly maxAccepted: number;
 }
 
 export interface PeerStatus {
   readonly address: string;
-  /** Who answers there; undefined: nobody. */
+  /** The member connected at this address, if any. */
   readonly id: MemberId | undefined;
-  /** Connected, and whoever listens on the way can read it. */
+  /** Whether there is a connection and it is unencrypted. */
   readonly isInClear: boolean;
   readonly queuedBytes: number;
-  /** Since the address was set: what did not fit into its queue. */
+  /** Messages dropped because of a full queue since the address was added. */
   readonly droppedMessages: number;
 }
 
 export interface Transport {
   /** Rejects with PORT_IN_USE or ADDRESS_NOT_ALLOWED, each with a suggestion. */
   listen(): Promise<{ readonly ip: string; readonly port: number }>;
-  /** What this member says of itself; sent to everybody connected. Must be set before `listen`. */
+  /** Sets this member's status and sends it to all connected peers. Must be called before `listen`. */
   introduce(introduction: Introduction): void;
-  /** Whom to stay connected to: HOST:PORT each, after `introduce`. Others are let go of after what is queued. */
+  /**
+   * Sets the HOST:PORT addresses to stay connected to. Other outbound connections are flushed and closed. Call
+   * `introduce` first.
+   */
   setAddresses(addresses: readonly string[]): void;
-  /** Queued for the end of this turn, so that what is sent together travels together; dropped if nobody of that id is connected. */
+  /** Queues a message; those sent in the same tick share a write. Drops it if the recipient is not connected. */
   send(message: Message): void;
   sendBootstrap(to: MemberId, message: BootstrapMessage): void;
   /** Ids with a connection that can carry messages now. */
   connected(): ReadonlySet<MemberId>;
-  /** How it stands with every address; for people and metrics. */
+  /** Returns the connection status of each dialled address, for operators and metrics. */
   status(): readonly PeerStatus[];
-  /** Lets go of everybody after what is queued, and stops listening. Nothing is told from now on; done: nothing is open. */
+  /**
+   * Flushes and closes all connections and stops listening. No further callbacks run. Resolves when all sockets are
+   * closed.
+   */
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Tells trouble once, and then at most every 30 s for the same address and code. Holds a bounded number of them. */
+/** Rate-limits transport error reports to one every 30 s per address and code, with a limit on remembered keys. */
 import type { Clock } from '../../base/clock.js';
 import type { TransportTrouble } from './transport.js';
 
@@ -8,7 +8,7 @@ const MAX_REMEMBERED = 256;
 export class TroubleLog {
   readonly #clock: Clock;
   readonly #tell: (trouble: TransportTrouble) => void;
-  /** When it was told last, oldest first. */
+  /** Time of the last report by key, oldest first. */
   readonly #told = new Map<string, number>();
 
   constructor(clock: Clock, tell: (trouble: TransportTrouble) => void) {
