@@ -141,7 +141,7 @@ export class Membership {
     else this.#options.answer(event.requestId, errorOfRefusal(this.#isLeader ? 'busy' : 'not-leader'));
   }
 
-  /* ------------------------------------------------------------ what the rest of the member hears */
+  /* ------------------------------------------------------------ transport, storage and core events */
 
   onIntroduction(introduction: Introduction): void {
     const { id } = introduction.member;
@@ -198,7 +198,7 @@ export class Membership {
     return requestId < 0;
   }
 
-  /* ------------------------------------------------------------ the two machines */
+  /* ------------------------------------------------------------ bootstrap and admission effects */
 
   #performBootstrap(effect: BootstrapEffect): void {
     const options = this.#options;

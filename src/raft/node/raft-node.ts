@@ -434,7 +434,7 @@ export class RaftNode {
     this.#log(level, { address, code, detail }, 'trouble with another master');
   }
 
-  /* ------------------------------------------------------------ the watchdog, and the end */
+  /* ------------------------------------------------------------ watchdog and shutdown */
 
   #watch(): void {
     const [first, second] = votersOf(this.#membership.configuration);

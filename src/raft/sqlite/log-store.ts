@@ -321,7 +321,7 @@ export class LogStore {
     if (!this.#isClosed) this.#end();
   }
 
-  /* ---------------------------------------------------------------- inside */
+  /* ---------------------------------------------------------------- internals */
 
   #begin(): void {
     if (!this.#opened.database.inTransaction) this.#opened.database.exec('BEGIN IMMEDIATE');

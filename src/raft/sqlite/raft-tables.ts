@@ -215,7 +215,7 @@ export class RaftTables {
     return { index, term, body: { kind: 'configuration', configuration } };
   }
 
-  /* ---------------------------------------------------------------- what is kept once */
+  /* ---------------------------------------------------------------- rows of raft_state */
 
   putFormat(format: number, schemaCrc: number): void {
     this.#put('format', raft.Format, { format, schema_crc: schemaCrc });

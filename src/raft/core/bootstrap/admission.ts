@@ -241,7 +241,7 @@ class AdmissionMachine implements Admission {
     this.#retryAtMs = this.#nowMs + this.#options.timing.retryMs;
   }
 
-  /* ------------------------------------------------------------ what is due */
+  /* ------------------------------------------------------------ periodic work */
 
   #advance(): void {
     const isCommitted = this.#configurationIndex <= this.#commit;

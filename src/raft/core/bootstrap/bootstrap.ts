@@ -317,7 +317,7 @@ class StandingMachine implements Bootstrap {
     if (standing.kind === 'member') this.#start(standing.clusterId, configuration ?? EMPTY_CONFIGURATION);
   }
 
-  /* ------------------------------------------------------------ what is due */
+  /* ------------------------------------------------------------ periodic work */
 
   #advance(): void {
     if (this.#standing.kind === 'member') this.#inviteMissing();

@@ -85,7 +85,7 @@ export interface AddressedBootstrapMessage {
   readonly message: BootstrapMessage;
 }
 
-/* ---------------------------------------------------------------- what a member's own shell tells it, and is asked for */
+/* ---------------------------------------------------------------- bootstrap events and effects */
 
 export interface Peer {
   readonly name: string;
@@ -149,7 +149,7 @@ export interface LogEffect {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/* ---------------------------------------------------------------- what a leader's shell tells Admission, and is asked for */
+/* ---------------------------------------------------------------- admission events and effects */
 
 /** Each follower's match index and last contact time (monotonic ms), as in `RaftStatus.followers`. */
 export type Followers = ReadonlyMap<MemberId, { readonly match: number; readonly heardMs: number }>;
