@@ -127,7 +127,7 @@ export interface Hello {
   highest_term?: Int64 | undefined;
   /** only receive leader notices from a standby, without channels */
   watch?: boolean | undefined;
-  /** the restored cluster that the agent moves to; terms restart, so `highest_term` is unset */
+  /** the restored cluster that the agent moves to; it has its own terms, so `highest_term` is unset */
   successor_id?: string | undefined;
 }
 export const Hello: MessageType<Hello> = messageType('mesoctl.link.v1.Hello', () => [
