@@ -56,6 +56,11 @@ const CASES: Readonly<Record<string, Case>> = {
     flags: ['MODE=flag', 'TEXT=', 'HOME=/tmp', 'HOSTNAME=other', 'PATH=/bin'].flatMap((entry) => ['--env', entry]),
     execs: [[]],
   },
+  'the parameters init, group-add and env': {
+    image: 'declared',
+    parameters: ['init=true', 'group-add=wheel', 'group-add=77', 'env=MODE=parameter'],
+    execs: [[]],
+  },
   'all options together': {
     image: 'declared',
     flags: [

@@ -12,6 +12,8 @@ export interface ProbeCase {
   readonly image: ProbeImage;
   /** Flags that `docker run` and `app run` both take. */
   readonly flags?: readonly string[];
+  /** Other flags of `docker run`, as KEY=VALUE. */
+  readonly parameters?: readonly string[];
   readonly args?: readonly string[];
   /** Where to mount new named volumes: PATH or PATH:ro. */
   readonly volumes?: readonly string[];
@@ -24,6 +26,8 @@ export interface ProbeCase {
 }
 
 export interface Runner {
+  /** The text that turns a parameter into a flag. */
+  readonly parameterPrefix: string;
   start(name: string, image: string, flags: readonly string[], args: readonly string[]): Promise<unknown>;
   exec(name: string, flags: readonly string[], command: readonly string[]): Promise<string>;
   restart(name: string): Promise<unknown>;
@@ -50,6 +54,7 @@ export function dockerRunner(engine: DockerEngine): Runner {
   // An app without published ports has the network of its host.
   const common = ['--detach', '--pull=never', '--network=host', `--stop-timeout=${GRACE_SECONDS}`];
   return {
+    parameterPrefix: '--',
     start: (name, image, flags, args) => docker(engine, 'run', '--name', name, ...common, ...flags, image, ...args),
     exec: (name, flags, command) => docker(engine, 'exec', ...flags, name, ...command),
     restart: (name) => docker(engine, 'restart', name),
@@ -65,6 +70,7 @@ export function appRunner(cluster: ImageCluster, appFlags: readonly string[]): R
     return cluster.run(...command);
   };
   return {
+    parameterPrefix: '--docker-param=',
     start: (name, image, flags, args) =>
       cluster.run('app', 'run', name, '--image', image, ...common, ...flags, '--', ...args),
     exec: (name, flags, command) => whenRunning(name, 'app', 'exec', name, ...flags, '--', ...command),
@@ -95,9 +101,15 @@ export async function observe(runner: Runner, probe: ProbeCase, scratchDir: stri
     ...volumes.map((target, i) => `${name}-${i}:${target}`),
     ...(hostDirectory === undefined ? [] : [`${reportDir}/new/directory:${hostDirectory}`]),
   ];
+  const parameters = (probe.parameters ?? []).map((parameter) => runner.parameterPrefix + parameter);
   const hook = beforeRestart === undefined ? [] : ['--env', `AFTER_REPORT=${beforeRestart}`];
 
-  await runner.start(name, image, [...flags, ...hook, ...mounts.flatMap((mount) => ['--volume', mount])], args);
+  await runner.start(
+    name,
+    image,
+    [...flags, ...parameters, ...hook, ...mounts.flatMap((mount) => ['--volume', mount])],
+    args,
+  );
   const reports: Record<string, Report> = { started: await takeReport('started') };
   for (const execFlags of execs)
     reports[['exec', ...execFlags].join(' ')] = parseReport(await runner.exec(name, execFlags, ['probe', 'exec']));
