@@ -1,4 +1,4 @@
-/** `app set`: what its flags say, as the keys of Marathon's JSON that change. Pure, but for the user's environment. */
+/** Converts the flags of `app set` into a partial update in Marathon's JSON format. */
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
@@ -11,7 +11,7 @@ import { commandJson, parseGrace } from './app-request.js';
 import { type VolumeInput, withVolumes } from './volume-request.js';
 
 export interface AppEditInput extends ImageInput, VolumeInput {
-  /** The new command; none: it stays. */
+  /** The new command. An empty list leaves it unchanged. */
   readonly words: readonly string[];
   readonly image?: string | undefined;
   readonly cpus?: string | undefined;
@@ -20,17 +20,20 @@ export interface AppEditInput extends ImageInput, VolumeInput {
   readonly gpus?: number | undefined;
   readonly grace?: string | undefined;
   readonly user?: string | undefined;
-  /** NAME=VALUE, NAME for the user's own, NAME- to take it away. */
+  /** Environment changes: NAME=VALUE sets a variable, NAME copies the user's own value, and NAME- removes it. */
   readonly env?: readonly string[] | undefined;
-  /** NAME=VALUE, NAME- */
+  /** Label changes: NAME=VALUE sets a label, and NAME- removes it. */
   readonly label?: readonly string[] | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;
-/** undefined: it goes. */
+/** A change to one map entry. An undefined value removes it. */
 type Setting = readonly [name: string, value: string | undefined];
 
-/** Marathon replaces each key as a whole, so maps and the container need the app as it is. */
+/**
+ * Builds the update from the current definition, which is needed because Marathon replaces maps and the container as a
+ * whole.
+ */
 export type AppEdit = (spec: AppSpec) => Json;
 
 /** Throws BAD_INPUT naming the flag. */
@@ -84,7 +87,7 @@ function labelOf(text: string): Setting {
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** Of the same name the last one counts. */
+/** Applies the changes to a map. The last change for a name wins. */
 function withSettings(before: Json, settings: readonly Setting[]): Json {
   const all = new Map([...Object.entries(before), ...settings]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));

@@ -1,4 +1,4 @@
-/** `app history`: the versions of an app, each with who made it, what changed, and why. */
+/** Implements `app history`: lists an app's versions with their author, changes and message. */
 
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -34,7 +34,7 @@ export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
   });
 }
 
-/** Newest first. Pure. docs/schemas/app-history.json */
+/** Returns the versions, newest first, as specified by docs/schemas/app-history.json. */
 function historyRecords(versions: readonly App[]) {
   return versions.map((app, at) => ({
     version: app.version,

@@ -1,6 +1,6 @@
 /**
- * `app logs`: what the tasks of an app write, each line with the instance that wrote it. With -f instances that come later are followed as well, so a new
- * version is seen from its first line on.
+ * Implements `app logs`: prints the output of an app's tasks, with each line labelled by instance. With -f it also
+ * follows later instances, so a new version is shown from its first line.
  */
 
 import { MesoError, messageOf } from '../../base/error.js';
@@ -27,10 +27,10 @@ export interface AppLogFlags extends ServicesSessionFlags {
   readonly container?: string | undefined;
 }
 
-/** At a time: others are followed when one of them has ended. */
+/** Maximum number of tasks that are followed concurrently. Others are picked up as these terminate. */
 const MAX_FOLLOWED = 100;
 
-/** `target`: APP or APP/INSTANCE. Returns the exit status. */
+/** Prints the logs of `target` (APP or APP/INSTANCE) and returns the exit status. */
 export function showAppLogs(target: string, flags: AppLogFlags): Promise<number> {
   return withServices(flags, async (session) => {
     const { timeoutMs } = session.cluster;
@@ -56,7 +56,7 @@ class AppLogs {
   readonly #session: ServicesSession;
   readonly #flags: AppLogFlags;
   readonly #out: LogTarget;
-  /** A beginning of its uuid; undefined: all. */
+  /** UUID prefix of the selected instance. Undefined selects all instances. */
   readonly #instance: string | undefined;
   readonly #names: readonly LogName[];
 
@@ -68,7 +68,7 @@ class AppLogs {
     this.#names = logNamesOf(flags);
   }
 
-  /** What there is now. */
+  /** Prints the current logs without following them. */
   async print(report: AppReport): Promise<void> {
     const tasks = this.#chosen(logTasksOf(report, this.#instance));
     const { lastFailure } = report;
@@ -96,7 +96,7 @@ class AppLogs {
       if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1 ? labelWidthOf(report) : undefined);
   }
 
-  /** Until a signal comes, or the app is deleted. */
+  /** Follows the logs until a signal arrives or the app is deleted. */
   async follow(report: AppReport): Promise<void> {
     const watch = await AppWatch.open(this.#session.services, this.#out.interrupt);
     const known = new Set<string>();
@@ -130,7 +130,7 @@ class AppLogs {
     return tasks.filter(({ taskId }) => container === undefined || parseTaskId(taskId)?.container === container);
   }
 
-  /** The task of the container that is asked for, which ran together with this one. */
+  /** Returns the ID of the task that ran the requested container in the same pod instance as `taskId`. */
   #besideOf(taskId: string): string {
     const [name, { container }] = [parseTaskId(taskId), this.#flags];
     return name === undefined || container === undefined ? taskId : containerTaskIdOf(name, container);
@@ -141,7 +141,7 @@ class AppLogs {
     return this.#instance === undefined ? `${name} has not run yet` : `${name} has no instance ${this.#instance}`;
   }
 
-  /** `labelWidth` undefined: lines have no label. */
+  /** Copies one task's logs. Lines have no label if `labelWidth` is undefined. */
   async #read({ label, taskId }: LogTask, labelWidth: number | undefined): Promise<void> {
     const { follow, tail } = this.#flags;
     const options = { reference: taskId, framework: undefined, names: this.#names, follow, tail };

@@ -1,21 +1,21 @@
-/** How people name apps: by the id, without its first slash, or by any end of it that only one has. Pure. */
+/** Resolves app names: the full ID, the ID without its leading slash, or a unique path suffix. */
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 
 const MAX_SHOWN = 5;
 
-/** "web" for "/web", "shop/web" for "/shop/web": what can be typed again. */
+/** Returns the display name, which commands also accept: "shop/web" for the ID "/shop/web". */
 export function nameOfApp(id: string): string {
   return id.slice(1);
 }
 
-/** What tells an instance from the others of its app: "7f3a..." of "shop_web.instance-7f3a...". */
+/** Extracts the UUID from an instance ID: "7f3a..." from "shop_web.instance-7f3a...". */
 export function uuidOf(instanceId: string): string {
   return instanceId.slice(instanceId.lastIndexOf('instance-') + 'instance-'.length);
 }
 
-/** Throws NOT_FOUND, AMBIGUOUS. */
+/** Finds an app by ID or unique path suffix. Throws NOT_FOUND or AMBIGUOUS. */
 export function findApp<App extends { readonly id: string }>(apps: readonly App[], name: string): App {
   const id = absoluteId(name);
   const exact = apps.find((app) => app.id === id);
@@ -41,7 +41,10 @@ export function findApp<App extends { readonly id: string }>(apps: readonly App[
   );
 }
 
-/** APP or APP/INSTANCE: an app may be called as the whole; else what follows the last slash is an instance. Throws as `findApp`. */
+/**
+ * Resolves APP or APP/INSTANCE. The last segment is an instance only if the whole text matches no app. Throws like
+ * `findApp`.
+ */
 export function findAppAndInstance<App extends { readonly id: string }>(
   apps: readonly App[],
   target: string,

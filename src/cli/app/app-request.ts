@@ -1,4 +1,4 @@
-/** `app run`: what the flags of `task launch` say about a task, as an app in Marathon's JSON. Pure, but for the user's environment. */
+/** Converts the flags of `app run`, most of which it shares with `task launch`, into a Marathon app definition. */
 
 import { parseDuration } from '../../base/text/duration.js';
 import { withImageOptions } from '../../services/spec/image-options.js';
@@ -11,9 +11,9 @@ import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../la
 import { commandOf } from '../task/command-words.js';
 import { type VolumeInput, withVolumes } from './volume-request.js';
 
-/** In `health` PORT is the name of a port of the app, or a number; without it the first is meant. */
+/** The flags of `app run`. In `health`, PORT is a port name or number and defaults to the app's first port. */
 export interface AppInput extends TaskRequestInput, VolumeInput {
-  /** NAME, NAME:NUMBER. */
+  /** Ports as NAME or NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
   readonly instances?: number | undefined;
 }
@@ -26,9 +26,9 @@ interface NamedPort {
 }
 
 const PORT = /^([a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?::(\d{1,5}))?$/;
-/** `http/ready`, `/ready`, `https://:admin/ready` */
+/** Matches a health check target, such as `http/ready`, `/ready` or `https://:admin/ready`. */
 const HTTP_PLACE = /^(?:(https?):\/\/)?:?([^/:]*)(\/.*)?$/;
-/** Checks see nothing of the first seconds of a task: any port will do to read them. */
+/** Placeholder port that lets the task parser validate the other health check flags. */
 const ANY_PORT = '1';
 
 /** Throws BAD_INPUT naming the flag. */
@@ -127,7 +127,7 @@ function containerJson(
   });
 }
 
-/** What `task launch` reads of the same flags, but for the port. */
+/** Replaces the port with a placeholder, because the parser of `task launch` does not accept port names. */
 function probed({ http, tcp, ...health }: HealthInput): HealthInput {
   return {
     ...health,

@@ -1,4 +1,4 @@
-/** Apps as rows of a table, and as records for programs (docs/schemas/app-list.json). Pure. */
+/** Formats apps as table rows and as JSON records (docs/schemas/app-list.json). */
 import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js';
 import { compareApps } from '../../services/client/app-order.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -12,12 +12,12 @@ export interface AppRow {
   readonly report: AppReport;
 }
 
-/** Problems first, then by name. */
+/** Returns the rows sorted with problems first, then by name. */
 export function appRows(reports: readonly AppReport[]): readonly AppRow[] {
   return reports.toSorted(compareApps).map((report) => ({ severity: severityOfApp(report), report }));
 }
 
-/** Unix seconds of its first version that is known. */
+/** Returns the time of the oldest retained version, in Unix seconds. */
 export function createdAt({ version, versions }: AppReport): number {
   return Date.parse(versions.at(-1)?.version ?? version) / 1000;
 }

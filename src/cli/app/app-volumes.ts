@@ -1,4 +1,4 @@
-/** What `app show` and `why app` say of persistent volumes: where they are, and who waits for which. Pure. */
+/** Describes persistent volumes for `app show` and `why app`: where they are and which instances wait for them. */
 
 import { formatCounted, formatSize } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -22,7 +22,7 @@ export function labelOf({ instanceId }: Pick<Reservation, 'instanceId'>): string
   return uuidOf(instanceId).slice(0, 8);
 }
 
-/** `data 1G, log 100M` */
+/** Lists an app's persistent volumes, such as `data 1G, log 100M`. */
 export function volumesText({ spec }: Pick<AppReport, 'spec'>): string {
   const volumes = persistentVolumesOf(spec);
   return volumes.map(({ containerPath, persistent }) => `${containerPath} ${formatSize(persistent.size)}`).join(', ');
@@ -42,7 +42,10 @@ export function volumeLines({ reservations = [] }: AppReport): readonly string[]
   return formatTable(['INSTANCE', 'STATE', 'AGENT', 'NOTE'], rows);
 }
 
-/** Of instances that can run nowhere else, and do not run there; those whose agent is in the way first. */
+/**
+ * Returns the reservations of waiting or unreachable instances, which cannot move to another agent. Those with an
+ * unavailable agent come first.
+ */
 export function awaitedOf({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
   const idle = instances.filter(({ phase }) => phase === 'waiting' || phase === 'unreachable');
   const ids = new Set(idle.map(({ id }) => id));
@@ -51,11 +54,11 @@ export function awaitedOf({ instances = [], reservations = [] }: AppReport): rea
     .sort((a, b) => Number(a.obstacle === undefined) - Number(b.obstacle === undefined));
 }
 
-/** undefined: it is not volumes that it waits for. */
+/** Explains why an app waits for its volumes. Returns undefined if volumes are not the cause. */
 export function explainVolumes(report: AppReport): WhyAnswer | undefined {
   const name = nameOfApp(report.id);
   const [first, ...others] = awaitedOf(report);
-  // After a failure it waits for the end of its back-off, not for its agent.
+  // After a failure, the instance waits for its backoff rather than for its agent.
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
   const { obstacle, place } = first;

@@ -1,24 +1,24 @@
-/** Follows what becomes of apps, and counts how the starts of their tasks went. */
+/** Watches apps and counts their task failures and exits. */
 
 import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
 import { parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { ServicesWatch } from '../services/services-watch.js';
 
-/** What happened to the tasks of an app since we listen. */
+/** Launch statistics of an app since the watch was opened. */
 export interface Starts {
-  /** Tasks that ended by a failure. */
+  /** Number of failed launches. */
   readonly failed: number;
   readonly hasRun: boolean;
-  /** Of the last that failed. */
+  /** Message of the most recent failure. */
   readonly message: string;
-  /** Instance and incarnation of that one, if it was of a pod: containers that fail together are one start. */
+  /** Instance and incarnation of the last failure, for a pod. Containers that fail together are one failed launch. */
   readonly ofPod?: string | undefined;
-  /** By instance id. Undefined until a task has exited. */
+  /** Exit counts by instance ID. Undefined until a task has exited. */
   readonly exits?: ReadonlyMap<string, Exits> | undefined;
 }
 
-/** How often the tasks of one instance exited by themselves, with or without an error, and the last of them. */
+/** How often an instance's tasks exited without being killed, successfully or not, and details of the last exit. */
 interface Exits {
   readonly count: number;
   readonly incarnation: number;
@@ -31,13 +31,13 @@ export interface Look {
   readonly starts: Starts;
 }
 
-/** What it asks. */
+/** The scheduler client methods that the watch uses. */
 export type WatchedServices = Pick<ServicesClient, 'app' | 'events'>;
 
 const NOTHING: Starts = { failed: 0, hasRun: false, message: '' };
 const FAILED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_DROPPED', 'TASK_LOST', 'TASK_GONE']);
 const EXITED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_FINISHED']);
-/** `app logs -f` may watch for weeks. */
+/** Limits memory use, because `app logs -f` may watch for weeks. */
 const MAX_TRACKED_INSTANCES = 1_000;
 
 export class AppWatch {
@@ -51,7 +51,7 @@ export class AppWatch {
     this.#starts = starts;
   }
 
-  /** Resolves when it listens. */
+  /** Resolves once the event stream is open. */
   static async open(services: WatchedServices, signal: AbortSignal): Promise<AppWatch> {
     const starts = new Map<string, Starts>();
     const subjectOf = ({ body, type }: ServicesEvent): string | undefined => {
@@ -67,7 +67,10 @@ export class AppWatch {
     this.#watch.close();
   }
 
-  /** Looks at the app now and each time that something of it happened, until `judge` knows. Rejects with the reason of the signal. */
+  /**
+   * Fetches the app now and after each of its events, until `judge` returns a result. Rejects with the signal's reason
+   * on abort.
+   */
   until<Result>(id: string, judge: (look: Look) => Result | undefined): Promise<Result> {
     const look = (signal: AbortSignal) => this.#services.app(id, signal);
     return this.#watch.until(id, look, (report) => judge({ report, starts: this.#starts.get(id) ?? NOTHING }));

@@ -1,4 +1,7 @@
-/** `app scale`, `restart`, `rollback`, `delete`, and what steers a change: changes of apps that are there, and the wait for their end. */
+/**
+ * Implements `app scale`, `restart`, `rollback`, `delete` and the rollout controls, and waits for the resulting
+ * deployment.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
@@ -26,7 +29,7 @@ export interface AppChangeFlags extends SteerFlags {
   readonly force: boolean;
 }
 
-/** Sends the change of one app; undefined: there was none to send. */
+/** Submits a change to one app. Resolves to undefined if there was nothing to submit. */
 type Send = (
   report: AppReport,
   session: ServicesSession,
@@ -65,7 +68,7 @@ export function rollBackApp(name: string, version: string | undefined, flags: Ap
   });
 }
 
-/** What becomes of the change that is under way. */
+/** Promotes, pauses, resumes or aborts an app's current rollout. */
 export function steerChange(name: string, step: RolloutStep, flags: SteerFlags): Promise<number> {
   const send: Send = async ({ id, rollout }, { services }, signal) => {
     // A change that was cancelled or has failed continues in a new deployment.
@@ -99,7 +102,7 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string):
   return first.version;
 }
 
-/** Returns the exit status. */
+/** Resolves an app, submits a change and waits for its deployment unless detached. Returns the exit status. */
 export async function changeOne(
   name: string,
   flags: SteerFlags,
@@ -157,7 +160,7 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
   });
 }
 
-/** One that was named in full is meant, unless data goes with it. */
+/** Prompts for confirmation, except for a single, fully named app without persistent volumes. */
 function mayDelete(
   reports: readonly AppReport[],
   names: readonly string[],

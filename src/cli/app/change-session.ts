@@ -1,4 +1,7 @@
-/** What a command has that changes an app and waits: a connection, signals that end the wait only, and a deadline. */
+/**
+ * The session of a command that changes an app and waits: a connection, a timeout, and signal handling that stops only
+ * the wait.
+ */
 import { Interrupts } from '../interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 

@@ -1,6 +1,6 @@
 /**
- * Files that describe apps and jobs, in YAML or JSON. What is wrong in them is told with line and column, all of it at once, before anything is asked
- * of the cluster.
+ * Reads app and job definitions from YAML or JSON files. A file's errors are reported together, with line and column,
+ * before the cluster is contacted.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { type Definition, readDocument } from '../../services/spec/read-files.js';
@@ -12,17 +12,17 @@ import { faultAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
 
 export interface FoundDefinition {
   readonly definition: Definition;
-  /** For people. */
+  /** File name for messages. */
   readonly file: string;
 }
 
 /** Receives a warning that begins with the file, line and column. */
 type Warn = (warning: string) => void;
 
-/** More do not help anybody. */
+/** Maximum number of validation errors to print. */
 const MAX_FAULTS = 10;
 
-/** Throws BAD_INPUT. `-`: stdin. */
+/** Reads the files, where `-` means stdin. Throws BAD_INPUT. */
 export async function readDefinitionFiles(paths: readonly string[], warn: Warn): Promise<readonly FoundDefinition[]> {
   const found: FoundDefinition[] = [];
   for (const path of paths) {
@@ -72,7 +72,10 @@ function plainValue({ document, lines }: YamlText, file: string): unknown {
   }
 }
 
-/** `isNearest`: a key for what it holds, and the last that is there for what is not. */
+/**
+ * Returns the YAML node at a field path, or its deepest existing ancestor. With `isNearest`, it returns the key node
+ * instead of the value, to position an error.
+ */
 function nodeAt({ document }: YamlText, place: Place, isNearest = false): Node | undefined {
   let node = document.contents as Node | null | undefined;
   let named = node;
@@ -106,7 +109,7 @@ function pairsOf(map: YAMLMap): Pairs {
   return pairs;
 }
 
-/** As it is written, whatever YAML takes it for; where nothing is, or null, the text is empty. */
+/** Returns a scalar's source text, regardless of its YAML type. An empty or null value gives an empty string. */
 function textOf(node: Node | undefined): string | undefined {
   if (!isScalar(node)) return undefined;
   return node.value === null ? '' : (node.source ?? String(node.value));

@@ -1,4 +1,4 @@
-/** `app deploy`: makes the cluster be as files say, all of it in one deployment; says what that restarts, and waits. */
+/** Implements `app deploy`: applies definition files as one deployment, reports what restarts, and waits for it. */
 
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -45,7 +45,8 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
       await withinTimeout(timeoutMs, 'the answer', (signal) =>
         session.services.checkApps(changed, { force: flags.force }, signal),
       );
-    // Who was interrupted and asks again must not hear that all is well while it is not.
+    // Also wait for unchanged apps that are still deploying, so that rerunning an interrupted command does not report
+    // success early.
     const due = plans.filter(({ before, isAny }) => isAny || (!flags.detach && underWay(before) !== undefined));
     if (flags['dry-run'] || due.length === 0) return printReports(session, plans, flags);
     const interrupts = new Interrupts(1);

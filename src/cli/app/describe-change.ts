@@ -1,4 +1,4 @@
-/** What a new definition changes of an app, in a line: `mem 256 -> 512. Restarts 3 instances, new ones first.` Pure. */
+/** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCounted } from '../../base/text/format.js';
 import { isSame, needsNewTasks } from '../../services/core/configuration.js';
@@ -11,7 +11,7 @@ import { cutEnd, sanitize } from '../../views/text/width.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
-/** What people say nothing about when they change something. */
+/** Map fields, whose changes are listed by key without values. */
 const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers']);
 const OF_CONTAINERS: ReadonlySet<string> = new Set<keyof AppSpec>([
   'cpus',
@@ -26,7 +26,7 @@ const OF_CONTAINERS: ReadonlySet<string> = new Set<keyof AppSpec>([
 
 export interface DescribedChange {
   readonly text: string;
-  /** false: nothing has to be sent. */
+  /** Whether the definition needs to be submitted. */
   readonly isAny: boolean;
 }
 
@@ -52,7 +52,7 @@ function describeUnchanged(report: AppReport): DescribedChange {
   return { text: `nothing changes.${warning}`, isAny: false };
 }
 
-/** `mem 256 -> 512, env +MODE`; '': there is none. */
+/** Lists the differences, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
 export function differenceText(before: AppSpec, after: AppSpec): string {
   const [old, now] = [withImageApart(before), withImageApart(after)];
   const changed = Object.keys({ ...old, ...now }).filter((key) => !isSame(old[key], now[key]));
@@ -61,7 +61,7 @@ export function differenceText(before: AppSpec, after: AppSpec): string {
   return `${words.join(', ')}${more}`;
 }
 
-/** Most changes are of the image, and it is deep in the container. */
+/** Moves the image to a top-level key for comparison, because it is the most common change. */
 function withImageApart({
   container,
   listsHostPortsOnly: _,
@@ -73,14 +73,14 @@ function withImageApart({
   return { image: container?.docker?.image, ...spec, container: container && { ...container, docker } };
 }
 
-/** As people write it: without what follows from its containers. Their order counts, too. */
+/** Returns a pod's fields for comparison, without those derived from its containers. Container order is significant. */
 function keysOfPod(spec: Omit<AppSpec, 'container' | 'pod'>, { containers, ...shared }: PodSpec) {
   const byName = containers.map((container, at) => [container.name, { ...container, at }]);
   const own = Object.entries(spec).filter(([key]) => !OF_CONTAINERS.has(key));
   return { containers: Object.fromEntries(byName), ...shared, ...Object.fromEntries(own) };
 }
 
-/** A service port that the file leaves open stays. */
+/** Keeps the assigned service ports where the new definition specifies none. */
 function withPortsOf(before: AppSpec, after: AppSpec): AppSpec {
   const portDefinitions = after.portDefinitions.map((port, i) => ({
     ...port,
@@ -111,7 +111,7 @@ function wordsOf(key: string, before: unknown, after: unknown): string {
   return key;
 }
 
-/** `+NEW -OLD CHANGED` */
+/** Lists the added, removed and changed keys of a map: `+NEW -OLD CHANGED`. */
 function namesOf(before: object, after: object): string {
   const [old, now] = [before as Readonly<Record<string, unknown>>, after as Readonly<Record<string, unknown>>];
   const names = [...new Set([...Object.keys(old), ...Object.keys(now)])].filter(
@@ -123,7 +123,7 @@ function namesOf(before: object, after: object): string {
   return signed.length > MAX_CHANGES ? `(${signed.length} changed)` : signed.join(' ');
 }
 
-/** Its tag is at the end, and the registry is the same most of the time. */
+/** Truncates a long image name at the start, because the tag changes more often than the registry. */
 function imageText(image: unknown): string {
   const isLong = typeof image === 'string' && image.length > MAX_VALUE;
   return isLong ? `...${sanitize(image.slice(3 - MAX_VALUE))}` : plain(image);

@@ -1,4 +1,4 @@
-/** `app exec`: `task exec` in an instance of an app. */
+/** Implements `app exec`: runs `task exec` in one instance of an app. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -14,7 +14,7 @@ import { refuseUnknownContainer, taskIn } from './pod-containers.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
-/** `reference`: APP or APP/INSTANCE. Returns the exit status. */
+/** Runs the command in `reference` (APP or APP/INSTANCE) and returns the exit status. */
 export function execInApp(
   options: Omit<ExecOptions, 'framework'>,
   flags: ServicesSessionFlags & { readonly container?: string | undefined },
@@ -51,7 +51,10 @@ export function explainMissingTask(error: unknown, { isAgentAway, place, taskId 
   });
 }
 
-/** `meant`: a beginning of its uuid; undefined: the same one each time, as long as it is ready. Pure. Throws NOT_FOUND, AMBIGUOUS, REFUSED. */
+/**
+ * Selects an instance by the UUID prefix `meant`. Without one, it picks the same instance for as long as that is ready.
+ * Throws NOT_FOUND, AMBIGUOUS or REFUSED.
+ */
 export function chooseInstance(
   { id, instances = [] }: Pick<AppReport, 'id' | 'instances'>,
   meant: string | undefined,
@@ -72,7 +75,7 @@ export function chooseInstance(
     throw new MesoError('AMBIGUOUS', `${others.length + 1} instances of ${name} begin with "${shown}"`, {
       suggestions,
     });
-  // One that drains still runs.
+  // A draining instance is still running.
   if (first.phase === 'running' || first.phase === 'stopping') return first;
   throw new MesoError('REFUSED', `${name}/${shown} does not run: it is ${first.phase}`, { suggestions });
 }

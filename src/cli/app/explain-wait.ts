@@ -1,6 +1,6 @@
 /**
- * Why no agent takes an app, with numbers. The master knows it of a task of that size; what only the app's own rules forbid, as two instances on one agent,
- * the scheduler has counted.
+ * Explains why an app cannot be placed. The master evaluates a task of the same size. The scheduler's counts of
+ * declined offers cover the app's own rules, such as one instance per agent.
  */
 
 import { formatCounted } from '../../base/text/format.js';
@@ -27,7 +27,7 @@ export async function askForApp(
   return withOwnRules(answer, { spec, wait });
 }
 
-/** Where an agent has room and the scheduler has declined it. */
+/** Suggested fixes for each reason why the scheduler declines an agent that has capacity. */
 const REMEDIES: Readonly<Partial<Record<Reject['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>> = {
   UnfulfilledConstraint: {
     first_step: 'Add an agent that meets its constraints, or loosen them.',
@@ -41,7 +41,7 @@ const REMEDIES: Readonly<Partial<Record<Reject['reason'], Pick<extension.Respons
   DeclinedScarceResources: { first_step: 'Add an agent without GPUs.' },
 };
 
-/** What the master says, and what it cannot know: why the scheduler declines agents that have room. Pure. */
+/** Extends the master's explanation with the scheduler's reasons for declining agents that have capacity. */
 export function withOwnRules(
   answer: extension.Response_Why,
   { spec, wait }: Pick<AppReport, 'spec' | 'wait'>,
@@ -50,7 +50,7 @@ export function withOwnRules(
   const engine = engineText(spec);
   const rejects = rejectsOf(wait);
   const isUnsuitable = rejects.length > 0 && rejects.every(({ reason }) => reason === 'UnfulfilledConstraint');
-  // The master knows nothing of engines: to it these are offers that the app has declined.
+  // The master is unaware of the Docker requirement and sees only declined offers.
   if (engine !== undefined && isUnsuitable)
     return {
       summary: `${ownRules} Its ${engine}.`,
@@ -66,13 +66,13 @@ export function withOwnRules(
   const [remedy] = rejects.flatMap(({ reason }) => REMEDIES[reason] ?? []);
   const isDeclined = remedy !== undefined && reasons.some(({ code }) => code === 'FILTERED');
   if (ownRules === undefined || (available === 0 && !isDeclined)) return answer;
-  // Of the other agents the master knows more.
+  // For the remaining agents, the master's reasons are more specific.
   const others = reasons.filter(({ code }) => code !== 'FILTERED' && code !== 'AVAILABLE');
   const elsewhere = others.length === 0 ? '' : ` Elsewhere: ${others.map(({ message }) => message).join('; ')}.`;
   return { ...answer, ...(remedy && { commands: [], ...remedy }), summary: `${ownRules}${elsewhere}`, reasons: [] };
 }
 
-/** `3 agents have too few cpus, the largest 32.` */
+/** Returns a short placement explanation, such as `3 agents have too few cpus, the largest 32.` */
 export async function explainWait(session: ServicesSession, report: AppReport, signal: AbortSignal): Promise<string> {
   const answer = explainVolumes(report) ?? (await askForApp(session, report, signal));
   const [reason, ...others] = answer.reasons ?? [];

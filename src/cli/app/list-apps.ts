@@ -1,4 +1,4 @@
-/** `app list`: all apps, those with problems first. */
+/** Implements `app list`, which shows apps with problems first. */
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
 import { nameOfApp } from './app-name.js';

@@ -1,24 +1,24 @@
-/** Which tasks of an app have a log to read. Pure. */
+/** Selects the tasks of an app whose logs can be read. */
 import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { uuidOf } from './app-name.js';
 
 export interface LogTask {
   readonly taskId: string;
-  /** Part of the instance's id that tells it from the others; of a pod with the name of the container. */
+  /** Line prefix: the start of the instance UUID, plus the container name for a pod. */
   readonly label: string;
 }
 
 export const LABEL_CHARS = 8;
 
-/** Of the longest label that the app has today. */
+/** Returns the width of the longest label for the app's current definition. */
 export function labelWidthOf({ spec }: Pick<AppReport, 'spec'>): number {
   return LABEL_CHARS + Math.max(0, ...(spec.pod?.containers.map(({ name }) => name.length + 1) ?? []));
 }
 
 /**
- * `meant`: an instance, or a beginning of its uuid; undefined: all. An instance has its place before its task is sent to the masters, who do not know
- * that task until they have told something of it.
+ * Returns the tasks of the instance with the ID or UUID prefix `meant`, or of all instances. It skips tasks without a
+ * status update, because an instance is placed before the master knows its task.
  */
 export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, meant: string | undefined): LogTask[] {
   return instances.flatMap(({ containers = [], ends = [], id, incarnation, place, task, taskId }) => {
@@ -55,7 +55,10 @@ export function lastEndedTasks(
     .map(({ task }) => task);
 }
 
-/** A task that fails at once comes and goes between two looks, and its log is the one that people want. */
+/**
+ * Returns a task that failed between two reports. A task that fails immediately never appears as running, yet its log
+ * matters most.
+ */
 export function failedSince(
   before: Pick<AppReport, 'lastFailure'>,
   { lastFailure }: Pick<AppReport, 'lastFailure'>,

@@ -1,4 +1,4 @@
-/** The containers of a pod, as commands name and show them. Pure. */
+/** Selects and formats the containers of a pod. */
 import { MesoError } from '../../base/error.js';
 import { formatScalar, formatSize } from '../../base/text/format.js';
 import { containerFactsOf } from '../../services/core/containers.js';
@@ -9,7 +9,7 @@ import type { PodSpec } from '../../services/spec/pod-spec.js';
 import { formatTable } from '../table.js';
 import { nameOfApp } from './app-name.js';
 
-/** Throws NOT_FOUND. */
+/** Throws NOT_FOUND if the app has no container called `wanted`. */
 export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spec'>, wanted: string | undefined): void {
   const names = spec.pod?.containers.map(({ name }) => name);
   if (wanted === undefined || names?.includes(wanted) === true) return;
@@ -17,13 +17,13 @@ export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spe
   throw new MesoError('NOT_FOUND', `${nameOfApp(id)} has no container "${wanted}": ${has}`);
 }
 
-/** Of an app its one task. `container` undefined: the first that has not ended. */
+/** Returns an instance's task ID. For a pod, `container` selects the task and defaults to the first live container. */
 export function taskIn(instance: Instance, container: string | undefined): string {
   const { id: instanceId, incarnation } = instance;
   return containerTaskIdOf({ instanceId, incarnation }, container ?? liveContainersOf(instance)[0]);
 }
 
-/** Of one instance. docs/schemas/app-show.json */
+/** Returns an instance's containers as specified by docs/schemas/app-show.json. */
 export function containerRecords(instance: Instance) {
   const { ends, place } = instance;
   return (place?.containers ?? []).map((name) => {
@@ -37,7 +37,7 @@ export function containerRecords(instance: Instance) {
   });
 }
 
-/** Each container, and how it is in all instances: `2 running, 1 unhealthy`. */
+/** Formats a table of the pod's containers with their states across all instances, such as `2 running, 1 unhealthy`. */
 export function containerLines({ containers }: PodSpec, instances: readonly Instance[]): readonly string[] {
   const records = instances.flatMap(containerRecords);
   const rows = containers.map(({ exec, image, name, resources }) => {

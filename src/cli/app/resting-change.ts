@@ -1,16 +1,16 @@
-/** Changes of apps that go no further until somebody says so: what to say of them, and what comes next. */
+/** Describes rollouts that are paused or await promotion, and suggests the next command. */
 
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { nameOfApp } from './app-name.js';
 
-/** Whether the change of this deployment waits for a person. */
+/** Whether the deployment is paused or awaits manual promotion. */
 export function isResting({ rollout }: AppReport, deploymentId: string): boolean {
   return rollout?.deploymentId === deploymentId && (rollout.state === 'awaiting' || rollout.state === 'paused');
 }
 
-/** undefined: nothing waits. */
+/** Returns a message with the next steps, or undefined if the rollout needs no manual action. */
 export function restingText({ id, rollout, spec }: AppReport): string | undefined {
   const name = nameOfApp(id);
   const back = `Back: ${sh`mesoctl app abort ${name}`}`;

@@ -19,7 +19,7 @@ export interface Expectation {
   readonly isReturning: boolean;
 }
 
-/** This many failed starts in a row are not an accident. */
+/** Number of consecutive failed launches after which the change is reported as failed. */
 const MAX_FAILED_STARTS = 3;
 /** Versions are unique, so the time in a version can be slightly ahead of the clock. */
 const VERSION_LEAD_MS = 1_000;

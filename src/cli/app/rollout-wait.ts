@@ -1,5 +1,6 @@
 /**
- * Waits until an app is as it was asked to be, and says how it went. Only watching ends by a signal or by the deadline: what was asked for goes on.
+ * Waits for a deployment and reports its outcome. A signal or the timeout stops only the wait; the deployment
+ * continues.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -20,15 +21,15 @@ import { taskWarningsOf, warningText } from './task-warnings.js';
 
 /** A new task must stay up for this long before the command reports success. */
 const CONFIRM_MS = 2_000;
-/** Most are placed by then. */
+/** Delay before explaining a wait for an agent. Most instances are placed sooner. */
 const EXPLAIN_AFTER_MS = 3_000;
 
 class Late extends Error {}
 
-/** Looks at the app until `judge` returns a result. */
+/** Refetches the app until `judge` returns a result. */
 type Until = <Result>(judge: (look: Look) => Result | undefined) => Promise<Result>;
 
-/** For one command: opened before its change is sent. */
+/** Waits for the deployments of one command. Open it before submitting the change. */
 export class RolloutWait {
   readonly #options: ChangeSession;
   readonly #watch: AppWatch;
@@ -57,14 +58,16 @@ export class RolloutWait {
     this.#watch.close();
   }
 
-  /** `0.6s` */
+  /** The elapsed time, such as `0.6s`. */
   get span(): string {
     return formatSpan(performance.now() - this.startedMs);
   }
 
   /**
-   * Until the deployment is over and all wanted instances are ready, or it waits for a person. undefined: a signal came, and was answered. Throws
-   * TASK_FAILED, NO_FIT, TIMEOUT. The error has the last log lines of a failed task. `isNew`: the command created the app. `isReturning`: to have the old version back is what was asked for.
+   * Waits until the deployment is complete and all instances are ready, or it needs manual action. Returns undefined if
+   * interrupted. Throws TASK_FAILED, NO_FIT or TIMEOUT, with the last log lines of a failed task.
+   *
+   * `isNew` means that the command created the app. `isReturning` means that a rollback was requested.
    */
   async ready(
     id: string,
@@ -94,7 +97,7 @@ export class RolloutWait {
     }
   }
 
-  /** Until nothing is left of it. */
+  /** Waits until the app is fully deleted. Returns undefined if interrupted. */
   async gone(id: string): Promise<true | undefined> {
     let last: AppReport | undefined;
     const judge = ({ report }: Look): true | undefined => {
@@ -142,7 +145,7 @@ export class RolloutWait {
     return undefined;
   }
 
-  /** Says once what it waits for. */
+  /** Prints why the app is waiting for an agent. */
   async #explain(report: AppReport | undefined, progress: Progress): Promise<void> {
     if (report?.wait === undefined || report.wait.delayLeftMs > 0) return;
     const why = await explainWait(this.#options.session, report, this.#late.signal).catch(() => undefined);

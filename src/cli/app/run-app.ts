@@ -1,4 +1,4 @@
-/** `app run`: an app of one command, kept running from now on; waits until it is ready and prints where. */
+/** Implements `app run`: creates an app from a command, waits until it is ready and prints its addresses. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -70,7 +70,7 @@ function refuseTaken(error: unknown, name: string): never {
   });
 }
 
-/** What a browser takes, where the port's name says that it is for one. */
+/** Lists the app's addresses, as URLs if its first port is named http or https. */
 function addressLines({ addresses, spec }: AppReport): string {
   const [port] = spec.container?.portMappings ?? spec.portDefinitions;
   const scheme = port?.name === 'http' || port?.name === 'https' ? `${port.name}://` : '';

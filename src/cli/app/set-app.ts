@@ -1,4 +1,4 @@
-/** `app set`: changes some keys of an app without a file; says what that restarts, and waits. */
+/** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
 import { readApp } from '../../services/spec/read-app.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';

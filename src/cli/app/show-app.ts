@@ -1,4 +1,4 @@
-/** `app show`: what state an app is in, its instances, what went wrong last, and what to do next. */
+/** Implements `app show`: prints an app's state, instances and last failure, and suggests a next step. */
 
 import {
   formatAge,
@@ -48,7 +48,7 @@ export function showApp(name: string, flags: AppShowFlags): Promise<void> {
   });
 }
 
-/** Pure. docs/schemas/app-show.json */
+/** Returns an app as specified by docs/schemas/app-show.json. */
 export function detailRecord(report: AppReport): Readonly<Record<string, unknown>> {
   const { instances = [], reservations = [], spec, versions } = report;
   return {
@@ -81,7 +81,6 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
   };
 }
 
-/** Pure. */
 export function describeApp(report: AppReport, now: number): string {
   const { instances = [], ready, spec, state, versions, wanted } = report;
   const headline = `${nameOfApp(report.id)} ${state}, ${ready} of ${wanted} ready`;

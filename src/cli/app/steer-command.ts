@@ -1,4 +1,4 @@
-/** What `app promote`, `pause`, `resume` and `abort` share: all but their words. */
+/** Base class of `app promote`, `pause`, `resume` and `abort`, which differ only in their step and help text. */
 import type { RolloutStep } from '../../services/client/services-client.js';
 import { BaseCommand } from '../base-command.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../services/services-flags.js';

@@ -1,4 +1,7 @@
-/** `why app`: what keeps an app from being as it is wanted: room, failures, checks; and what to do first. */
+/**
+ * Implements `why app`: explains whether capacity, failures or health checks keep an app from being ready, and suggests
+ * a first step.
+ */
 
 import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -28,7 +31,7 @@ export interface WhyAppFlags extends ServicesSessionFlags {
   readonly agents: boolean;
 }
 
-/** Throws BAD_INPUT for flags that describe a task: an app says itself what it wants. */
+/** Throws BAD_INPUT for flags that describe a task, because an app defines its own requirements. */
 export function runWhyApp(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
   const { reference } = subjectOf({ kind: 'app', id: name }) ?? { reference: '' };
   refuseTaskFlags('app', flags);
@@ -80,7 +83,7 @@ async function explainPlaced(
   return impaired === undefined ? answer : { ...impaired, summary: `${answer.summary} ${impaired.summary}` };
 }
 
-/** All may be ready while others wait: they are their replacements. */
+/** Mentions upcoming maintenance, for which replacements may be waiting although all instances are ready. */
 function leavingText({ instances = [] }: AppReport): string {
   const times = instances.flatMap(({ leavingAt, phase }) => (phase === 'stopping' ? [] : (leavingAt ?? [])));
   if (times.length === 0) return '';
@@ -198,7 +201,7 @@ function explainAgent(report: AppReport, silentAgentIds: readonly string[]): Why
   );
 }
 
-/** With a leading space; '' unless the guard against mass kills is active. */
+/** Returns a sentence with a leading space if the guard against mass kills is active, and otherwise ''. */
 function heldKillsText({ areHealthKillsHeld }: AppReport): string {
   return areHealthKillsHeld === true
     ? ' Most health checks in the cluster fail at once, so the scheduler holds back the kills for them.'
@@ -266,7 +269,10 @@ function isUnready({ isReady, phase }: NonNullable<AppReport['instances']>[numbe
   return phase === 'running' && !isReady;
 }
 
-/** With a leading space; '' if no task has failed, or if a later definition has been deployed successfully since. */
+/**
+ * Describes the last failure, with a leading space. Returns '' if there is none, or if a later definition was deployed
+ * successfully.
+ */
 function lastFailureText({ instances = [], lastFailure, rollout }: AppReport): string {
   if (lastFailure === undefined) return '';
   const isCurrent = rollout !== undefined || instances.some(({ version }) => version === lastFailure.version);

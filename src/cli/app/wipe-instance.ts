@@ -15,7 +15,7 @@ export interface WipeFlags extends ServicesSessionFlags {
   readonly json: boolean;
 }
 
-/** `target`: APP/INSTANCE. Returns the exit status. */
+/** Wipes `target` (APP/INSTANCE) and returns the exit status. */
 export function wipeInstance(target: string, flags: WipeFlags): Promise<number> {
   const [, app, beginning] = /^(.+)\/([^/]+)$/.exec(target) ?? [];
   if (app === undefined || beginning === undefined)
@@ -42,7 +42,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
   });
 }
 
-/** Throws NOT_FOUND, AMBIGUOUS. */
+/** Finds an instance's reservation by UUID prefix. Throws NOT_FOUND or AMBIGUOUS. */
 function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
   const name = nameOfApp(id);
   const suggestions = [sh`mesoctl app show ${name}`];

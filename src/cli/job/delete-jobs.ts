@@ -1,4 +1,4 @@
-/** `job delete`: jobs with their runs, those that live included. */
+/** Implements `job delete`: deletes jobs and all their runs, including active ones. */
 import { formatCounted } from '../../base/text/format.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';

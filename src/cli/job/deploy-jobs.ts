@@ -1,4 +1,4 @@
-/** The jobs of files that `app deploy` reads: they have nothing to wait for. */
+/** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 import { MesoError } from '../../base/error.js';
 import { isSame } from '../../services/core/configuration.js';
 import { nextDueOf } from '../../services/jobs/due-times.js';

@@ -1,4 +1,4 @@
-/** Flags that describe the task of a job: those of `task launch`, but for what a job has elsewhere. */
+/** Flags that describe a job's task: those of `task launch`, minus the ones that do not apply to jobs. */
 import { taskFlags } from '../launch/task-flags.js';
 import { Flags } from '../oclif.js';
 import { userFlag } from '../services/services-flags.js';
@@ -36,7 +36,7 @@ export const jobFlags = {
   }),
 };
 
-/** Of commands that start a run and follow it. */
+/** Flags of commands that start a run and follow it. */
 export const newRunFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'leave once it is accepted; prints the id of the run' }),
   timeout: Flags.string({

@@ -1,4 +1,4 @@
-/** Jobs by their ids, which are short and typed whole; runs by a beginning or an end of theirs. Pure. */
+/** Resolves jobs by their exact ID, and runs by an ID prefix or suffix. */
 
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -22,12 +22,12 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
   throw new MesoError('NOT_FOUND', `there is no job "${name}"${guess}`, { suggestions: ['mesoctl job list'] });
 }
 
-/** Of one that may be made now: with a slash it would be another address of the API. Throws BAD_INPUT. */
+/** Validates the ID of a job that may be created. A slash would change the API path. Throws BAD_INPUT. */
 export function checkJobId(id: string): void {
   if (!SEGMENT.test(id)) throw new MesoError('BAD_INPUT', `"${id}": ${JOB_ID_RULE}`);
 }
 
-/** JOB or JOB/RUN. Throws BAD_INPUT. */
+/** Parses JOB or JOB/RUN. Throws BAD_INPUT. */
 export function splitTarget(target: string): { readonly job: string; readonly run: string | undefined } {
   const [job = '', run, ...more] = target.split('/');
   if (job === '' || run === '' || more.length > 0)
@@ -35,9 +35,9 @@ export function splitTarget(target: string): { readonly job: string; readonly ru
   return { job, run };
 }
 
-/** Throws NOT_FOUND, AMBIGUOUS. */
+/** Finds a run by its ID, or by a unique prefix or suffix. Throws NOT_FOUND or AMBIGUOUS. */
 export function findRun({ runs, spec }: JobReport, name: string): Run {
-  // The id of a due time is the beginning of those that were made by hand in the same second.
+  // Prefer an exact match: a scheduled run's ID is a prefix of the IDs of manual runs from the same second.
   const exact = runs.find(({ id }) => id === name || id === `${spec.id}.${name}`);
   if (exact !== undefined) return exact;
   const [first, ...others] = runs.filter(

@@ -1,20 +1,20 @@
-/** `job run` and `job schedule`: what the flags say about a task, as the definition of a job. Pure, but for the user's environment. */
+/** Converts the flags of `job run` and `job schedule` into a job definition. */
 import { appOf } from '../app/app-request.js';
 import { badFlag } from '../bad-flag.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
 
 export interface JobInput extends TaskRequestInput {
-  /** After a failure. */
+  /** Number of retries after a failure. */
   readonly retries?: number | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** `runOf` has them also where no flag names them. */
+/** Resources that `runOf` fills with defaults if no flag sets them. */
 const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
-/** The part `run` of a job. Throws BAD_INPUT naming the flag. */
+/** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
 export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
   const app = appOf('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
@@ -38,7 +38,10 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
   };
 }
 
-/** `run`, as `writeJob` has it, with what the flags say; all else stays. Throws BAD_INPUT naming the flag. */
+/**
+ * Applies the flags to an existing `run` section from `writeJob`, keeping its other fields. Throws BAD_INPUT that names
+ * the flag.
+ */
 export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
   const hasWords = input.words.length > 0;
   // Flags such as --workdir are valid only with an image, which may be the stored one.
@@ -61,7 +64,7 @@ export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): 
   };
 }
 
-/** For one run of a job that is there: a command line stays one. */
+/** Returns the arguments for one run of an existing job. A single word with whitespace runs under `/bin/sh`. */
 export function argsOf(words: readonly string[]): readonly string[] {
   const [first = ''] = words;
   return words.length === 1 && /\s/.test(first) ? ['/bin/sh', '-c', first] : words;

@@ -1,4 +1,4 @@
-/** Jobs and their runs as rows of tables, and as records for programs (docs/schemas/job-list.json). Pure. */
+/** Formats jobs and runs as table rows and as JSON records (docs/schemas/job-list.json). */
 import { formatAge, formatAgeOf, formatSpan } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';
@@ -12,7 +12,7 @@ export interface JobRow {
   readonly report: JobReport;
 }
 
-/** After the name of a job or run. */
+/** Phrases for terminal run states, which follow the name of a job or run. */
 export const END_WORDS: Readonly<Partial<Record<RunState, string>>> = {
   succeeded: 'succeeded',
   failed: 'failed',
@@ -22,7 +22,7 @@ export const END_WORDS: Readonly<Partial<Record<RunState, string>>> = {
   skipped: 'was skipped',
 };
 
-/** Those whose last run failed first, then by name. */
+/** Returns the rows sorted with failed jobs first, then by name. */
 export function jobRows(reports: readonly JobReport[]): readonly JobRow[] {
   return reports.toSorted(compareJobs).map((report) => ({ severity: severityOfRun(report.runs[0]), report }));
 }
@@ -60,7 +60,7 @@ function ageOf(run: Run | undefined, now: number): string {
   return formatAgeOf(run && (run.endedAt ?? run.startedAt ?? run.dueAt) / 1000, now);
 }
 
-/** `4s`; of one that never began `-`. */
+/** Formats a run's duration, such as `4s`, or `-` if it never started. */
 export function spanOf({ endedAt, startedAt }: Run, nowMs: number): string {
   return startedAt === undefined ? '-' : formatSpan((endedAt ?? nowMs) - startedAt);
 }

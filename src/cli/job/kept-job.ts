@@ -1,4 +1,7 @@
-/** A job as the scheduler would keep it, so that what it would refuse is told before anything is sent. Pure. */
+/**
+ * Validates a job locally and returns it as the scheduler would store it, so that errors appear before anything is
+ * submitted.
+ */
 import type { JobSpec } from '../../services/jobs/job-spec.js';
 import { readSchedules } from '../../services/jobs/schedule/read-schedules.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';

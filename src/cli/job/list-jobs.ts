@@ -1,4 +1,4 @@
-/** `job list`: all jobs, those whose last run failed first. */
+/** Implements `job list`, which shows jobs whose last run failed first. */
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
 import { JOB_COLUMNS, type JobRow, jobRecord, jobRows } from './job-rows.js';

@@ -1,5 +1,6 @@
 /**
- * `job run` and `job retry`: once, now. Output and exit status are the command's, as if it ran here; but it goes on when nobody watches, and the job stays, with its runs.
+ * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. The run continues if
+ * the client disconnects, and the job and its history remain.
  */
 
 import { MesoError, messageOf } from '../../base/error.js';
@@ -33,7 +34,7 @@ export interface JobRunFlags extends ServicesSessionFlags {
 
 const ENV_ONLY = 'the job is there, and keeps what it has: change it with job schedule or app deploy';
 
-/** `given`: flags that describe the task, by name. Returns the exit status. */
+/** Runs the job and returns the exit status. `given` has the names of the task flags that the user set. */
 export function runJob(id: string, input: JobInput, given: readonly string[], flags: JobRunFlags): Promise<number> {
   checkJobId(id);
   return withServices(flags, async (session) => {
@@ -58,7 +59,7 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
   });
 }
 
-/** `target`: JOB, whose last run is meant, or JOB/RUN. Returns the exit status. */
+/** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */
 export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
   const { job, run } = splitTarget(target);
   return withServices(flags, async (session) => {
@@ -106,7 +107,7 @@ function envOf({ env }: JobInput): Readonly<Record<string, string>> {
   return Object.fromEntries((given?.variables ?? []).map(({ name, value = '' }) => [name, value]));
 }
 
-/** Its subjects are the ids of runs. */
+/** Opens a watch whose subjects are run IDs. */
 export function watchRuns({ services }: ServicesSession, signal: AbortSignal): Promise<ServicesWatch> {
   return ServicesWatch.open({
     services,
@@ -115,13 +116,13 @@ export function watchRuns({ services }: ServicesSession, signal: AbortSignal): P
   });
 }
 
-/** One run, from its start to its end. */
+/** Follows one run until it finishes and relays its output. */
 class RunWatch {
   readonly #run: Run;
   readonly #session: ServicesSession;
   readonly #watch: ServicesWatch;
   readonly #interrupts: Interrupts;
-  /** By task: each attempt has its own. */
+  /** Log readers by task ID. Each attempt has its own task. */
   readonly #logs = new Map<string, Promise<void>>();
   readonly #target: LogTarget;
   #isLate = false;

@@ -1,4 +1,4 @@
-/** `job schedule`: creates a job that runs by itself, or changes when one does; prints the next three times. */
+/** Implements `job schedule`: creates a scheduled job or changes its schedule, and prints the next three run times. */
 
 import { MesoError } from '../../base/error.js';
 import { parseDuration } from '../../base/text/duration.js';

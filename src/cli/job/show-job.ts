@@ -1,4 +1,4 @@
-/** `job show` and `job logs`: one job with its runs, and what a run wrote. */
+/** Implements `job show`, which prints a job and its runs, and `job logs`, which prints a run's output. */
 
 import { MesoError } from '../../base/error.js';
 import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js';
@@ -34,7 +34,7 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
   });
 }
 
-/** With all its runs. Throws NOT_FOUND. */
+/** Fetches a job with all its runs. Throws NOT_FOUND. */
 export async function jobOf(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
   return withinTimeout(cluster.timeoutMs, 'the job', async (signal) => {
     const { spec } = findJob(await services.jobs(signal), name);
@@ -44,7 +44,7 @@ export async function jobOf(name: string, { cluster, services }: ServicesSession
   });
 }
 
-/** Pure. docs/schemas/job-show.json */
+/** Returns a job as specified by docs/schemas/job-show.json. */
 export function jobDetailRecord(report: JobReport): Readonly<Record<string, unknown>> {
   return {
     ...jobRecord(report),
@@ -54,7 +54,6 @@ export function jobDetailRecord(report: JobReport): Readonly<Record<string, unkn
   };
 }
 
-/** Pure. */
 export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number): string {
   const { args, cmd, cpus, mem, retries, retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const [last] = runs;
@@ -95,7 +94,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
   );
 }
 
-/** `target`: JOB, whose newest run is meant, or JOB/RUN. Returns the exit status. */
+/** Prints the logs of `target`, which is JOB/RUN, or JOB for its newest run. Returns the exit status. */
 export function showJobLogs(target: string, flags: AppLogFlags): Promise<number> {
   const { job, run: wanted } = splitTarget(target);
   return withServices(flags, async (session) => {

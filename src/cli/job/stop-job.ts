@@ -1,4 +1,4 @@
-/** `job stop`: ends runs that live, and waits until they are over. The job and its schedule stay. */
+/** Implements `job stop`: stops active runs and waits until they terminate. The job and its schedule remain. */
 
 import { MesoError } from '../../base/error.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
@@ -21,7 +21,7 @@ export interface JobStopFlags extends JobDeleteFlags {
   readonly detach: boolean;
 }
 
-/** `target`: JOB, of which all runs that live are meant, or JOB/RUN. Returns the exit status. */
+/** Stops `target`, which is JOB/RUN, or JOB for all its active runs. Returns the exit status. */
 export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
   const { job, run } = splitTarget(target);
   return withChangeSession(flags, async (change) => {
@@ -47,7 +47,7 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
   });
 }
 
-/** The only one is meant. */
+/** Prompts for confirmation if there are several runs or the context requires it. */
 function mayStop(job: string, runs: readonly Run[], flags: JobStopFlags, { session }: ChangeSession): Promise<boolean> {
   const { cluster, console } = session;
   if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
@@ -59,7 +59,7 @@ function mayStop(job: string, runs: readonly Run[], flags: JobStopFlags, { sessi
   );
 }
 
-/** As each has ended; after Ctrl-C as it was last seen. Throws TIMEOUT. */
+/** Waits for the runs and returns their final states, or the last known ones after Ctrl-C. Throws TIMEOUT. */
 async function endsOf(job: string, runs: readonly Run[], change: ChangeSession): Promise<readonly Run[]> {
   const { interrupts, session, timeoutMs } = change;
   const deadline = AbortSignal.timeout(timerDelay(timeoutMs));
@@ -74,7 +74,7 @@ async function endsOf(job: string, runs: readonly Run[], change: ChangeSession):
         (signal) => session.services.job(job, signal),
         (report) => {
           const known = new Map(report?.runs.map((one) => [one.id, one]));
-          // One that is not told any more has gone with its job, or newer ends have taken its place.
+          // A missing run was deleted with its job or evicted from the history by newer runs.
           for (const [id, before] of seen)
             seen.set(id, known.get(id) ?? (isLive(before) ? { ...before, state: 'stopped' } : before));
           return isLive(seen.get(run.id) ?? run) ? undefined : true;

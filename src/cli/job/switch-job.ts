@@ -1,4 +1,4 @@
-/** `job suspend` and `job resume`: whether a job runs by itself. */
+/** Implements `job suspend` and `job resume`, which disable and enable a job's schedules. */
 
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';

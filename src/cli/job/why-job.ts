@@ -1,4 +1,4 @@
-/** `why job`: how its last run ended, or what it waits for. */
+/** Implements `why job`: explains the outcome of the last run, or what the run is waiting for. */
 
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -50,7 +50,7 @@ async function askForJob(
   return { ...answer, summary: `${spec.id} waits for an agent. ${answer.summary}` };
 }
 
-/** Pure. */
+/** Explains a job from the state of its last run, without querying the cluster. */
 export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
   const {
     nextDueAt,

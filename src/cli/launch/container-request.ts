@@ -1,4 +1,4 @@
-/** The container that a task of the command line asks for. Pure. */
+/** Builds the ContainerInfo for a task that is described by flags. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { dockerInfoOf } from './runtime-request.js';
 import { networkInfosOf } from './task-network.js';
@@ -6,7 +6,7 @@ import type { TaskRequest } from './task-request.js';
 
 type ContainerRequest = Pick<TaskRequest, 'image' | 'network' | 'runtime' | 'volumes'>;
 
-/** `hostPorts`: see `networkInfosOf`. undefined: it sees the machine as it is, and has no terminal. */
+/** Returns undefined if the task needs no container settings and no terminal. For `hostPorts`, see `networkInfosOf`. */
 export function containerOf(
   request: ContainerRequest,
   hostPorts: readonly number[],
@@ -33,7 +33,7 @@ function imageOf(
   return runtime === undefined ? { mesos: { image } } : { docker: dockerInfoOf(runtime, image, network, hostPorts) };
 }
 
-/** An engine is told the name of one that somebody has made there, and has the ports elsewhere. */
+/** Builds the network infos. For Docker they name only user-defined networks, and the ports go into DockerInfo. */
 function networksOf(
   { network, runtime }: ContainerRequest,
   hostPorts: readonly number[],
@@ -43,7 +43,7 @@ function networksOf(
   return names.length === 0 ? undefined : names.map((name) => ({ name }));
 }
 
-/** Ports of the machine that lead to it; undefined: it asked for none. */
+/** Returns the container's host port mappings, or undefined if it publishes none. */
 export function publishedPortsOf(
   container: mesos.ContainerInfo | undefined,
 ): readonly mesos.NetworkInfo_PortMapping[] | undefined {

@@ -1,15 +1,15 @@
 /**
- * `--env-file`: one NAME=VALUE a line, by the rules that Docker writes down for the files of Compose: quotes around a value are taken off
- * (`docker run` leaves them on), and a value in quotes may go on over lines. But nothing is replaced in it, `$HOME` stays `$HOME`. Pure.
+ * Parses `--env-file`, with one NAME=VALUE per line, by Docker Compose's rules: quotes around a value are removed
+ * (`docker run` keeps them), and a quoted value may span lines. Variables such as `$HOME` are not expanded.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 
 const NAME = /^\s*(?:export\s+)?([^\s=#'"]+)[^\S\n]*(=?)[^\S\n]*/;
-/** A backslash before a single quote is meant as one where the value ends there, as `'C:\'`. */
+/** Matches a quoted value. A backslash before the closing single quote is literal, as in `'C:\'`. */
 const QUOTED = /^(?:'([^']*)'|'((?:[^'\\]|\\[\s\S])*)'|"((?:[^"\\]|\\[\s\S])*)")[^\S\n]*(?:#.*)?(?:\n|$)/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' };
 
-/** NAME=VALUE, or NAME alone for one's own value, as `--env` takes them. */
+/** Returns the entries in `--env` syntax: NAME=VALUE, or NAME to copy the user's own value. */
 export function parseEnvFile(text: string): readonly string[] | Rejection {
   const pairs: string[] = [];
   for (let at = 0; at < text.length; ) {
@@ -30,11 +30,11 @@ export function parseEnvFile(text: string): readonly string[] | Rejection {
 
 interface Value {
   readonly text: string;
-  /** With quotes, comment and line end. */
+  /** Number of characters consumed, including quotes, comment and newline. */
   readonly length: number;
 }
 
-/** undefined: its quote is never closed, or something follows it. */
+/** Reads one value. Returns undefined for an unclosed quote, or for text after the closing quote. */
 function readValue(rest: string): Value | undefined {
   const [whole, plain, single, escaped = ''] = QUOTED.exec(rest) ?? [];
   if (whole !== undefined) {
@@ -46,7 +46,7 @@ function readValue(rest: string): Value | undefined {
   return { text: line.replace(/(?:^|\s)#.*$/, '').trim(), length: line.length + 1 };
 }
 
-/** Of other letters the backslash is meant. */
+/** Decodes a backslash escape. Unknown escapes keep their backslash. */
 function letterOf(all: string, letter: string): string {
   return ESCAPES[letter] ?? (/["\\$]/.test(letter) ? letter : all);
 }

@@ -1,4 +1,7 @@
-/** Which parts of a launch go to which offers: each to the one that has fewest of them, as machines fail one by one. */
+/**
+ * Assigns the parts of a launch to offers. Each goes to the offer with the fewest parts, which limits the impact of a
+ * machine failure.
+ */
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type LaunchPart, type Need, type PlacedPart, placePart } from './launch-part.js';
@@ -6,11 +9,13 @@ import { type AgentWish, wishOf } from './runtime-agents.js';
 
 export interface FilledOffer {
   readonly offer: mesos.Offer;
-  /** Empty: it is not needed. */
+  /** The parts assigned to the offer. Empty if the offer is unused. */
   readonly parts: readonly (readonly [LaunchPart, PlacedPart])[];
 }
 
-/** Among offers that are large enough, which is tried only as far as they are looked at; undefined: none of them. */
+/**
+ * Picks an offer whose agent meets the requirements, or undefined. `offers` lazily yields those that are large enough.
+ */
 export type Choose = (offers: Iterable<mesos.Offer>, wish: AgentWish) => Promise<mesos.Offer | undefined>;
 
 interface Room {

@@ -1,4 +1,4 @@
-/** While parts of a launch wait for an agent: says why none fits, and in the end gives up. */
+/** Monitors the unplaced parts of a launch: explains periodically why no agent fits, and fails at the timeout. */
 import { MesoError } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
 import { pause } from '../../client/back-off.js';
@@ -9,13 +9,16 @@ import { explainNoFit, whyCommand } from './no-fit.js';
 export interface FitWatchOptions {
   readonly openOperator: () => OperatorClient;
   readonly timeoutMs: number;
-  /** Empty when all are placed, or wanted no more. */
+  /** Returns the parts that are neither placed nor cancelled. */
   readonly waiting: () => readonly LaunchPart[];
-  /** When the last of the others ended, by `performance.now()`; undefined: some run, and as their end makes room, nothing is given up. */
+  /**
+   * Returns the `performance.now()` time at which the launch's last other task terminated. Undefined while any is
+   * running: it will free capacity, so the timeout is suspended.
+   */
   readonly aloneSinceMs: () => number | undefined;
   readonly frameworkId: () => string | undefined;
   readonly say: (line: string) => void;
-  /** NO_FIT */
+  /** Called with a NO_FIT error when the timeout expires. */
   readonly giveUp: (error: MesoError) => Promise<void>;
   readonly over: AbortSignal;
 }
@@ -31,7 +34,7 @@ export class FitWatch {
     this.#options = options;
   }
 
-  /** To be called when something begins to wait. */
+  /** Starts monitoring. Call it whenever a part begins to wait. */
   start(): void {
     if (this.#isWatching) return;
     this.#isWatching = true;
@@ -43,7 +46,7 @@ export class FitWatch {
   async #watch(): Promise<void> {
     const { aloneSinceMs, over, say, timeoutMs, waiting } = this.#options;
     let waitedMs = 0;
-    /** Of that, without any other. */
+    /** The part of the wait during which no other task of the launch was running. */
     let aloneMs = 0;
     let text = '';
     do {

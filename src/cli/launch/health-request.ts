@@ -1,4 +1,4 @@
-/** `--health-*`: how agents are to tell whether a task is well. Pure. */
+/** Parses the `--health-*` flags into a Mesos health check. */
 import { parseDuration } from '../../base/text/duration.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag, checkFlag } from '../bad-flag.js';
@@ -6,7 +6,7 @@ import { badFlag, checkFlag } from '../bad-flag.js';
 export interface HealthInput {
   /** A command line for sh. */
   readonly cmd?: string | undefined;
-  /** PORT/PATH, or a URL of this machine. */
+  /** PORT/PATH, or a localhost URL. */
   readonly http?: string | undefined;
   readonly tcp?: string | undefined;
   readonly interval?: string | undefined;
@@ -15,12 +15,12 @@ export interface HealthInput {
   readonly startPeriod?: string | undefined;
 }
 
-/** `8080/ready`, `:8080`, `https://localhost:8443/ready` */
+/** Matches an HTTP check target, such as `8080/ready`, `:8080` or `https://localhost:8443/ready`. */
 const HTTP_PLACE = /^(?:(https?):\/\/(?:localhost|127\.0\.0\.1)?)?:?(\d+)(\/.*)?$/;
-/** A task that is up in no time is healthy in no time. */
+/** A short initial delay, so that a task that starts quickly is reported healthy quickly. */
 const DELAY_SECONDS = 1;
 
-/** undefined: none is asked for. Throws BAD_INPUT naming the flag. */
+/** Returns undefined if no health check was requested. Throws BAD_INPUT that names the flag. */
 export function parseHealthCheck(input: HealthInput): mesos.HealthCheck | undefined {
   const { cmd, http, tcp, retries, ...times } = input;
   const given = [cmd, http, tcp].filter((one) => one !== undefined).length;

@@ -1,4 +1,4 @@
-/** Output of several tasks on one screen: whole lines, each behind the name of its task. */
+/** Interleaves the output of several tasks as whole lines, each prefixed with its task's name. */
 import { padEndTo } from '../../views/text/width.js';
 import type { Output } from '../task/output.js';
 
@@ -10,7 +10,7 @@ interface Rest {
 }
 
 const LINE_END = 0x0a;
-/** A program that never ends its line does not fill our memory. */
+/** Maximum buffered line length, which limits memory use for output without newlines. */
 const MAX_LINE = 2 ** 20;
 
 export class LabelledLines {
@@ -18,13 +18,13 @@ export class LabelledLines {
   readonly #write: Output['write'];
   readonly #rests: Record<Stream, Rest> = { stdout: { parts: [], size: 0 }, stderr: { parts: [], size: 0 } };
 
-  /** `width`: of the longest label. */
+  /** `width` is the width of the longest label, to which this one is padded. */
   constructor(label: string, width: number, write: Output['write']) {
     this.#head = Buffer.from(`${padEndTo(label, width)} | `);
     this.#write = write;
   }
 
-  /** What follows the last line end waits for more. */
+  /** Writes all complete lines and buffers the rest. */
   async write(stream: Stream, data: Uint8Array): Promise<void> {
     const rest = this.#rests[stream];
     const end = data.lastIndexOf(LINE_END) + 1;
@@ -40,7 +40,7 @@ export class LabelledLines {
     if (rest.size > MAX_LINE) await this.#end(stream);
   }
 
-  /** Nothing more comes: an unfinished line is one, too. */
+  /** Writes any buffered partial line, with a newline added. */
   async flush(): Promise<void> {
     await this.#end('stdout');
     await this.#end('stderr');
@@ -50,7 +50,7 @@ export class LabelledLines {
     if (this.#rests[stream].size > 0) await this.write(stream, Uint8Array.of(LINE_END));
   }
 
-  /** `lines` ends with a line end. */
+  /** Prefixes each line with the label. `lines` must end with a newline. */
   #labelled(lines: Uint8Array): Uint8Array {
     const out: Uint8Array[] = [];
     for (let from = 0; from < lines.length; ) {

@@ -1,6 +1,6 @@
 /**
- * A launch has parts, each of which goes to one agent as a whole: a task, or a group whose tasks start together. Pure, but for the random
- * part of ids and ports.
+ * A launch consists of parts: single tasks, or task groups that start together. Each part is placed on one agent. This
+ * module is pure except for random IDs and ports.
  */
 import { randomUuid, systemRandom } from '../../base/system/random.js';
 import { addressOfOffer, sandboxPath } from '../../client/agent-client.js';
@@ -14,21 +14,21 @@ import type { TaskPlace } from './task-place.js';
 import { idWordOf, type TaskRequest } from './task-request.js';
 
 export interface Launch {
-  /** For people, as all labels below. */
+  /** Display name. The labels of parts and tasks are also only for display. */
   readonly name: string;
   readonly user: string;
   readonly role: string;
   readonly parts: readonly LaunchPart[];
 }
 
-/** What an agent must have: for choosing one, and for saying why none fits. */
+/** Placement requirements, used to choose an agent and to explain why none fits. */
 export type Need = Pick<TaskRequest, 'amounts' | 'network' | 'onLoan' | 'others' | 'role' | 'runtime'>;
 
 export interface LaunchPart {
   readonly label: string;
-  /** One object for all parts that are alike. */
+  /** Placement requirements. Identical parts share one object. */
   readonly need: Need;
-  /** In a group one or more, else one. */
+  /** One or more tasks for a group, and otherwise exactly one. */
   readonly tasks: readonly TaskPlan[];
   readonly isGroup: boolean;
 }
@@ -36,11 +36,11 @@ export interface LaunchPart {
 export interface TaskPlan {
   readonly label: string;
   readonly wanted: Resources;
-  /** Of the machine; undefined: any that is offered. */
+  /** Requested host ports. An undefined entry accepts any offered port. */
   readonly ports: readonly (number | undefined)[];
-  /** Its files or its image may take their time. */
+  /** True if the task downloads files or an image, which may be slow. */
   readonly isPrepared: boolean;
-  /** Asked at each launch; `hostPorts` are what `ports` became. */
+  /** Builds the task for each launch attempt. `hostPorts` are the ports assigned for `ports`. */
   describe(hostPorts: readonly number[]): Omit<mesos.TaskInfo, 'agent_id' | 'resources'>;
 }
 
@@ -53,23 +53,23 @@ export interface PlacedTask {
 export interface PlacedPart {
   readonly operation: mesos.Offer_Operation;
   readonly tasks: readonly PlacedTask[];
-  /** What the offer still has. */
+  /** The offer's remaining resources. */
   readonly left: Resources;
 }
 
-/** The least that an executor may have; the built-in one needs nothing. */
+/** The minimum resources that an executor must declare. The built-in executor does not use them. */
 const EXECUTOR = Resources.of([
   { name: 'cpus', type: 'SCALAR', scalar: { value: 0.01 } },
   { name: 'mem', type: 'SCALAR', scalar: { value: 32 } },
   { name: 'disk', type: 'SCALAR', scalar: { value: 1 } },
 ]);
 
-/** Of a group: with its executor. */
+/** Returns the total resources of a part, including the executor of a group. */
 export function wantedBy({ isGroup, tasks }: LaunchPart): Resources {
   return Resources.sum([...tasks.map(({ wanted }) => wanted), ...(isGroup ? [EXECUTOR] : [])]);
 }
 
-/** `offered`: what is left of the offer. undefined: that is too small. */
+/** Places a part on `offered`, the offer's remaining resources. Returns undefined if it does not fit. */
 export function placePart(part: LaunchPart, offer: mesos.Offer, offered: Resources): PlacedPart | undefined {
   const executor = part.isGroup ? takeResources(offered, EXECUTOR) : { resources: [], left: offered };
   if (executor === undefined) return undefined;
@@ -89,12 +89,12 @@ export function placePart(part: LaunchPart, offer: mesos.Offer, offered: Resourc
   return { operation: operationOf(infos, executorId, executor), tasks, left };
 }
 
-/** What people see of its name, and something that no other has. */
+/** Returns a unique ID made of the label and a random suffix. */
 export function newId(label: string): string {
   return `${idWordOf(label)}.${randomUuid().slice(0, 8)}`;
 }
 
-/** For another launch: what a master still says of the first one must not be taken for news of this one. */
+/** Assigns new task IDs for a retry, so that late updates of the earlier attempt are not mistaken for this one's. */
 export function withNewIds(part: LaunchPart): LaunchPart {
   const tasks = part.tasks.map((task): TaskPlan => {
     const { describe, label } = task;

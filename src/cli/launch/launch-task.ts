@@ -1,4 +1,4 @@
-/** `mesoctl task launch`: checks what is asked for, runs it as tasks, passes on output and exit status. */
+/** Implements `mesoctl task launch`: validates the request, runs the tasks, and relays their output and exit status. */
 import { accountName } from '../../base/system/account.js';
 import { badFlag } from '../bad-flag.js';
 import { clientFlags, timeoutFrom } from '../client-flags.js';
@@ -20,14 +20,14 @@ export interface LaunchOptions extends ConsoleFlags, ClusterFlags {
   readonly detach: boolean;
   readonly json: boolean;
   readonly debug: boolean;
-  /** undefined: one task, and its JSON is no list. */
+  /** Number of instances. Undefined launches one task and prints a JSON object instead of an array. */
   readonly instances?: number | undefined;
 }
 
-/** Kill and wait, leave. A third signal ends the process. */
+/** The first signal kills the tasks and waits, the second stops waiting, and a third exits immediately. */
 const INTERRUPT_STAGES = 2;
 
-/** What the command line describes. Returns the exit status. */
+/** Launches the task that the flags describe and returns the exit status. */
 export function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
   const { instances, interactive, tty } = options;
   const request = parseTaskRequest(input, { userName: accountName(), env: process.env });
@@ -37,19 +37,19 @@ export function launchTask(input: TaskRequestInput, options: LaunchOptions): Pro
 }
 
 export interface LaunchFile {
-  /** `-`: stdin. */
+  /** Path of the file, or `-` for stdin. */
   readonly path: string;
   readonly role: string;
-  /** What follows `--`; undefined, as it should be: nothing does. */
+  /** Arguments after `--`. They are an error with `--file`. */
   readonly words: readonly string[] | undefined;
-  /** All that were given. */
+  /** All flags that the user set. */
   readonly flags: Readonly<Record<string, unknown>>;
 }
 
-/** The others describe a task, which is what the file does. */
+/** Flags that are allowed with `--file`. All others describe the task and would conflict with the file. */
 const FLAGS_OF_FILES: ReadonlySet<string> = new Set([...Object.keys(clientFlags), 'file', 'role', 'detach', 'timeout']);
 
-/** What a file describes. Returns the exit status. */
+/** Launches the tasks that a file describes and returns the exit status. */
 export async function launchFile({ flags, path, role, words }: LaunchFile, options: LaunchOptions): Promise<number> {
   const given = Object.entries(flags).filter(
     ([name, value]) => value !== undefined && value !== false && !FLAGS_OF_FILES.has(name),
@@ -106,7 +106,7 @@ async function run(describe: (console: TaskConsole | undefined) => Launch, optio
   }
 }
 
-/** stdout gets what a script wants: the ids of tasks that were left running, or all of it as JSON. */
+/** Prints the IDs of detached tasks to stdout for scripts, or their full placement with `--json`. */
 function printPlaces(
   places: readonly TaskPlace[],
   { isEncrypted, isList, json }: RunOptions & { readonly isEncrypted: boolean },

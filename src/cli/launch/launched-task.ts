@@ -1,6 +1,6 @@
 /**
- * A task from its ACCEPT to its end: what its updates mean, and its output. What the answer to an update is, its launch knows
- * (task-run.ts).
+ * Tracks one task from ACCEPT to termination: classifies its status updates and relays its output. task-run.ts acts on
+ * the updates.
  */
 
 import { openAgent, reachAgent } from '../../client/agent-place.js';
@@ -22,24 +22,28 @@ import type { TaskConsole } from './task-console.js';
 import { describePorts, type TaskPlace } from './task-place.js';
 
 export interface LaunchedTaskOptions {
-  /** Nobody stays to see its output. */
+  /** If true, the task's output is not relayed. */
   readonly detach: boolean;
   readonly output: Output;
-  /** How many tasks share the output, and the cells of their longest name; undefined: it has it to itself. */
+  /** The number of tasks that share the output, and the width of their longest label. Undefined for a single task. */
   readonly sharing: { readonly tasks: number; readonly labelWidth: number } | undefined;
   readonly console: TaskConsole | undefined;
   readonly debug: (line: string) => void;
-  /** See `TaskRunOptions`. */
+  /** How long to wait for the agent's own terminal update after reconciliation. See `TaskRunOptions`. */
   readonly ownWordMs: number;
   readonly cluster: Pick<OperatorClient, 'accessToAgent'>;
   readonly findAgent: (agentId: string) => Promise<Address | undefined>;
-  /** Ends with the launch. */
+  /** Aborted when the launch finishes. */
   readonly over: AbortSignal;
 }
 
 /**
- * hearsay: the master repeats a state, and the agent will tell more; never-there: the launch never reached its agent; alive: it may be waiting,
- * running or out of reach.
+ * Classification of a status update:
+ *
+ * - `hearsay`: a reconciled state from the master. The agent's own update will have more detail.
+ * - `never-there`: the launch never reached the agent.
+ * - `alive`: the task is starting, running or unreachable.
+ * - `ended`: the task has terminated.
  */
 export type UpdateMeaning = 'hearsay' | 'never-there' | 'alive' | 'ended';
 
@@ -58,7 +62,7 @@ export class LaunchedTask {
   readonly #printedNotices = new Set<string>();
   #relay: LogRelay | undefined;
   #agent: RoamingAgent | undefined;
-  /** The console's word on whether it showed the output. */
+  /** Resolves to whether the console displayed the task's output. */
   #joined: Promise<boolean> | undefined;
 
   constructor({ isPrepared, label, place }: PlacedTask, options: LaunchedTaskOptions) {
@@ -70,7 +74,7 @@ export class LaunchedTask {
     if (isPrepared) void this.#tellOfFiles();
   }
 
-  /** Some of its output could not be had. */
+  /** Whether some of the task's output could not be read. */
   get hasLostOutput(): boolean {
     return this.#relay?.hasLost ?? false;
   }
@@ -93,7 +97,7 @@ export class LaunchedTask {
     return 'alive';
   }
 
-  /** It ended: resolves when all that it wrote is out. */
+  /** Call this when the task has terminated. Resolves when all its output is written. */
   async drain(): Promise<void> {
     this.#isTellingOfFiles = false;
     if (this.#options.detach) return;
@@ -105,16 +109,16 @@ export class LaunchedTask {
     await this.#lines?.flush();
   }
 
-  /** Stops where it is. */
+  /** Stops without reading the remaining output. */
   async close(): Promise<void> {
     await this.#relay?.stop();
     this.#agent?.close();
   }
 
   /**
-   * A master that was asked knows the state of a task that ended, not its exit status; the agent repeats its own update,
-   * which says how. If that does not come in time, the state has to do: the master is asked again with every heartbeat, and
-   * the first of these follows the subscription at once, so that time decides and not the number of answers.
+   * Whether to ignore a reconciled terminal state, which lacks the exit status, and wait for the agent to resend its
+   * own update. After a timeout the reconciled state is accepted. The limit is a time rather than a count, because each
+   * heartbeat triggers reconciliation and the first follows the subscription immediately.
    */
   #isSecondHand({ state, reason }: mesos.TaskStatus): boolean {
     if (reason !== 'REASON_RECONCILIATION' || (state !== 'TASK_FAILED' && state !== 'TASK_KILLED')) return false;
@@ -182,7 +186,7 @@ export class LaunchedTask {
     });
   }
 
-  /** A task whose files or image take their time says nothing by itself. */
+  /** Reports download progress periodically, because a task prints nothing while its files or image are fetched. */
   async #tellOfFiles(): Promise<void> {
     const { agent, agentId, frameworkId, taskId } = this.place;
     const { cluster, over } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Messages of Mesos as people write them, in JSON or YAML. What is no field, has no value of its kind or is missing is told with its line and
- * column. Text stays text, whatever YAML takes it for: `010`, `yes`, `1.10`. Pure.
+ * Reads hand-written Mesos messages in JSON or YAML. Unknown, mistyped and missing fields are reported with line and
+ * column. String fields keep their source text, even if YAML would convert it: `010`, `yes`, `1.10`.
  */
 import type { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
@@ -11,17 +11,17 @@ import { type Document, isMap, isScalar, isSeq, type LineCounter, type Node } fr
 import { faultAt, parseYamlText } from '../yaml-text.js';
 
 type Message = Record<string, unknown>;
-/** A key or value; null: nothing is written there. */
+/** A YAML key or value node. Null if the value is empty. */
 type Written = Node | null | undefined;
 
-/** Longer lists help nobody. */
+/** Maximum number of enum values to list in an error. */
 const MAX_NAMES = 8;
 
 export class MessageReader {
   readonly #source: { readonly file: string; readonly lines: LineCounter };
   readonly #document: Document;
 
-  /** Throws BAD_INPUT. `file`: what people call it. */
+  /** Parses `text`. `file` names the source in BAD_INPUT errors. */
   constructor(text: string, file: string) {
     const { document, lines } = parseYamlText(text, file);
     this.#source = { file, lines };
@@ -32,13 +32,13 @@ export class MessageReader {
     return this.#document.contents;
   }
 
-  /** `assumed`: required fields that may be left out. Throws BAD_INPUT. */
+  /** Decodes a node as a message. `assumed` has defaults for required fields. Throws BAD_INPUT. */
   read<T extends object>(node: Written, type: MessageType<T>, assumed: Partial<T> = {}): T {
     const message = decodeJsonValue(type, { ...assumed, ...this.#message(node, type, Object.keys(assumed)) });
     return this.check(node, message);
   }
 
-  /** What was made of `node`. Throws BAD_INPUT. */
+  /** Returns `made`, or throws BAD_INPUT at the position of `node` if it is a rejection. */
   check<T>(node: Written, made: T | Rejection): T {
     if (isRejection(made)) throw this.fault(node, made.message);
     return made;
@@ -48,7 +48,7 @@ export class MessageReader {
     return faultAt(this.#source, node?.range?.[0] ?? 0, why);
   }
 
-  /** Of a map; the map itself where it has no such field. */
+  /** Returns the key node of a field, or the map itself if the field is absent. */
   fieldOf(map: Written, name: string): Written {
     const pair = isMap(map) ? map.items.find(({ key }) => String(key) === name) : undefined;
     return (pair?.key as Written) ?? map;
@@ -81,7 +81,7 @@ export class MessageReader {
     return Object.fromEntries(node.items.map(({ key, value }) => [String(key), this.#value(value as Written, field)]));
   }
 
-  /** undefined: none is written, or null. */
+  /** Reads one field value. Returns undefined if it is empty or null. */
   #value(node: Written, field: Field): unknown {
     if (node === null || node === undefined || (isScalar(node) && node.value === null)) return undefined;
     if (field.kind === 'message') return this.#message(node, field.message);
@@ -94,7 +94,7 @@ export class MessageReader {
       throw this.fault(node, `"${text}" is neither true nor false`);
     }
     if (text.trim() === '' || Number.isNaN(Number(text))) throw this.fault(node, `"${text}" is not a number`);
-    // As it is written: YAML reads large ones as nearly the same.
+    // Use the source text unless the value is a safe integer, because YAML rounds large numbers.
     return Number.isSafeInteger(node.value) ? node.value : text;
   }
 
@@ -107,12 +107,12 @@ export class MessageReader {
   }
 }
 
-/** `TaskInfo` of `mesos.v1.TaskInfo`. */
+/** Returns the short name of a type: `TaskInfo` for `mesos.v1.TaskInfo`. */
 function nameOf({ fullName }: MessageType<object>): string {
   return fullName.slice(fullName.lastIndexOf('.') + 1);
 }
 
-/** People write `taskId` and `task-id`, too. */
+/** Describes an unknown field and suggests the closest one, also for spellings such as `taskId` and `task-id`. */
 function unknownField(name: string, type: MessageType<object>): string {
   const usual = name
     .replaceAll(/(?<=[a-z])[A-Z]/g, '_$&')

@@ -1,6 +1,6 @@
 /**
- * Why no offer fits, in one or two sentences with numbers: what was asked, what the best agent has. Asks the master (WHY); a
- * master that does not know the question, such as one of Mesos, is asked for its agents instead.
+ * Explains why no offer fits by comparing the request with the best agent. It uses the master's WHY call, or the agent
+ * list if the master lacks that call, as Apache Mesos does.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -18,11 +18,11 @@ import type { Need } from './launch-part.js';
 import { wishOf } from './runtime-agents.js';
 import { type Amounts, NAMES, plainResource } from './task-resources.js';
 
-/** More reasons than these tell nobody what to do. */
+/** Maximum number of reasons in a message. */
 const MAX_REASONS = 3;
 const MAX_PORTS = 16;
 
-/** `frameworkId`: of the framework that waits, once it has one. */
+/** Returns the explanation. `frameworkId` identifies the waiting framework, once it has subscribed. */
 export async function explainNoFit(client: OperatorClient, request: Need, frameworkId?: string): Promise<string> {
   const { amounts, onLoan, others, role } = request;
   const size = `${onLoan === true ? 'revocable ' : ''}${amountsText(amounts)}${others === undefined ? '' : `; ${others}`}`;
@@ -37,7 +37,7 @@ export async function explainNoFit(client: OperatorClient, request: Need, framew
   }
 }
 
-/** Of the machine; none where there are too many to be named. */
+/** Lists the requested host ports, or none if there are too many to name. */
 function portsOf(others: Resources | undefined): readonly number[] {
   const ranges = others?.ranges('ports') ?? [];
   if (countRanges(ranges) > MAX_PORTS) return [];
@@ -47,7 +47,7 @@ function portsOf(others: Resources | undefined): readonly number[] {
   );
 }
 
-/** What not every agent has, and the master does not know of. */
+/** Describes the required containerizer and networks, which the master does not track. */
 function placeText(request: Need): string {
   const { networks = [], runtime } = wishOf(request) ?? {};
   const wanted = [
@@ -67,7 +67,7 @@ async function askMaster(client: OperatorClient, request: Need, frameworkId?: st
   }
 }
 
-/** The command that asks the same again, agent by agent. */
+/** Returns the `mesoctl why` command that explains the same request for each agent. */
 export function whyCommand(request: Need): string {
   const { amounts, onLoan, role } = request;
   const ports = countPorts(request);
@@ -77,14 +77,17 @@ export function whyCommand(request: Need): string {
   return sh`mesoctl why ${[...size, ...(role === '*' ? [] : ['--role', role])]} --agents`;
 }
 
-/** `2 agents are too small even when idle: ...; 1 agent is draining: node-3. Ask for no more than cpus 2, ...` */
+/**
+ * Summarizes a WHY response, such as `2 agents are too small even when idle: ...; 1 agent is draining: node-3.`,
+ * followed by its first step.
+ */
 export function describeWhy({ summary, reasons = [], first_step }: extension.Response_Why): string {
   const told = reasons.slice(0, MAX_REASONS).map(({ message }) => message);
   const sentence = told.length === 0 ? summary.replace(/\.$/, '') : told.join('; ');
   return [`${sentence}.`, first_step].filter(Boolean).join(' ');
 }
 
-/** What the agents of a cluster have free, judged by how much of the request each could give. */
+/** Describes the agent whose free resources come closest to the request. */
 export function describeAgents(agents: readonly master.Response_GetAgents_Agent[], asked: Amounts): string {
   const active = agents.filter((agent) => agent.active);
   if (active.length === 0) return 'The cluster has no agents.';
@@ -96,7 +99,10 @@ export function describeAgents(agents: readonly master.Response_GetAgents_Agent[
   return `Of ${active.length} agents the best, ${best.name}, has ${amountsText(best.amounts)}, ${lack}.`;
 }
 
-/** undefined: an agent has all of these ports free, or has them and cannot be reached. */
+/**
+ * Explains why no agent can provide the ports. Returns undefined if an agent has them free, or only inactive agents
+ * have them.
+ */
 export function describePorts(
   agents: readonly master.Response_GetAgents_Agent[],
   wanted: readonly number[],
@@ -130,12 +136,12 @@ function isAmong(resources: readonly mesos.Resource[] = [], port: number): boole
   return resources.some((resource) => resource.name === 'ports' && hasPort(resource, port));
 }
 
-/** `cpus 4, mem 8G` */
+/** Formats amounts, such as `cpus 4, mem 8G`. */
 export function amountsText(amounts: Amounts): string {
   return formatAmounts(namedOf(amounts));
 }
 
-/** Disk and GPUs only where there are some: few ask for them. */
+/** Lists the amounts by name, omitting disk and GPUs if they are zero. */
 function namedOf(amounts: Amounts) {
   const named = NAMES.map((name) => [name, amounts[name] ?? 0] as const);
   return named.filter(([name, amount]) => name === 'cpus' || name === 'mem' || amount > 0);
@@ -161,7 +167,7 @@ function amountsOf(resources: readonly mesos.Resource[]): Amounts {
   };
 }
 
-/** The smallest part of the request that is there, at most 1. */
+/** Returns the smallest available fraction of any requested resource, capped at 1. */
 function fitOf(free: Amounts, asked: Amounts): number {
   const parts = NAMES.map((name) => [free[name] ?? 0, asked[name] ?? 0] as const);
   return Math.min(1, ...parts.filter(([, amount]) => amount > 0).map(([left, amount]) => left / amount));
@@ -171,7 +177,7 @@ function countPorts({ network, others }: Need): number {
   return network.ports.length + (others?.quantities().get('ports') ?? 0);
 }
 
-/** Whoever they are reserved to. */
+/** Returns the total requested resources, ignoring reservations. */
 function wanted(request: Need): mesos.Resource[] {
   const { amounts, onLoan, others } = request;
   const sums = new Map<string, number>(others?.quantities());

@@ -1,4 +1,4 @@
-/** From how tasks ended to exit status and error; the same for `task launch` and `dev`. */
+/** Converts task results into the exit status and error of `task launch` and `dev`. */
 
 import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
@@ -10,9 +10,9 @@ import type { TaskRunResult } from './task-run.js';
 const COULD_NOT_RUN = 125;
 
 /**
- * The exit status of the command. Of several tasks the first that failed by itself decides; what is left unsaid by that goes to `say`.
- * Throws where there is more to say than a number. `signal`: what interrupted the command, whose status then is 128 plus it, whatever
- * the tasks made of it.
+ * Returns the command's exit status, or throws if the failure needs a message. With several tasks, the first that
+ * failed without being killed decides, and any placement error is printed with `say`. If `signal` interrupted the
+ * command, the status is always 128 plus its number.
  */
 export function exitStatusOfAll(
   results: readonly TaskRunResult[],
@@ -44,7 +44,7 @@ function exitStatusOf(result: TaskRunResult): number {
   });
 }
 
-/** How to find tasks that were left running. `isEncrypted`: their agents speak HTTPS. */
+/** Describes where detached tasks run and how to manage them. `isEncrypted` means that the agents use HTTPS. */
 export function describePlaces(places: readonly TaskPlace[], isEncrypted: boolean): string {
   const [first] = places;
   if (first === undefined) return '';
@@ -56,7 +56,7 @@ export function describePlaces(places: readonly TaskPlace[], isEncrypted: boolea
   ].join('\n');
 }
 
-/** How to find a task that was left running. */
+/** Describes where a detached task runs and how to manage it. */
 function describePlace(place: TaskPlace, isEncrypted: boolean): string {
   return [
     whereText(place, isEncrypted),

@@ -1,4 +1,4 @@
-/** A launch of what the command line describes: one task, or several that are alike. Pure, but for the random part of ids. */
+/** Builds a launch from flags: one task or several identical instances. It is pure except for random IDs. */
 
 import { dockerSemanticsLabels } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -9,13 +9,13 @@ import type { TaskRequest } from './task-request.js';
 import { resourcesOf } from './task-resources.js';
 
 export interface LaunchExtras {
-  /** undefined: the task is launched as it is. */
+  /** Number of instances. Undefined launches one task without an instance number. */
   readonly instances?: number | undefined;
-  /** Only for one task. */
+  /** Interactive streams, which are allowed only for a single task. */
   readonly console?: TaskConsole | undefined;
 }
 
-/** From 1; tells tasks that are alike which part of the work is theirs. */
+/** Environment variable with the instance number, starting at 1, so that instances can divide their work. */
 const INSTANCE_VARIABLE = 'MESOCTL_INSTANCE';
 
 export function launchOf(request: TaskRequest, { console, instances }: LaunchExtras = {}): Launch {

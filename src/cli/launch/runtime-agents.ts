@@ -1,4 +1,4 @@
-/** Which agents can do what offers do not show: containers of the `--runtime`, and networks by their names. So the agents are asked. */
+/** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, and named networks. */
 import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
 import { type AgentPlace, openAgent } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -8,11 +8,11 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { Runtime } from './runtime-request.js';
 import type { TaskRequest } from './task-request.js';
 
-/** What a task needs of its agent. */
+/** The agent capabilities that a task requires. */
 export interface AgentWish {
-  /** undefined: what every agent has. */
+  /** Undefined means the default containerizer, which every agent has. */
   readonly runtime: Runtime | undefined;
-  /** That the agent gives to containers. */
+  /** Names of the container networks that the agent must provide. */
   readonly networks: readonly string[];
 }
 
@@ -22,15 +22,18 @@ const AT_ONCE = 16;
 const PATIENCE_MS = 2_000;
 const FLAG = 'containerizers';
 
-/** undefined: any agent will do. Networks of a Docker engine are not the agent's. */
+/**
+ * Returns a task's required capabilities, or undefined if any agent will do. Docker networks are excluded, because the
+ * agent does not manage them.
+ */
 export function wishOf({ network, runtime }: Pick<TaskRequest, 'network' | 'runtime'>): AgentWish | undefined {
   const networks = runtime?.name === 'docker' ? [] : network.names;
   return runtime === undefined && networks.length === 0 ? undefined : { runtime: runtime?.name, networks };
 }
 
 /**
- * The first offer of an agent that has it all. undefined: none of them does, but others of the cluster, which may be offered to somebody else now. Where
- * no agent has it, the first of all: its agent will say what is missing.
+ * Returns the first offer from a capable agent. Returns undefined if only agents without a current offer are capable.
+ * If no agent is capable, it returns the first offer, so that its agent reports what is missing.
  */
 export async function chooseOffer(
   offers: Iterable<mesos.Offer>,
@@ -54,7 +57,7 @@ export async function chooseOffer(
   return (await findAble(others, placeOfAgent, wish, ask)) === undefined ? first : undefined;
 }
 
-/** Of tasks that are alike, each agent is asked for the first. */
+/** Returns a capability check that queries each agent only once for identical tasks. */
 export function askingOnce(cluster: Pick<OperatorClient, 'accessToAgent'>): Ask {
   const answers = new Map<string, Promise<boolean>>();
   return (agent, wish) => {
@@ -99,14 +102,14 @@ function placeOfOffer(offer: mesos.Offer): AgentPlace | undefined {
   return address && { ...address, agentId: offer.agent_id.value };
 }
 
-/** `slave(1)@10.0.0.4:5051` */
+/** Extracts an agent's address from its libprocess PID, such as `slave(1)@10.0.0.4:5051`. */
 function placeOfAgent({ agent_info, pid }: master.Response_GetAgents_Agent): AgentPlace | undefined {
   const [, host, port] = /@\[?([^\]]+)\]?:(\d+)$/.exec(pid ?? '') ?? [];
   const agentId = agent_info.id?.value ?? '';
   return host === undefined ? undefined : { agentId, host, port: Number(port) };
 }
 
-/** False for one that does not answer. */
+/** Whether the agent has the capabilities. Returns false if it does not respond. */
 async function askAgent(
   cluster: Pick<OperatorClient, 'accessToAgent'>,
   agent: AgentPlace,
@@ -130,7 +133,7 @@ async function findRuntimes(client: AgentClient): Promise<readonly string[]> {
   return get_flags?.flags?.find(({ name }) => name === FLAG)?.value?.split(',') ?? [];
 }
 
-/** Without those that no task can have now. */
+/** Lists the agent's currently usable networks. */
 async function findNetworks(client: AgentClient): Promise<readonly string[]> {
   const { networks = [] } = await client.callExtension({ type: 'LIST_NETWORKS' });
   return networks.flatMap(({ name, problem }) => (name === undefined || problem !== undefined ? [] : [name]));

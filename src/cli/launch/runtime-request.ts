@@ -1,4 +1,4 @@
-/** `--runtime`: a container that is made by somebody else than the agent itself, and what `docker run` expects of it. Pure. */
+/** Handles `--runtime`, which delegates the container to Docker or LXC, following the conventions of `docker run`. */
 
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -6,15 +6,15 @@ import { badFlag } from '../bad-flag.js';
 import type { ImageInput } from './image-request.js';
 import { portMappingsOf, type TaskNetwork } from './task-network.js';
 
-/** A Docker engine; LXC, for a system container. */
+/** External runtimes: Docker Engine, and LXC for system containers. */
 export const RUNTIMES = ['docker', 'lxc'] as const;
 
 export type Runtime = (typeof RUNTIMES)[number];
 
-/** As the command line gives it. */
+/** The unparsed flags that concern the runtime. */
 export interface RuntimeInput extends Pick<ImageInput, 'imageSemantics'> {
   readonly runtime?: Runtime | undefined;
-  /** KEY=VALUE */
+  /** Values of `--docker-param`, each KEY=VALUE. */
   readonly dockerParams?: readonly string[] | undefined;
   readonly image?: string | undefined;
   readonly imageSecret?: string | undefined;
@@ -27,7 +27,7 @@ export interface RuntimeRequest {
   readonly parameters: readonly mesos.Parameter[];
 }
 
-/** undefined: the agent makes it. Throws BAD_INPUT naming the flag. */
+/** Returns undefined for the agent's built-in containerizer. Throws BAD_INPUT that names the flag. */
 export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
   const { dockerParams = [], image, imageSecret, networks = [], runtime, user } = input;
   if (runtime === undefined) {
@@ -51,7 +51,10 @@ export function parseParameter(text: string): mesos.Parameter {
   return { key, value };
 }
 
-/** The program of its image gets all words, as those of `docker run`; a single one with blanks is for a shell, unless an entry point is named. */
+/**
+ * Passes all words to the image's entry point, like `docker run`. A single word with whitespace is a shell command,
+ * unless an entry point is given.
+ */
 export function commandForEngine(words: readonly string[], { parameters }: RuntimeRequest): mesos.CommandInfo {
   const [value, ...rest] = words;
   if (value === undefined) return { shell: false };
@@ -59,7 +62,7 @@ export function commandForEngine(words: readonly string[], { parameters }: Runti
   return isLine ? { shell: true, value } : { shell: false, value, arguments: rest };
 }
 
-/** `hostPorts`: of each published port the one that the task got. */
+/** Builds the DockerInfo. `hostPorts` has the assigned host port for each published port. */
 export function dockerInfoOf(
   { name, parameters }: RuntimeRequest,
   { cached, docker }: mesos.Image,
@@ -80,7 +83,7 @@ export function dockerInfoOf(
   };
 }
 
-/** By the names that they have in `docker run`. */
+/** Maps the network names of `docker run` to Mesos network modes. */
 function networkOf({ names: [name] }: TaskNetwork): mesos.ContainerInfo_DockerInfo_Network {
   if (name === undefined) return 'HOST';
   if (name === 'bridge') return 'BRIDGE';

@@ -1,4 +1,4 @@
-/** What a task takes of an offer. Pure. */
+/** Selects a task's resources from an offer. */
 import type { ResourceKind } from '../../offers/resources/resource-kind.js';
 import { subtractItems, subtractRanges } from '../../offers/resources/resource-value.js';
 import { entryQuantityMilli, type ResourceEntry, type Resources } from '../../offers/resources/resources.js';
@@ -6,13 +6,13 @@ import type * as mesos from '../../wire/gen/mesos.js';
 
 export interface TakenResources {
   readonly resources: readonly mesos.Resource[];
-  /** What the offer still has. */
+  /** The offer's remaining resources. */
   readonly left: Resources;
 }
 
 /**
- * What is reserved first, then what is not. A persistent volume is known by its id, and mounted as `wanted` has it. undefined: the offer has
- * not all of it.
+ * Takes reserved resources first, then unreserved ones. A persistent volume is matched by ID and mounted as `wanted`
+ * specifies. Returns undefined if the offer is insufficient.
  */
 export function takeResources(offered: Resources, wanted: Resources): TakenResources | undefined {
   const resources: mesos.Resource[] = [];
@@ -42,7 +42,10 @@ function takeEntry(offered: Resources, wanted: ResourceEntry): Resources | undef
   return entryQuantityMilli(missing) > 0 ? undefined : taken;
 }
 
-/** What is wanted unreserved may be reserved; nobody gets a volume who does not name it. */
+/**
+ * Whether an offered resource matches a request. Reserved resources can satisfy an unreserved request, but a volume
+ * must be named.
+ */
 function isFitting(offered: ResourceKind, wanted: ResourceKind): boolean {
   if (offered.name !== wanted.name || offered.type !== wanted.type) return false;
   if (wanted.reservations.length > 0 && offered.reservationRole !== wanted.reservationRole) return false;

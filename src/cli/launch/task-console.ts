@@ -1,4 +1,4 @@
-/** `task launch -i` and `-t`: the user's own streams become those of the task that is launched. */
+/** Implements `task launch -i` and `-t`, which connect the user's streams to the launched task. */
 import { MesoError } from '../../base/error.js';
 import type { SessionPlace } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -9,11 +9,13 @@ import { passOnInput } from '../task/relay-session.js';
 import { relayTerminal } from '../task/relay-terminal.js';
 
 export interface TaskConsole {
-  /** What the task is launched with. */
+  /** Fields to add to the TaskInfo. */
   readonly task: Pick<mesos.TaskInfo, 'container' | 'labels'>;
   /** True if `join` shows the output, for low latency on a terminal. Redirected output is read from the logs, which lose nothing. */
   readonly showsOutput: boolean;
-  /** Once it runs. Resolves at its end, or when `over` aborts; false: nothing of it was shown here. */
+  /**
+   * Connects to the running task until it terminates or `over` aborts. Resolves to false if no output was displayed.
+   */
   join(address: SessionPlace, containerId: mesos.ContainerID, over: AbortSignal): Promise<boolean>;
 }
 
@@ -22,7 +24,10 @@ export interface ConsoleFlags {
   readonly tty: boolean;
 }
 
-/** `onInputLost`: the task waits for input that never comes. undefined: neither was asked for. */
+/**
+ * Returns undefined without `-i` or `-t`. `onInputLost` is called if stdin data is lost, since the task might wait for
+ * it forever.
+ */
 export function openTaskConsole(
   { interactive, tty }: ConsoleFlags,
   { say, write }: Output,
@@ -49,7 +54,7 @@ export function openTaskConsole(
         ).then(
           () => true,
           (error: unknown) => {
-            // It was over before we came: its log has everything.
+            // The task terminated before the attach, so its log has all the output.
             if (error instanceof MesoError && error.code === 'NOT_FOUND') return false;
             say(error instanceof Error ? error.message : String(error));
             return true;

@@ -1,10 +1,10 @@
-/** `--uri`: a file that a task gets into its sandbox, and what is done with it there. Pure. */
+/** Parses `--uri`: a file to fetch into the task's sandbox, and its options. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 const OPTION = /,(cache|executable|no-extract|as=[^,]+)$/;
 
-/** `URI[,cache][,executable][,no-extract][,as=NAME]`; other commas belong to the URI. */
+/** Parses `URI[,cache][,executable][,no-extract][,as=NAME]`. Other commas belong to the URI. */
 export function parseTaskFile(text: string): mesos.CommandInfo_URI | Rejection {
   let value = text.trim();
   const file: { cache?: boolean; executable?: boolean; extract?: boolean; output_file?: string } = {};
