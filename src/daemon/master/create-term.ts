@@ -1,4 +1,4 @@
-/** Puts a term together: a new identity, allocator and core, around what all terms of a master have in common. */
+/** Creates a leadership term with a new master id, allocator and core. */
 import type { Instant } from '../../base/clock.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -25,7 +25,7 @@ import type { MasterMetrics } from './metrics/master-metrics.js';
 import type { Lineage } from './registry/lineage.js';
 import type { Registry } from './registry/registry.js';
 
-/** What all terms of a master have in common. */
+/** The dependencies shared by all terms of a master. */
 export interface TermParts {
   readonly config: MasterConfig;
   readonly logger: Logger;
@@ -41,7 +41,7 @@ export interface TermParts {
   readonly metrics: MasterMetrics;
   readonly registry: Pick<Registry, 'propose'>;
   readonly lineage: Lineage;
-  /** undefined: --no-v0-drivers. */
+  /** Undefined with --no-v0-drivers. */
   readonly drivers: DriverParts | undefined;
   members(): Promise<MembersPicture>;
   acceptedCount(): number;

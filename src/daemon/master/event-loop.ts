@@ -1,8 +1,8 @@
 /**
- * Drives the master core: performs what it asks for and commits what it wants durable, all of a step in one transaction.
+ * Drives the master core: performs its effects and commits each step's registry proposals in one transaction.
  *
- * Invariants: the answer to a proposal is posted only after it is durable; a registry that fails leaves no ground to stand on, and is as
- * fatal as a core that throws.
+ * Invariants: a proposal's result is posted only after it is durable. A registry failure is as fatal as an exception in
+ * the core.
  */
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
@@ -12,27 +12,28 @@ import type { MasterEffect, MasterEvent } from './core/protocol.js';
 import { isLossOfOffice, type Registry } from './registry/registry.js';
 
 type Propose = Extract<MasterEffect, { readonly type: 'persist' }>;
-/** What the shell does by itself. */
+/** The effects that the event loop delegates to the shell. */
 export type ShellEffect = Exclude<MasterEffect, Propose | { readonly kind: 'continue' | 'abdicate' }>;
 
 export interface EventLoopOptions {
   readonly core: MasterCore;
   readonly clock: Clock;
   readonly registry: Pick<Registry, 'propose'>;
-  /** A connection was accepted since this was asked last. */
+  /** Returns whether a connection was accepted since the previous call. */
   readonly isAccepting?: (() => boolean) | undefined;
   /** Performs one effect, synchronously; effects of a step come in their order. */
   perform(effect: ShellEffect): void;
-  /** Called once; the master cannot go on. */
+  /** Called once on an unrecoverable error. */
   onFatal(error: unknown): void;
 }
 
-/** Of one step: the dearest of them, such as a DECLINE of many offers, cost 0.1 ms each. */
+/** Maximum number of events per step. The most expensive, such as a DECLINE of many offers, take 0.1 ms each. */
 export const MAX_STEP_EVENTS = 64;
 
 /**
- * What a turn writes to one socket leaves together. So a master that is behind takes long turns, and catches up: with a step in each, hundreds of
- * frameworks would get every event by a system call of its own. Ms.
+ * How long to keep running steps within one event-loop tick, in ms. Writes to a socket are coalesced per tick, so long
+ * ticks help an overloaded master catch up. With one step per tick, hundreds of frameworks would cost a system call per
+ * event.
  */
 export const BURST_MS = 25;
 
@@ -54,12 +55,12 @@ export class EventLoop {
     });
   }
 
-  /** Events that wait for the next step. */
+  /** Number of events queued for the core. */
   get queueLength(): number {
     return this.#loop.queueLength;
   }
 
-  /** Hands an event to the core, with the rest of this turn where there is not too much of it. */
+  /** Queues an event for the core. Events of one tick are batched up to the step limit. */
   post(event: MasterEvent): void {
     this.#loop.post(event);
   }
@@ -69,7 +70,7 @@ export class EventLoop {
   }
 
   #performAll(effects: readonly MasterEffect[]): void {
-    // The disk gets its work first: it takes longest.
+    // Start the registry write first, because it takes longest.
     const proposals = effects.filter((effect): effect is Propose => effect.type === 'persist');
     if (proposals.length > 0) this.#propose(proposals);
     this.#loop.each(effects, (effect) => {
@@ -92,7 +93,7 @@ export class EventLoop {
         }
       },
       (error: unknown) => {
-        // Leadership ended: whoever closes the term is on the way, and nothing may be decided any more.
+        // Leadership was lost. The term is about to be closed, and the core must make no more decisions.
         if (isLossOfOffice(error)) this.stop();
         else this.#loop.fail(error);
       },

@@ -1,6 +1,6 @@
 /**
- * The open event streams of schedulers, operators and watchers (the extension's stream) by connection id: encodes events in
- * each stream's format, once per format for those that share an event, and tells when a stream ended for a reason that was not the core's.
+ * Tracks the open scheduler, operator and extension event streams by connection id. Encodes each shared event once per
+ * format, and reports the streams that close without the core's request.
  */
 import { assert } from '../../base/assert.js';
 import { BodyPart, bytesOf, joinSlowly } from '../../http/body-parts.js';
@@ -32,22 +32,22 @@ export interface StreamEvents {
   onWatchClosed(connectionId: ConnectionId, reason: StreamCloseReason): void;
 }
 
-/** Who hears of the fate of a stream. */
+/** Callbacks for a stream's back-pressure and closure. */
 interface StreamReports {
   onBacklog?(connectionId: ConnectionId, high: boolean): void;
   onClosed(connectionId: ConnectionId, reason: StreamCloseReason): void;
 }
 
 class OpenStream implements StreamObserver {
-  /** Undefined: the client was gone before it began. */
+  /** Undefined if the client disconnected before the stream opened. */
   writer: StreamWriter | undefined;
-  /** What is to be sent after a snapshot that is being put together. */
+  /** Events buffered while the initial snapshot is being assembled. */
   held: Buffer[] | undefined;
 
   constructor(
     readonly connectionId: ConnectionId,
     readonly format: MessageFormat,
-    /** Who is told of the cluster; undefined: a scheduler, of its own framework. */
+    /** The caller of an operator or extension stream. Undefined for a scheduler stream. */
     readonly reader: Caller | undefined,
     private readonly open: Map<ConnectionId, OpenStream>,
     private readonly reports: StreamReports,
@@ -64,7 +64,7 @@ class OpenStream implements StreamObserver {
 
 type StreamKind = Exclude<PendingExchange['purpose']['kind'], 'call'>;
 
-/** Bounds other than the usual ones; for tests. */
+/** Overrides of the default stream limits, for tests. */
 export interface StreamLimitOverrides {
   readonly scheduler?: Partial<StreamLimits> | undefined;
   readonly operator?: Partial<StreamLimits> | undefined;
@@ -96,7 +96,7 @@ export class EventStreams {
     return this.#open.size;
   }
 
-  /** Turns a waiting exchange into a stream. When its client is gone, `events` hears of the closed stream instead. */
+  /** Turns a pending request into a stream. If the client has disconnected, reports the stream as closed instead. */
   open(connectionId: ConnectionId, { exchange, format, purpose }: PendingExchange): void {
     assert(purpose.kind !== 'call', 'only subscriptions become streams');
     const forScheduler = purpose.kind === 'scheduler-stream';
@@ -126,7 +126,7 @@ export class EventStreams {
     });
   }
 
-  /** The first event of an operator. It is as large as the cluster is, and must not cut the very subscriber that asked for it. */
+  /** Sends an operator's first event. It grows with the cluster, so it must not trip the stream's overflow limit. */
   sendSnapshot(connectionId: ConnectionId, write: (format: MessageFormat) => readonly BodyPart[]): void {
     const stream = this.#open.get(connectionId);
     if (stream === undefined) return;
@@ -141,7 +141,8 @@ export class EventStreams {
   }
 
   sendToWatchers(connectionIds: readonly ConnectionId[], event: extension.Event): void {
-    // Of an event of a snapshot there is one at a time, but its names and addresses may be as long as their owners like.
+    // Exempt snapshot events from the overflow limit. Only one is queued at a time, but user-supplied names can make it
+    // very large.
     const isSnapshot = event.type === 'SNAPSHOT';
     this.#sendToAll(connectionIds, extension.Event, event, (writer, record) => {
       if (isSnapshot) writer.writeSnapshot(record);
@@ -167,15 +168,16 @@ export class EventStreams {
   }
 
   /**
-   * Cuts the streams of those who count no more. A scheduler keeps its own: its calls are refused, but with the stream its framework could be gone, and
-   * all tasks with it. So do tickets, which are over before a stream is and are shown by root and by the master itself.
+   * Closes the streams of callers that are no longer valid. Scheduler streams are exempt: their calls are rejected, but
+   * closing the stream could remove the framework and its tasks. Streams opened with a ticket (by root or the master)
+   * are exempt because they outlive the ticket.
    */
   cutOthers(counts: (reader: Caller) => boolean): void {
     for (const { reader, writer } of [...this.#open.values()])
       if (reader !== undefined && reader.proof !== 'ticket' && !counts(reader)) writer?.destroy();
   }
 
-  /** Ends a stream after what is queued. The core asked for it: it hears nothing more of this connection. */
+  /** Closes a stream after flushing its queue. The core requested this, so it is not notified. */
   end(connectionId: ConnectionId): void {
     const stream = this.#open.get(connectionId);
     this.#open.delete(connectionId);

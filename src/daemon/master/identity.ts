@@ -1,4 +1,4 @@
-/** Who a master says it is: the addresses others reach it by and its MasterInfo. */
+/** Builds the master's MasterInfo and advertised address. */
 import { hostAndPort } from '../../net/address.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { MESOS_API_VERSION } from '../http/version.js';
@@ -23,12 +23,12 @@ export function createMasterInfo(options: {
   };
 }
 
-/** HOST:PORT where others reach it. */
+/** Returns the advertised HOST:PORT of a master's API. */
 export function apiAddressOf({ address, hostname = '', port }: mesos.MasterInfo): string {
   return hostAndPort(address?.hostname ?? hostname, address?.port ?? port);
 }
 
-/** An IPv4 address as the original packs it: network byte order read by a little-endian machine. 0 for IPv6. */
+/** Packs an IPv4 address as Mesos does: network byte order read as little-endian. Returns 0 for IPv6. */
 function packedIp(ip: string): number {
   const bytes = ip.split('.').map(Number);
   if (bytes.length !== 4) return 0;

@@ -1,11 +1,11 @@
 /**
- * Starts a master and stops it: checks what can be checked before anything is opened, opens the replicated log, listens, and
- * follows who leads. While nobody leads, or the registry is being read, the server answers with 503; while another master
- * leads, it sends clients there. Usable in any process: it installs no signal handlers and never exits (see
- * lifecycle/run-daemon.ts), except that a main thread that hangs for good is ended by its watchdog.
+ * Starts and stops a master. It validates the configuration before opening anything, then listens, opens the replicated
+ * log and follows leadership changes. The server responds with 503 while there is no leader or the registry is being
+ * read, and redirects while another master leads. It can be embedded in any process: it installs no signal handlers and
+ * never exits (see lifecycle/run-daemon.ts), except that the watchdog kills a hung main thread.
  *
- * The heap: V8 sizes it by the machine's memory, at most 4 GiB. A master of tens of thousands of agents with hundreds of
- * thousands of tasks needs it set (`NODE_OPTIONS=--max-old-space-size=MIB`); the limit in force is logged at the start.
+ * V8 sizes the heap by the machine's memory, up to 4 GiB. Tens of thousands of agents with hundreds of thousands of
+ * tasks need an explicit size (`NODE_OPTIONS=--max-old-space-size=MIB`). The limit is logged at startup.
  */
 import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
@@ -83,16 +83,20 @@ import type { Announcer } from './zookeeper/announcer.js';
 
 export type { MasterHandle, MasterStartOptions };
 
-/** Connections of agents, schedulers and operators that a master should have room for. */
+/** Recommended open-file limit, for the connections of agents, schedulers and operators. */
 const WANTED_OPEN_FILES = 16_384;
-/** What open requests get to finish with at shutdown, ms. */
+/** Grace period for open requests at shutdown, in ms. */
 const CLOSE_GRACE_MS = 1_000;
-/** A cluster of one leads within milliseconds, a new one when it has looked for others; a member without its peers may not. Ms. */
+/**
+ * How long startup waits for a leader, in ms. A single master leads within milliseconds, and a new one after peer
+ * discovery, but a member without its peers may never lead.
+ */
 const ALONE_TIMEOUT_MS = 8_000;
 
 /**
- * Resolves when the master answers; a cluster of one leads by then. Rejects with a MesoError: ADDRESS_NOT_ALLOWED, ADDRESS_MISSING,
- * PORT_IN_USE, BAD_INPUT, NOT_ALLOWED, WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK; nothing stays open then.
+ * Starts a master and resolves once it serves requests; a single master is the leader by then. On failure, closes
+ * everything and rejects with a MesoError: ADDRESS_NOT_ALLOWED, ADDRESS_MISSING, PORT_IN_USE, BAD_INPUT, NOT_ALLOWED,
+ * WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK.
  */
 export async function startMaster(
   config: MasterConfig,
@@ -139,7 +143,7 @@ interface StartContext {
   readonly relays: boolean;
 }
 
-/** One start; its steps share the context. */
+/** Wires up the master's components during one startup. */
 class MasterStart {
   readonly #context: StartContext;
   readonly #startedAt = systemClock.now();
@@ -150,7 +154,7 @@ class MasterStart {
   readonly #documents = new DocumentDesk();
   readonly #sights: Sights;
   readonly #ended = deferred<void>();
-  /** Resolves when this master leads for the first time. */
+  /** Resolves when this master first leads or follows a leader. */
   readonly #led = deferred<void>();
   #isLeading = false;
   #tunnels: Tunnels | undefined;
@@ -164,7 +168,7 @@ class MasterStart {
     this.#approver = createApprover(rulesOf(context.config, context.security));
     this.#sights = new Sights(this.#approver, this.#documents);
     this.#whitelist = whitelist;
-    // Who does not wait for the end need not handle it.
+    // Avoid an unhandled rejection if the caller never awaits `ended`.
     this.#ended.promise.catch(() => undefined);
   }
 
@@ -176,7 +180,7 @@ class MasterStart {
     const secured = await this.#secure(registry);
     const isSecured = secured !== undefined;
     const audit = await openAudit({ config, logger, isSecured, clock: systemClock, member: () => config.name });
-    // Closed after the server: its last answers are told as well.
+    // Closed after the server, so that the last responses are audited too.
     if (audit !== undefined) lifecycle.defer('audit log', () => audit.close());
     this.#announcer = await createAnnouncer(config, logger);
     const auditor = audit?.auditor;
@@ -188,13 +192,13 @@ class MasterStart {
     lifecycle.defer('registry', () => registry.close());
     const given = { bound: address, allocatorOptions, secured, acceptedCount: () => server.acceptedCount };
     const shell = this.#createShell(registry, given, { auditor, postOffice });
-    // Closed before the registry: what clients leave behind is nobody's event any more.
+    // Closed before the registry, so that disconnecting clients no longer generate core events.
     lifecycle.defer('clients', () => {
       shell.site.store.onLeadership(false);
       shell.close();
     });
     lifecycle.defer('zookeeper', () => this.#announcer?.close());
-    // In the same turn as the end of `listen`: no request can have come in between.
+    // This runs in the same tick in which `listen` resolved, so no request can have arrived yet.
     this.#leaderElsewhere = () => {
       const state = shell.site.leader();
       return state.kind === 'following' ? { host: state.leader.hostname, port: state.leader.port } : undefined;
@@ -221,7 +225,7 @@ class MasterStart {
     return this.#handle({ server, shell, address, url, opened, services });
   }
 
-  /** undefined: the cluster is open. */
+  /** Sets up keys, accounts and token authentication. Resolves to undefined in an open cluster. */
   async #secure(registry: RaftRegistry): Promise<SecuredMaster | undefined> {
     const { config, lifecycle, logger, options, doorman } = this.#context;
     const secured = await SecuredMaster.open({
@@ -241,7 +245,10 @@ class MasterStart {
     return secured;
   }
 
-  /** The relay is closed before the term: its agents are sent on, not kept for the next one. */
+  /**
+   * Accepts agent links. The relay closes before the term, so that its agents move to another master instead of
+   * awaiting the next term.
+   */
   #takeAgents(shell: MasterShell, secured: SecuredMaster | undefined): void {
     const relay = this.#context.relays ? createRelay(shell, this.#context, secured?.keys.ring) : undefined;
     this.#upgrades.set(LINK_UPGRADE_PROTOCOL, {
@@ -254,7 +261,7 @@ class MasterStart {
     this.#context.lifecycle.defer('relay', () => relay.close());
   }
 
-  /** For `sudo mesoctl` on this machine. */
+  /** Opens the socket that `sudo mesoctl` uses on this machine. */
   async #openAdminSocket({ keys }: SecuredMaster, { ip, port }: Endpoint, announced: string): Promise<void> {
     const { config, lifecycle, logger } = this.#context;
     const close = await openAdminSocket({
@@ -268,7 +275,7 @@ class MasterStart {
     lifecycle.defer('admin socket', close);
   }
 
-  /** For the messages of old scheduler drivers. */
+  /** Creates the libprocess transport for legacy scheduler drivers, unless they are disabled. */
   #createPostOffice(secured: SecuredMaster | undefined): PostOffice | undefined {
     const { config, logger, tls } = this.#context;
     if (!config.v0Drivers) return undefined;
@@ -411,7 +418,10 @@ class MasterStart {
     return shell;
   }
 
-  /** Apps and jobs. Closed before anything else, so that another process can schedule at once. */
+  /**
+   * Starts the subprocess for apps and jobs. It is stopped first at shutdown, so that another can take over
+   * immediately.
+   */
   #startServices(
     at: Pick<ServicesSurroundings, 'access' | 'bound' | 'hostname' | 'memberId'>,
     secured: SecuredMaster | undefined,
@@ -458,12 +468,15 @@ class MasterStart {
     return opened;
   }
 
-  /** A master that was told of nobody else is most often alone, and then leads at once; a member of many need not. */
+  /**
+   * Waits for a leader, with a timeout. A master without configured peers is usually alone and leads at once, but may
+   * belong to a larger cluster.
+   */
   async #leadsAlone(shell: MasterShell): Promise<void> {
     const timer = setTimeout(() => this.#led.resolve(), ALONE_TIMEOUT_MS);
     await Promise.race([this.#led.promise, this.#ended.promise]);
     clearTimeout(timer);
-    // The first step has run when this turn is over.
+    // Wait one tick for the core's first step.
     if (shell.site.leader().kind === 'recovering') await new Promise((resolve) => setImmediate(resolve));
   }
 
@@ -551,7 +564,7 @@ class MasterStart {
   }
 }
 
-/** Without `--zk` nothing of it is loaded. */
+/** Loads the ZooKeeper announcer, only if `--zk` is set. */
 async function createAnnouncer(
   { zk, zkSessionTimeoutMs }: MasterConfig,
   logger: Logger,
@@ -573,7 +586,7 @@ function sourcesOf({ core, loop, pending }: MasterTerm, registry: RaftRegistry, 
   };
 }
 
-/** Where in our code it was is of use only if it is our fault. */
+/** Returns the stack trace only for internal errors, where it is useful. */
 function stackOf(error: unknown): string | undefined {
   const isOurs = !(error instanceof MesoError) || error.code === 'INTERNAL';
   return isOurs && error instanceof Error ? error.stack : undefined;

@@ -1,4 +1,4 @@
-/** A running master as whoever started it sees it, and what may be said at its start. */
+/** The handle of a running master, and its start options. */
 import type { HttpLimits } from '../../http/http-limits.js';
 import type { Endpoint } from '../../net/address.js';
 import type { LinkLimits } from '../link/link-protocol.js';
@@ -6,20 +6,20 @@ import type { StreamLimitOverrides } from './event-streams.js';
 import type { ServicesBeside } from './services-beside.js';
 
 export interface MasterHandle {
-  /** Of this master among the masters; random, made with its directory. */
+  /** This master's Raft member id, generated randomly with its work directory. */
   readonly memberId: string;
   /** HOST:PORT that other masters dial. */
   readonly raftAddress: string;
   readonly address: Endpoint;
   /** `http://ip:port` */
   readonly url: string;
-  /** Resolves when the master was stopped; rejects when it could not go on (a failed disk, a broken invariant). */
+  /** Resolves when the master has stopped. Rejects on a fatal error, such as a disk failure or a broken invariant. */
   readonly ended: Promise<void>;
-  /** Ends it gracefully; never rejects. */
+  /** Shuts the master down gracefully. Never rejects. */
   stop(): Promise<void>;
-  /** The process of apps and jobs beside it, if it has one. */
+  /** The subprocess that runs apps and jobs, if enabled. */
   readonly services: ServicesBeside | undefined;
-  /** What is open now; for tests that look for leaks. */
+  /** Counts open connections, requests and streams, for leak tests. */
   counts(): MasterCounts;
 }
 
@@ -31,11 +31,11 @@ export interface MasterCounts {
   readonly agentLinks: number;
 }
 
-/** Bounds other than the usual ones; for tests. */
+/** Options of `startMaster`. The limit overrides are for tests. */
 export interface MasterStartOptions {
   /** Aborting it stops the master. */
   readonly signal?: AbortSignal | undefined;
-  /** The work directory was made for this start: its cluster begins at once, without looking for masters that know it. */
+  /** Whether the work directory was just created for this start. The cluster then bootstraps without peer discovery. */
   readonly isNew?: boolean | undefined;
   readonly httpLimits?: Partial<HttpLimits> | undefined;
   readonly streamLimits?: StreamLimitOverrides | undefined;

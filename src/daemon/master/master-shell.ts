@@ -1,9 +1,9 @@
 /**
- * The master between its terms: holds the term of the moment, begins a new one when leadership ends, and is what the HTTP
- * handlers see of all that. Decides nothing; the registry says who leads.
+ * The part of the master that outlives terms. It holds the current term, replaces it when leadership is lost, and
+ * exposes it to the HTTP handlers. Leadership itself comes from the registry.
  *
- * Invariants: there is always exactly one open term until `close`; a term that was elected is closed before the next begins, so
- * that every stream of a deposed leader is cut, and no two elections bring the same master id into the log.
+ * Invariants: exactly one term is open until `close`. An elected term is closed before the next is created, so a
+ * deposed leader's streams are all closed, and no two elections write the same master id to the log.
  */
 import type { MasterInfo } from '../../wire/gen/mesos.js';
 import type { Exposition } from '../metrics/exposition.js';
@@ -16,7 +16,7 @@ import type { RegistryLeadership } from './registry/registry.js';
 import { Vacancy } from './vacancy.js';
 
 export interface MasterShellOptions {
-  /** A term that nobody has been elected for yet; its ids are new. */
+  /** Creates an unelected term with a new master id. */
   createTerm(shell: MasterShell): MasterTerm;
   readonly site: Omit<
     MasterSite,
@@ -34,7 +34,7 @@ export interface MasterShellOptions {
   >;
   metrics(term: MasterTerm, seen?: MasterView): Iterable<Metric>;
   expose(term: MasterTerm, into: Exposition, seen?: MasterView): Promise<void>;
-  /** What a new leader's core must know besides the registry. */
+  /** Returns the events to post to a new leader's core after `elected`. */
   electionEvents(): readonly MasterEvent[];
   onLeadership(leadership: RegistryLeadership): void;
 }
@@ -84,7 +84,7 @@ export class MasterShell {
     return this.#lastConnectionId;
   }
 
-  /** Who leads when this master does not. */
+  /** Returns the leadership state to report while this master's term is not elected. */
   leaderElsewhere(): LeaderState {
     const leadership = this.#leadership;
     switch (leadership.kind) {
@@ -107,7 +107,8 @@ export class MasterShell {
   onLeadership(leadership: RegistryLeadership): void {
     const { kind } = this.#leadership;
     this.#leadership = leadership;
-    // Whoever was elected has put its id into the log, and members of older versions take no notice of the same one again.
+    // An elected term has written its master id to the log, and older members ignore a repeated id, so start a new
+    // term.
     if (kind === 'leading' || (kind === 'recovering' && leadership.kind !== 'leading')) {
       this.#term.close('This master leads no more: ask again, the new leader answers');
       this.#term = this.#options.createTerm(this);
@@ -121,7 +122,7 @@ export class MasterShell {
     this.#options.onLeadership(leadership);
   }
 
-  /** Agents that lost their leader hear of the next one from whichever master they are connected with. */
+  /** Announces the new leader to the agents connected to this master. */
   #announce(leadership: RegistryLeadership): void {
     if (leadership.kind !== 'leading' && leadership.kind !== 'following') return;
     const { address, hostname, port } = leadership.kind === 'leading' ? this.#term.masterInfo : leadership.leader;

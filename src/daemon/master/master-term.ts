@@ -1,7 +1,7 @@
 /**
- * One leadership of this master, before, while and after it leads: core, allocator, event streams, drivers, agent links and the
- * exchanges that wait, and what carries effects and events between them. Decides nothing. A term is elected at most once and closed once;
- * the next one starts from nothing, so that nothing of a deposed leader lives on.
+ * One leadership term: the core, allocator, event streams, drivers, agent links and pending requests, and the routing
+ * of events and effects between them. It makes no decisions. A term is elected at most once and closed once. The next
+ * starts from scratch, so no state of a deposed leader survives.
  */
 import { unreachable } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
@@ -31,9 +31,9 @@ import { PendingExchanges } from './pending-exchanges.js';
 import type { Lineage } from './registry/lineage.js';
 import type { Registry } from './registry/registry.js';
 
-/** To receive one more registration and put it in line costs the master about this much; agents spread theirs accordingly. Ms. */
+/** Approximate cost of receiving and queueing one registration, in ms. It scales the agents' re-registration jitter. */
 const REREGISTER_COST_MS = 0.02;
-/** One more handshake of TLS costs it one to two; others want its time as well. Ms. */
+/** Reconnection jitter per agent, in ms. A TLS handshake costs 1 to 2 ms, and the rest is left for other work. */
 const HANDSHAKE_SHARE_MS = 3;
 
 export interface MasterTermOptions {
@@ -44,25 +44,25 @@ export interface MasterTermOptions {
   readonly core: MasterCore;
   readonly allocator: Allocator;
   readonly registry: Pick<Registry, 'propose'>;
-  /** undefined: no agent of another cluster follows. */
+  /** The clusters that this one was restored from. If undefined, no agent is accepted on that basis. */
   readonly lineage?: Pick<Lineage, 'clusterId' | 'includes'> | undefined;
   readonly documents: DocumentDesk;
   readonly sights: Sights;
   /** Unique in the process, over all its terms. */
   nextConnectionId(): number;
-  /** Connections of its port so far. */
+  /** Returns the number of connections that the HTTP server has accepted. */
   acceptedCount(): number;
-  /** Of others, while this master does not lead. */
+  /** Returns the leadership state to report while this term is not elected. */
   leaderElsewhere(): LeaderState;
   readonly streamLimits?: StreamLimitOverrides | undefined;
   readonly linkLimits?: Partial<LinkLimits> | undefined;
-  /** Of a cluster whose agents have certificates. */
+  /** Agent ownership records. Set only in a secured cluster. */
   readonly owners?: AgentOwners | undefined;
   readonly line?: Pick<ClusterLine, 'has'> | undefined;
   /** See `LinkAcceptorOptions`. */
   readonly keysNoticeFor?: LinkAcceptorOptions['keysNoticeFor'] | undefined;
   readonly readMasters?: LinkAcceptorOptions['readMasters'];
-  /** undefined: old scheduler drivers do not get in. */
+  /** Undefined if legacy scheduler drivers are disabled. */
   readonly drivers?: (DriverParts & Pick<DriversOptions, 'authentication'>) | undefined;
   onFatal(error: unknown): void;
 }
@@ -85,7 +85,7 @@ export class MasterTerm {
       core,
       clock,
       registry,
-      // Not before its first step as the leader: those who have come wait for that one.
+      // Do not yield to new connections before the first step as leader, because connected clients are waiting for it.
       isAccepting: () => hasAccepted() && this.leader().kind === 'leading',
       perform: (effect) => this.#perform(effect),
       onFatal: options.onFatal,
@@ -133,18 +133,18 @@ export class MasterTerm {
     });
   }
 
-  /** The registry is read: from here on this master leads `term`. */
+  /** Starts leading. Called once the registry has been read. */
   elect(clusterId: string, events: readonly MasterEvent[]): void {
     this.#clusterId = clusterId;
     for (const event of events) this.loop.post(event);
-    // After the step that these make.
+    // Run after the core has processed these events.
     setImmediate(() => {
       this.links.answerHellos();
       this.drivers?.begin();
     });
   }
 
-  /** Its core and what that owns; only to be read synchronously. */
+  /** The term's core. Its state must be read synchronously. */
   get core(): MasterCore {
     return this.#options.core;
   }
@@ -176,8 +176,9 @@ export class MasterTerm {
   }
 
   /**
-   * Tells whether a connection was accepted since it was asked last. Node accepts one in a turn: unless turns are short then, schedulers wait for seconds
-   * behind agents, and a busy master gets to each connection only when its client has given up and dialled anew.
+   * Returns a function that reports whether a connection was accepted since its last call. Node accepts one connection
+   * per tick, so ticks must be short while clients connect. Otherwise schedulers wait for seconds behind agents, and a
+   * busy master accepts each connection only after its client has given up.
    */
   #watchAccepting(): () => boolean {
     let count = 0;

@@ -1,6 +1,6 @@
 /**
- * HTTP exchanges that wait for the core's answer. The core answers every request exactly once, so an entry always leaves;
- * whether the client is still there shows only then.
+ * HTTP requests that are waiting for the core. The core responds to each exactly once, so entries never leak. A
+ * client's disconnection is noticed only at that point.
  */
 import { present } from '../../base/assert.js';
 import { reject } from '../../base/rejection.js';
@@ -10,9 +10,9 @@ import type { RequestId } from './core/protocol.js';
 
 export interface PendingExchange {
   readonly exchange: Exchange;
-  /** How a body or stream is written. */
+  /** The encoding of the response body or stream. */
   readonly format: MessageFormat;
-  /** What becomes of it when it is accepted. */
+  /** Whether the request is a plain call or becomes a stream when accepted. */
   readonly purpose:
     | { readonly kind: 'call' | 'operator-stream' | 'watch-stream' }
     | { readonly kind: 'scheduler-stream'; readonly streamId: string };
@@ -37,7 +37,7 @@ export class PendingExchanges {
     return this.#pending.size;
   }
 
-  /** Also for requests that are no exchanges. */
+  /** Allocates a request id. Driver calls, which have no HTTP exchange, also use it. */
   nextId(): RequestId {
     this.#lastId += 1;
     return this.#lastId;
@@ -50,11 +50,12 @@ export class PendingExchanges {
     return requestId;
   }
 
-  /** Takes the exchange out. */
+  /** Removes and returns a pending request. */
   take(requestId: RequestId): PendingExchange {
     const pending = present(this.#pending.get(requestId), 'the core answers each request once');
     this.#pending.delete(requestId);
-    // The tables that an old Map has outgrown keep what was in them until a full collection: most requests would be promoted.
+    // Replace the Map: a promoted Map's discarded tables retain their entries until a full GC, which would promote most
+    // requests.
     if (this.#pending.size === 0) this.#pending = new Map();
     return pending;
   }

@@ -1,23 +1,25 @@
 /**
- * Writes documents of the whole cluster for all who ask. Who asks for the same at once gets the same: one moment of the cluster after
- * the last of them asked. However much there is to write, no turn of the event loop takes long.
+ * Renders responses whose size grows with the cluster, in short time slices that do not block the event loop.
+ * Concurrent requests for the same document share one result, which reflects a single instant after the last of them
+ * arrived.
  */
 import type { BodyPart } from '../../../http/body-parts.js';
 import { Draft } from './draft.js';
 import { PieceStore, type PieceStoreLimits } from './piece-store.js';
 import { Turn } from './turn.js';
 
-/** In one turn of the event loop, which others need, too. */
+/** Time budget per event-loop tick, in ms. */
 const TURN_MS = 4;
 
 /**
- * Up to its first `yield` it takes what it needs of the cluster, all in one turn. The rest is done over many turns in which the cluster goes on,
- * and must only use what was taken and never changes: texts, facts, ids. It yields wherever it may pause.
+ * An incremental renderer. Before its first `yield` it captures what it needs from the cluster, within one tick. The
+ * rest runs over many ticks while the cluster changes, so it must use only the captured immutable values. It yields
+ * wherever it can pause.
  */
 export type Writing = Generator<void, readonly BodyPart[], void>;
 export type Write = (draft: Draft) => readonly BodyPart[] | Writing;
 
-/** Documents that are written at once take turns, at whatever desk. */
+/** Grants event-loop ticks in FIFO order to all concurrent renders, across caches. */
 class Line {
   #last: Promise<void> = Promise.resolve();
 
@@ -30,9 +32,9 @@ class Line {
 export class DocumentDesk {
   readonly #store: PieceStore;
   readonly #line: Line;
-  /** Those whose moment is still to come. */
+  /** Renders that have not captured the state yet, by name. New requests can still share them. */
   readonly #awaited = new Map<string, Promise<readonly BodyPart[]>>();
-  /** The last of each name that is not done. */
+  /** The latest unfinished render for each name. */
   readonly #underWay = new Map<string, Promise<unknown>>();
 
   constructor(limits?: PieceStoreLimits, line = new Line()) {
@@ -40,12 +42,15 @@ export class DocumentDesk {
     this.#line = line;
   }
 
-  /** Another one, in the same line. */
+  /** Creates an instance with its own cache that shares this one's tick queue. */
   beside(limits: PieceStoreLimits): DocumentDesk {
     return new DocumentDesk(limits, this.#line);
   }
 
-  /** `name`: the same for the same document. `write` is called until a draft is complete. */
+  /**
+   * Renders a document, sharing the result among requests with the same `name`. `write` is retried until an attempt
+   * completes.
+   */
   ask(name: string, write: Write): Promise<readonly BodyPart[]> {
     const shared = this.#awaited.get(name);
     if (shared !== undefined) return shared;
@@ -59,12 +64,14 @@ export class DocumentDesk {
     return made;
   }
 
-  /** As it is now, whatever there is to write: for who has just asked for the same. */
+  /**
+   * Renders the current state synchronously, with no time limit. Use it only right after a render has warmed the cache.
+   */
   takeNow(write: (draft: Draft) => readonly BodyPart[]): readonly BodyPart[] {
     return write(new Draft(this.#store, new Turn(Number.POSITIVE_INFINITY)));
   }
 
-  /** Bytes that are kept for the next who asks. */
+  /** The size of the cache in bytes. */
   get keptBytes(): number {
     return this.#store.bytes;
   }
@@ -73,23 +80,27 @@ export class DocumentDesk {
     this.#store.close();
   }
 
-  /** `before`: the last of that name. Whoever asks until it is done shares the next, however many they are. */
+  /**
+   * Renders after `before`, the previous render of this name, has finished. All requests that arrive until then share
+   * the result.
+   */
   async #write(name: string, write: Write, before: Promise<unknown> | undefined): Promise<readonly BodyPart[]> {
     let writing: readonly BodyPart[] | Writing;
     try {
       await before?.catch(() => undefined);
       writing = await this.#begin(write);
     } finally {
-      // Whoever asks from here on wants a later moment.
+      // Requests that arrive from now on need newer state.
       this.#awaited.delete(name);
     }
     return 'next' in writing ? await this.#finish(writing) : writing;
   }
 
-  /** Until a draft is complete. */
+  /** Fills the cache and retries until one attempt completes within a single tick. */
   async #begin(write: Write): Promise<readonly BodyPart[] | Writing> {
     const passing = new PieceStore();
-    // Each time there is only left what changed since the last; a busy cluster gets more time until that fits.
+    // Each attempt renders only what changed since the last. The budget grows so that this also converges on a busy
+    // cluster.
     for (let budgetMs = TURN_MS; ; budgetMs += TURN_MS) {
       await this.#line.nextTurn();
       const draft = new Draft(this.#store, new Turn(budgetMs), passing);

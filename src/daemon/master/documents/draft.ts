@@ -1,6 +1,7 @@
 /**
- * One attempt at a document, all in one turn of the event loop, so that it shows one moment of the cluster. What is kept is only pointed
- * at; what is missing is written as long as there is time. An attempt that ran out of time is no document, but says what is missing.
+ * One attempt to assemble a response within a single event-loop tick, so that it reflects one instant. Cached chunks
+ * are referenced, and missing ones are rendered while time remains. An attempt that runs out of time yields only the
+ * list of missing work.
  */
 import { BodyPart } from '../../../http/body-parts.js';
 import type { PageView, Revised } from '../core/model/paged.js';
@@ -8,27 +9,29 @@ import type { PieceStore } from './piece-store.js';
 import type { Turn } from './turn.js';
 import type { Form } from './written-pages.js';
 
-/** A document, or a thing in it, but for the lists that are written of pieces. */
+/** A template for a document or object: serialized text with placeholders for the lists that come from the cache. */
 export type Skeleton = readonly (BodyPart | Part)[];
 
 export interface Part {
   pieces(draft: Draft): readonly BodyPart[];
 }
 
-/** Something worked out of a thing, or of a page of them, that does not change with it. The object itself is the key of what is kept. */
+/** Computes an immutable, cacheable value from an item or a page. This object's identity is the cache key. */
 export interface FactForm<Item, Fact> {
-  /** Work to be done before `write`, in steps that are remembered; left out: none. */
+  /**
+   * Optional incremental work to run before `write`. Its steps must cache their results, because it may be restarted.
+   */
   readonly prepare?: ((item: Item) => Iterable<unknown>) | undefined;
-  /** Kept only until the document is written, because there may be as many as there are things. */
+  /** Whether to cache the value only for the current document, because there may be one per item. */
   readonly isPassing?: boolean;
-  /** `context`: what else it depends on. */
+  /** Computes the value. `context` holds any other input, and a different context invalidates the cached value. */
   write(item: Item, context: string): Fact;
 }
 
-/** How things are written that have lists of their own. */
+/** Builds the template of an item that contains lists of its own. */
 export type SkeletonForm<Item> = FactForm<Item, Skeleton>;
 
-/** Writes something that is missing; returns whether there was time for all of it. */
+/** Renders a missing cache entry. Returns whether it finished within the time slice. */
 type Errand = (turn: Turn) => boolean;
 
 export class Draft {
@@ -38,7 +41,7 @@ export class Draft {
   readonly #used = new Map<object, number>();
   readonly #missing: Errand[] = [];
 
-  /** `passing`: for what is not to be kept longer than this document is written. */
+  /** `passing` is a temporary cache that lasts only while this document is rendered. */
   constructor(store: PieceStore, turn: Turn, passing = store) {
     this.#store = store;
     this.#turn = turn;
@@ -49,19 +52,19 @@ export class Draft {
     return this.#missing;
   }
 
-  /** Bytes by form. */
+  /** The bytes that each serializer contributed, for cache accounting. */
   get used(): ReadonlyMap<object, number> {
     return this.#used;
   }
 
-  /** The entries of a list, page by page. */
+  /** Returns the serialized entries of a list, with one part per page. */
   entries<Item extends Revised>(pages: Iterable<PageView<Item>>, form: Form<Item>, context = ''): BodyPart[] {
     const written = this.#store.pagesOf(form);
     const parts: BodyPart[] = [];
     let bytes = 0;
     for (const page of pages) {
       const known = written.find(page, context);
-      // Even to look what is missing on a page takes time.
+      // Even scanning a page for stale items takes time, so check the budget first.
       const part = known ?? (this.#turn.hasTime() ? written.write(page, context, this.#turn) : undefined);
       if (part === undefined) this.#missing.push((turn) => written.write(page, context, turn) !== undefined);
       else if (part.length > 0) {
@@ -73,12 +76,15 @@ export class Draft {
     return parts;
   }
 
-  /** A thing that has lists of its own. */
+  /** Serializes an item that contains lists of its own. */
   thing<Item extends object>(item: Item & Partial<Revised>, form: SkeletonForm<Item>): BodyPart[] {
     return this.fill(this.fact(item, form) ?? []);
   }
 
-  /** `revision` as in `Revised`; things without one never change. Undefined: there was no time, so this will be no document. */
+  /**
+   * Returns the cached or newly computed value for `item`, which is immutable if it has no `revision`. Returns
+   * undefined if time ran out, making this attempt incomplete.
+   */
   fact<Item extends object, Fact>(
     item: Item & Partial<Revised>,
     form: FactForm<Item, Fact>,

@@ -1,6 +1,6 @@
-/** Many sorted runs as if they were one. */
+/** K-way merge of sorted runs. */
 
-/** Which run, and the place in it. Holds until the next is asked for. */
+/** The index of a run and a position in it. Valid only until the iterator advances. */
 export interface Step {
   readonly run: number;
   readonly place: number;
@@ -12,7 +12,7 @@ interface Cursor extends Step {
   key: number;
 }
 
-/** The least key first; of equals that of the earlier run. O(log runs) each. */
+/** Yields positions in ascending key order, with ties going to the earlier run. O(log runs) per item. */
 export function* inOrder(runs: readonly ArrayLike<number>[]): Generator<Step, void, void> {
   const heap = runs.flatMap((keys, run) => (keys.length === 0 ? [] : [{ run, keys, place: 0, key: keys[0] ?? 0 }]));
   for (let at = (heap.length >> 1) - 1; at >= 0; at--) sink(heap, at);
@@ -28,7 +28,7 @@ export function* inOrder(runs: readonly ArrayLike<number>[]): Generator<Step, vo
   }
 }
 
-/** What stands at `from` goes down until nothing below it comes first. */
+/** Sifts the heap entry at `from` down. */
 function sink(heap: Cursor[], from: number): void {
   const sinking = heap[from];
   if (sinking === undefined) return;

@@ -1,5 +1,6 @@
 /**
- * JSON documents with long lists: `stringifyLegacy` writes them as a whole, a draft of the pieces that are kept. Both give the same bytes.
+ * Building blocks for JSON documents with long lists. Assembling one from cached chunks gives the same bytes as passing
+ * it to `stringifyLegacy`.
  */
 import { BodyPart } from '../../../http/body-parts.js';
 import { type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
@@ -11,7 +12,7 @@ const LIST_BEGINS = BodyPart.of('[');
 const LIST_ENDS = BodyPart.of(']');
 const COMMA = BodyPart.of(',');
 
-/** `describe` gives the entries of a thing. */
+/** Serializes an item as JSON list entries. `describe` returns the item's entries. */
 export class JsonForm<Item> implements Form<Item> {
   constructor(readonly describe: (item: Item, context: string) => readonly JsonObject[]) {}
 
@@ -22,7 +23,7 @@ export class JsonForm<Item> implements Form<Item> {
   }
 }
 
-/** The list of what is in a book. */
+/** A JSON array of the items in a paged collection. */
 export class JsonPages<Item extends Revised> implements Part {
   constructor(
     readonly pages: Iterable<PageView<Item>>,
@@ -41,7 +42,7 @@ export class JsonPages<Item extends Revised> implements Part {
   }
 }
 
-/** Entries that are written already, each led by a comma. */
+/** A JSON array of already serialized entries, each prefixed with a comma. */
 export class JsonEntries implements Part {
   constructor(readonly entries: readonly BodyPart[]) {}
 
@@ -54,7 +55,7 @@ function listOf([first, ...others]: readonly BodyPart[]): readonly BodyPart[] {
   return first === undefined ? [LIST_BEGINS, LIST_ENDS] : [LIST_BEGINS, first.shortened(), ...others, LIST_ENDS];
 }
 
-/** Of things that have lists of their own, or that stand in no pages. */
+/** Builds JSON templates for items that contain lists or are not in a paged collection. */
 export class JsonThingForm<Item> implements SkeletonForm<Item> {
   constructor(
     readonly describe: (item: Item) => JsonObject,
@@ -88,7 +89,7 @@ export class JsonThings<Item extends object> implements Part {
   }
 }
 
-/** Everything but the lists is text already. */
+/** Serializes a document, leaving placeholders for its cached lists. */
 export function skeletonOf(document: JsonObject): Skeleton {
   const parts: (BodyPart | Part)[] = [];
   let text = '{';

@@ -1,6 +1,7 @@
 /**
- * Messages of the v1 API with long lists, in JSON and protobuf: written of the pieces that are kept, with the same bytes as `encodeMessage`
- * gives. Within messages and lists each piece of JSON is led by a comma; whoever puts braces around them drops the first.
+ * Building blocks for v1 API messages with long lists, in JSON and protobuf. Assembling one from cached chunks gives
+ * the same bytes as `encodeMessage`. Every JSON chunk starts with a comma, and the code that adds the enclosing
+ * brackets drops the first.
  */
 import { present } from '../../../base/assert.js';
 import { BodyPart, bytesAsText, bytesOf } from '../../../http/body-parts.js';
@@ -13,7 +14,7 @@ import type { PageView, Revised } from '../core/model/paged.js';
 import type { Draft, Part, Skeleton, SkeletonForm } from './draft.js';
 import type { Form } from './written-pages.js';
 
-/** A list of a message: which one, and how it is written. */
+/** Identifies a field of a message type and the output format. */
 export interface ListField {
   readonly format: MessageFormat;
   // biome-ignore lint/suspicious/noExplicitAny: of messages of every shape.
@@ -21,7 +22,7 @@ export interface ListField {
   readonly name: string;
 }
 
-/** `describe` gives the entries of a thing. */
+/** Serializes an item as entries of a repeated field. `describe` returns the item's entries. */
 export class EntryForm<Item> implements Form<Item> {
   constructor(
     readonly field: ListField,
@@ -45,7 +46,7 @@ export function entryTypeOf({ type, name }: ListField): MessageType<object> {
   return present(field.kind === 'message' ? field.message : undefined, 'a list holds messages');
 }
 
-/** The list of what is in some books, one after the other. */
+/** A repeated field that concatenates the items of several paged collections. */
 export class EntriesPart<Item extends Revised> implements Part {
   constructor(
     readonly books: readonly Iterable<PageView<Item>>[],
@@ -60,7 +61,7 @@ export class EntriesPart<Item extends Revised> implements Part {
   }
 }
 
-/** Entries that are written already, by an `EntryForm` of the field. */
+/** A repeated field whose entries an `EntryForm` has already serialized. */
 export class WrittenEntries implements Part {
   constructor(
     readonly field: ListField,
@@ -72,11 +73,11 @@ export class WrittenEntries implements Part {
   }
 }
 
-/** Of things that have lists of their own, or that stand in no pages. */
+/** Builds message templates for items that contain lists or are not in a paged collection. */
 export class MessageForm<Item> implements SkeletonForm<Item> {
   constructor(
     readonly field: ListField,
-    /** Its fields. */
+    /** Returns the template of the item's fields. */
     readonly write: (item: Item) => Skeleton,
     readonly prepare?: SkeletonForm<Item>['prepare'],
   ) {}
@@ -97,7 +98,7 @@ export class MessagesPart<Item extends object> implements Part {
   }
 }
 
-/** A message within another one. */
+/** A nested message field. */
 export class MessagePart implements Part {
   constructor(
     readonly field: ListField,
@@ -109,7 +110,7 @@ export class MessagePart implements Part {
   }
 }
 
-/** The fields of a message, in their order; lists and messages among them may be parts. */
+/** Builds the template of a message's fields in schema order. List and message fields may be placeholders. */
 export function fieldsOf<T extends object>(
   format: MessageFormat,
   type: MessageType<T>,
@@ -128,7 +129,7 @@ export function fieldsOf<T extends object>(
   return [...skeleton, new BodyPart([plain], plain.length)].filter((part) => isPart(part) || part.length > 0);
 }
 
-/** A whole body. */
+/** Turns serialized fields into a complete response body. */
 export function wholeMessage(format: MessageFormat, pieces: readonly BodyPart[]): readonly BodyPart[] {
   return format === 'json' ? inBraces('', pieces) : pieces;
 }

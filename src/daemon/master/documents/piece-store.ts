@@ -1,6 +1,6 @@
 /**
- * What is kept of documents between two that ask for them: by form, as long as somebody asks for it. Beyond a bound the forms that
- * were not asked for longest go, so the worst that can happen is that everything is written anew each time.
+ * LRU cache of serialized response chunks, keyed by serializer. Entries expire when unused and are evicted above a size
+ * limit. In the worst case, every request is rendered from scratch.
  */
 import { getHeapStatistics } from 'node:v8';
 import type { Revised } from '../core/model/paged.js';
@@ -8,13 +8,16 @@ import type { FactForm } from './draft.js';
 import { type Form, WrittenPages } from './written-pages.js';
 
 export interface PieceStoreLimits {
-  /** Longer than exporters wait between two questions, ms. */
+  /** How long an unused entry is retained, in ms. It should exceed the scrape interval of exporters. */
   readonly keepMs: number;
-  /** Of all forms together. */
+  /** Size limit of the whole cache. */
   readonly maxBytes: number;
 }
 
-/** Of the heap that V8 may have a quarter: the books of a cluster take several times what any form of them does. */
+/**
+ * The cache may use a quarter of the V8 heap limit. The cluster state takes several times more than any serialization
+ * of it.
+ */
 const PIECE_STORE_LIMITS: PieceStoreLimits = { keepMs: 300_000, maxBytes: getHeapStatistics().heap_size_limit / 4 };
 
 export type Facts<Fact> = WeakMap<
@@ -23,9 +26,9 @@ export type Facts<Fact> = WeakMap<
 >;
 
 interface Kept {
-  /** `WrittenPages` or `Facts`, as the form wants it. */
+  /** `WrittenPages` or `Facts`, depending on the kind of serializer. */
   readonly pieces: unknown;
-  /** In the last document. */
+  /** The bytes that this entry contributed to the last document. */
   bytes: number;
   usedAtMs: number;
 }
@@ -54,7 +57,7 @@ export class PieceStore {
     return this.#piecesOf(form, () => new WeakMap()) as Facts<Fact>;
   }
 
-  /** A document is written: so many bytes of it are of each form. */
+  /** Records the bytes per serializer of a finished document, and evicts entries above the size limit. */
   noteUse(used: ReadonlyMap<object, number>): void {
     const usedAtMs = performance.now();
     for (const [form, bytes] of used) {
@@ -72,7 +75,7 @@ export class PieceStore {
     this.#forgetLater();
   }
 
-  /** Nothing is kept any more. */
+  /** Clears the cache and stops its expiry timer. */
   close(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

@@ -1,4 +1,4 @@
-/** How long one may write in one turn of the event loop. */
+/** A time budget for rendering within one event-loop tick. */
 export class Turn {
   readonly #endsMs: number;
 

@@ -1,20 +1,26 @@
-/** Writes what does not change any more, one thing after the other, for lists that stand in no pages. */
+/** Incrementally serializes lists of immutable items that are not in a paged collection. */
 import { BodyPart } from '../../../http/body-parts.js';
 
-/** From about half of it V8 keeps a text where it is; smaller ones are copied twice while they are young, forty megabytes at a time. */
+/**
+ * Target chunk length. V8 does not move strings above about half this size, whereas smaller ones are copied twice by
+ * the young-generation GC, 40 MB at a time.
+ */
 const JOINED_LENGTH = 256 * 1024;
 const TEXTS_IN_PART = 256;
-/** A pause costs as much as a small text. */
+/** Number of items between yields. A yield costs about as much as serializing a small item. */
 const TEXTS_WITHOUT_PAUSE = 16;
 
 type Write<Item> = (item: Item) => string;
 
-/** May pause after every few. `write`: all entries of a thing, each with what separates it from the one before, a character for each byte. */
+/**
+ * Serializes items, yielding periodically. `write` returns an item's entries with leading separators, as one character
+ * per byte.
+ */
 export function writeEach<Item>(items: Iterable<Item>, write: Write<Item>): Generator<void, BodyPart[], void> {
   return writeParts(items, write, (length) => length >= JOINED_LENGTH, true);
 }
 
-/** The same of texts that are kept anyway: they are only pointed at. */
+/** Like `writeEach`, for strings that are already cached. They are referenced instead of joined. */
 export function pointAtEach<Item>(items: Iterable<Item>, find: Write<Item>): Generator<void, BodyPart[], void> {
   return writeParts(items, find, (_length, texts) => texts === TEXTS_IN_PART, false);
 }

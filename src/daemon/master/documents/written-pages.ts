@@ -1,23 +1,26 @@
 /**
- * What is kept of one form of entries: the texts of the things on each page of a book, as they stand in a list. Of a page that changed
- * only the things that changed are written again. Pages that are gone take their texts with them.
+ * Caches the serialized list entries of each page for one serializer. When a page changes, only its changed items are
+ * serialized again. The entries are garbage-collected with their page.
  */
 import { BodyPart, bytesAsText } from '../../../http/body-parts.js';
 import type { PageView, Revised } from '../core/model/paged.js';
 import type { Turn } from './turn.js';
 
-/** How things are written into a list: tasks in `/state`, for example. The object itself is the key of what is kept. */
+/** Serializes items as list entries, such as the tasks in `/state`. This object's identity is the cache key. */
 export interface Form<Item> {
-  /** All entries of the thing, each with what separates it from the one before; empty for none. `context`: what else they depend on. */
+  /**
+   * Returns the item's entries, if any, each with a leading separator. `context` holds any other input that they depend
+   * on.
+   */
   write(item: Item, context: string): string | Uint8Array;
 }
 
 interface WrittenPage {
-  /** Of the page when it was written; undefined: there was no time for all of it. */
+  /** The page's revision when it was serialized. Undefined if time ran out partway. */
   readonly revision: number | undefined;
   readonly context: string;
   readonly items: readonly Revised[];
-  /** Of the items, by their place. */
+  /** The revision of each entry of `items`. */
   readonly revisions: readonly number[];
   readonly part: BodyPart;
 }
@@ -30,13 +33,13 @@ export class WrittenPages<Item extends Revised> {
     this.#form = form;
   }
 
-  /** Undefined: it has to be written. */
+  /** Returns the cached page, or undefined if it is missing or stale. */
   find(page: PageView<Item>, context: string): BodyPart | undefined {
     const known = this.#pages.get(page);
     return known?.revision === page.revision && known.context === context ? known.part : undefined;
   }
 
-  /** Undefined: there was no time for all of it. What was written is kept. */
+  /** Serializes a page. Returns undefined if time ran out; the finished items stay cached. */
   write(page: PageView<Item>, context: string, turn: Turn): BodyPart | undefined {
     const before = this.#pages.get(page);
     const textOf = findIn(before?.context === context ? before : undefined);
@@ -59,7 +62,7 @@ export class WrittenPages<Item extends Revised> {
   }
 }
 
-/** What is known of things that are asked for in about the order of the page. */
+/** Returns a lookup of the page's cached item strings, optimized for access in page order. */
 function findIn(page: WrittenPage | undefined): (item: Revised) => string | undefined {
   if (page === undefined) return () => undefined;
   let next = 0;

@@ -1,9 +1,12 @@
 /**
- * Who a scheduler driver is. It proves that once, before it registers; all later messages only name its UPID, which anybody can read in /state. So they
- * count from the same address alone, and while the connection is open on which the driver registered, on that one alone.
+ * Authenticates legacy scheduler drivers. A driver authenticates once before it registers, and later messages carry
+ * only its UPID, which is public in /state. They are therefore accepted only from the same IP address, and only on the
+ * registration's connection while that is open.
  *
- * Invariants: a proof lets one process register, until its session ends; what an account may is looked up for each message; nothing is answered to a
- * UPID in whose name somebody else speaks, since an error would end its driver.
+ * Invariants:
+ * - One authentication lets one process register, until its session closes.
+ * - The account's rights are looked up for every message.
+ * - A message with a spoofed UPID gets no reply, because an error would abort the real driver.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -16,7 +19,7 @@ import { parseUpid } from '../../libprocess/upid.js';
 import type { Doorman } from '../callers/doorman.js';
 import { SaslExchanges } from './sasl.js';
 
-/** Drivers register at once, and repeat it after a minute at the latest. */
+/** How long an unused authentication stays valid. Drivers register immediately, and retry within a minute. */
 const PROOF_MS = 300_000;
 const MAX_PROOFS = 10_000;
 
@@ -27,7 +30,7 @@ export interface DriverAuthenticationOptions {
   readonly logger: Logger;
 }
 
-/** Somebody, and where messages in that name come from. */
+/** An authenticated identity, and the address and connection from which its messages must come. */
 interface Voice extends Pick<Incoming, 'isEncrypted' | 'remoteIp'> {
   readonly caller: Parameters<Doorman['recognize']>[0];
   readonly connection: Incoming['connection'] | undefined;
@@ -37,16 +40,16 @@ interface Proof extends Voice {
   readonly untilMs: number;
 }
 
-/** One for each term; it is asked only while this master leads. */
+/** The authentication state of drivers. Each term has one instance, which is used only while this master leads. */
 export class DriverAuthentication {
   readonly #doorman: DriverAuthenticationOptions['doorman'];
   readonly #complaints: Complaints;
   readonly #sasl: SaslExchanges;
-  /** By UPID, as the next two. With which nobody has registered yet, oldest first. */
+  /** Successful authentications that no registration has used yet, by UPID, oldest first. */
   readonly #proofs = new Map<string, Proof>();
-  /** Of those that have registered, with their connection, and of those that were recalled, without. */
+  /** Identities of registered drivers by UPID. Those restored from an earlier term have no connection. */
   readonly #voices = new Map<string, Voice>();
-  /** The last registration that came during an exchange. */
+  /** The latest registration of each UPID that is waiting for its SASL exchange to finish. */
   readonly #waiting = new Map<string, () => void>();
 
   constructor({ doorman, logger, masterPid, postOffice }: DriverAuthenticationOptions) {
@@ -60,12 +63,15 @@ export class DriverAuthentication {
     });
   }
 
-  /** Whether it was a message of SASL, and so is dealt with. */
+  /** Handles the message if it belongs to SASL, and returns whether it did. */
   take(message: Incoming): boolean {
     return this.#sasl.take(message);
   }
 
-  /** Before each registration. `then` may be called later, or never; a Rejection is for the driver to hear. */
+  /**
+   * Determines the caller of a registration. `then` may be called later or never. A rejection should be sent to the
+   * driver.
+   */
   identify(message: Incoming, then: (who: Caller | Rejection) => void): void {
     const { from: pid, connection, isEncrypted: encrypted, remoteIp } = message;
     if (!this.#spendProof(message)) {
@@ -76,7 +82,7 @@ export class DriverAuthentication {
       }
     }
     const voice = this.#voices.get(pid);
-    // Who was recalled has proved nothing in this term, as every driver does before it registers.
+    // A driver restored from an earlier term must authenticate again to register, as all drivers do.
     const who = voice?.connection === undefined ? this.#nobodyAt(pid) : this.#doorman.recognize(voice.caller);
     if (!isRejection(who)) {
       const authenticated = who.proof !== 'none';
@@ -86,7 +92,9 @@ export class DriverAuthentication {
     then(who);
   }
 
-  /** Who a driver of an earlier term is today. After a Rejection it is not taken back. */
+  /**
+   * Restores and revalidates the identity of a driver from an earlier term. On a rejection, its session is not resumed.
+   */
   recall({ credential, encrypted = false, pid, principal, proof, remote_ip }: StoredDriver): Caller | Rejection {
     if (proof !== 'credentials' && proof !== 'token') return this.#nobodyAt(pid);
     const caller = { proof, principal, credential } as const;
@@ -96,7 +104,10 @@ export class DriverAuthentication {
     return who;
   }
 
-  /** Of any message but a registration, from a UPID that has a session. undefined: somebody else has sent it. */
+  /**
+   * Returns the caller of a non-registration message from a UPID with a session. Returns undefined if the UPID is
+   * spoofed.
+   */
   senderOf(message: Incoming): Caller | Rejection | undefined {
     const voice = this.#voices.get(message.from);
     if (!this.#checkVoice(message)) return undefined;
@@ -109,7 +120,7 @@ export class DriverAuthentication {
     return who;
   }
 
-  /** It has no session, or none any more. */
+  /** Deletes the identity of a driver that has no session. */
   forget(pid: string): void {
     this.#voices.delete(pid);
   }
@@ -139,7 +150,7 @@ export class DriverAuthentication {
       this.#complaints.tell({ driver: pid, reason: outcome.message }, 'a driver is not authenticated');
     else if (outcome.proof !== 'none') {
       const untilMs = this.#nowMs + PROOF_MS;
-      // libmesos has both processes at one port, and one connection for them; mesos-go has two.
+      // libmesos runs the authenticatee and the scheduler on one port and connection. mesos-go uses two.
       const connection = parseUpid(last.from)?.port === parseUpid(pid)?.port ? last.connection : undefined;
       this.#proofs.delete(pid);
       this.#proofs.set(pid, { caller: outcome, remoteIp, isEncrypted, connection, untilMs });
@@ -150,7 +161,10 @@ export class DriverAuthentication {
     goOn?.();
   }
 
-  /** A driver proves itself again on a new connection. Another principal does not get its UPID that way. */
+  /**
+   * Consumes a pending authentication and binds the driver to this connection. A different principal cannot take over a
+   * UPID this way.
+   */
   #spendProof(message: Incoming): boolean {
     const { from: pid, connection } = message;
     const [proof, voice] = [this.#proofs.get(pid), this.#voices.get(pid)];
@@ -181,7 +195,10 @@ export class DriverAuthentication {
   }
 }
 
-/** When its connection has closed, libmesos takes a new one for each message. */
+/**
+ * Returns whether a message comes from the expected source. Once the original connection closes, any other is accepted,
+ * because libmesos then opens one per message.
+ */
 function isHeardIn({ connection, isEncrypted, remoteIp }: Voice, message: Incoming): boolean {
   const isElsewhere = connection !== undefined && connection !== message.connection && !connection.destroyed;
   return remoteIp === message.remoteIp && isEncrypted === message.isEncrypted && !isElsewhere;

@@ -1,4 +1,7 @@
-/** The way of a driver's calls into the core: checked, counted and audited as those of the v1 API are, and bounded, since no sender waits. */
+/**
+ * Passes driver calls to the core with the same validation, metrics and auditing as v1 calls. The queue is limited,
+ * because drivers do not wait for responses.
+ */
 import type { Rejection } from '../../../base/rejection.js';
 import { type Auditor, lineOfCall } from '../../../http/audit/auditor.js';
 import type { Caller } from '../../../security/caller.js';
@@ -8,7 +11,7 @@ import type { Complaints } from '../../libprocess/complaints.js';
 import type { MasterEvent, RequestId } from '../core/protocol.js';
 import { SCHEDULER_CALL_NEEDS } from '../http/call-needs.js';
 
-/** Of all drivers together, that wait for the core: it is through with so many in a few seconds. */
+/** Maximum number of queued calls across all drivers. The core processes this many in a few seconds. */
 const MAX_WAITING = 100_000;
 const MAX_WAITING_BYTES = 128 * 1024 * 1024;
 
@@ -25,7 +28,7 @@ export interface DriverCall {
   readonly remoteIp: string;
   readonly caller: Caller;
   readonly call: scheduler.Call;
-  /** Of its message. */
+  /** The size of the original message. */
   readonly bytes: number;
 }
 
@@ -41,7 +44,7 @@ export class CoreCalls {
     this.#options = options;
   }
 
-  /** What is wrong with its shape. */
+  /** Validates the call's structure. Records and returns the error if it is invalid. */
   check({ call }: DriverCall): Rejection | undefined {
     const invalid = validateSchedulerCall(call);
     if (invalid === undefined) return undefined;
@@ -59,7 +62,7 @@ export class CoreCalls {
     else this.#options.post({ kind: 'scheduler-call', requestId: this.#add(made), streamId, caller, call });
   }
 
-  /** Of one that is checked. `onRefused`: it has not even become a stream. */
+  /** Submits a validated SUBSCRIBE. `onRefused` is called if the core rejects it before opening a stream. */
   subscribe(
     made: DriverCall,
     stream: Pick<Subscribe, 'connectionId' | 'driver' | 'streamId'>,
@@ -70,7 +73,7 @@ export class CoreCalls {
     this.#options.post({ kind: 'scheduler-subscribe', requestId, caller: made.caller, call: made.call, ...stream });
   }
 
-  /** false: that is no request of a driver. */
+  /** Completes a pending call with the core's response. Returns false if the request is not a driver's. */
   settle(requestId: RequestId, status: number, rejection?: Rejection): boolean {
     const made = this.#waiting.get(requestId);
     if (made === undefined) return false;
@@ -85,7 +88,7 @@ export class CoreCalls {
     return true;
   }
 
-  /** `status`: what the v1 API would have answered. */
+  /** Writes the call to the audit log. `status` is the HTTP status that the v1 API would have returned. */
   audit({ caller, remoteIp, call }: DriverCall, status: number): void {
     const { type = 'UNKNOWN' } = call;
     const line = () => lineOfCall(type, SCHEDULER_CALL_NEEDS[type], call);

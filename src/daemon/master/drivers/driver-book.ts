@@ -1,9 +1,9 @@
 /**
- * Which driver is connected for which framework, as records of the registry: one that was given HOST:PORT never registers again, so the next leader
- * has to know where it is.
+ * Persists the address of each framework's driver in the registry. A driver configured with HOST:PORT never registers
+ * again, so the next leader must know where it is.
  *
- * Invariants: the last word about a framework is what the registry comes to hold; what it refuses, as it does while some master knows no records, is
- * tried again.
+ * Invariants: the registry converges to the latest value for each framework. A rejected write is retried, for example
+ * while one master is too old to support records.
  */
 import { messageOf } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -15,7 +15,7 @@ import { areSame, type RecordBook } from '../registry/record-book.js';
 const KIND = 'driver';
 const RETRY_MS = 10_000;
 
-/** `value` undefined: there shall be none. */
+/** A pending write. An undefined `value` deletes the record. */
 interface Wish {
   readonly value: Uint8Array | undefined;
 }
@@ -23,7 +23,7 @@ interface Wish {
 export class DriverBook {
   readonly #records: Pick<RecordBook, 'all' | 'change' | 'get'>;
   readonly #complaints: Pick<Complaints, 'tell'>;
-  /** By FrameworkID: what the registry does not hold yet. */
+  /** Uncommitted writes, by framework id. */
   readonly #wishes = new Map<string, Wish>();
   readonly #retries = new Set<NodeJS.Timeout>();
   #isClosed = false;
@@ -33,7 +33,7 @@ export class DriverBook {
     this.#complaints = complaints;
   }
 
-  /** By FrameworkID. */
+  /** Returns the stored drivers by framework id. */
   all(): ReadonlyMap<string, StoredDriver> {
     const found = new Map<string, StoredDriver>();
     for (const frameworkId of this.#records.all(KIND).keys()) {
@@ -43,13 +43,16 @@ export class DriverBook {
     return found;
   }
 
-  /** Resolves when the registry has answered, whatever it said; undefined: nothing changes. */
+  /**
+   * Stores a driver's address. Resolves after the first attempt, even if it fails. Returns undefined if the record is
+   * unchanged.
+   */
   keep(frameworkId: string, driver: StoredDriver): Promise<void> | undefined {
     const value = encodeProtobuf(StoredDriver, driver);
     return areSame(this.#valueOf(frameworkId), value) ? undefined : this.#wish(frameworkId, { value });
   }
 
-  /** Unless another driver has the framework by now. */
+  /** Deletes the record, unless another driver has taken over the framework. */
   forget(frameworkId: string, pid: string): void {
     if (this.#find(frameworkId)?.pid === pid) void this.#wish(frameworkId, { value: undefined });
   }

@@ -1,4 +1,7 @@
-/** The way to one driver: says when too much waits for it, as the stream of a v1 scheduler does, and can hold messages back for a while. */
+/**
+ * The outgoing link to one driver. It reports back-pressure like a v1 scheduler stream, and can hold messages
+ * temporarily.
+ */
 import { SCHEDULER_STREAM_LIMITS } from '../../../http/stream-writer.js';
 import type { Link, LinkOptions } from '../../libprocess/link.js';
 import type { Outgoing } from '../../libprocess/outgoing.js';
@@ -12,7 +15,7 @@ export class DriverLink {
   readonly #link: Link;
   readonly #options: DriverLinkOptions;
   #isBacklogged = false;
-  /** What `holdUntil` waits for, and what waits with it. */
+  /** Number of unresolved `holdUntil` calls. Messages are buffered while it is positive. */
   #holds = 0;
   readonly #held: Outgoing[] = [];
   #isClosing = false;
@@ -23,7 +26,7 @@ export class DriverLink {
       ...options,
       onDrained: () => this.#setBacklog(false),
       onGap: () => {
-        // What had been waiting went with its connection.
+        // The queued messages were lost with the connection.
         this.#setBacklog(false);
         options.onGap?.();
       },
@@ -43,7 +46,7 @@ export class DriverLink {
     if (this.#link.queuedBytes > SCHEDULER_STREAM_LIMITS.backlogBytes) this.#setBacklog(true);
   }
 
-  /** `done`: has a deadline, and never rejects. */
+  /** Buffers messages until `done` resolves. The promise must have a deadline and never reject. */
   holdUntil(done: Promise<void>): void {
     this.#holds += 1;
     void done.then(() => {
@@ -54,7 +57,7 @@ export class DriverLink {
     });
   }
 
-  /** After what waits. */
+  /** Closes the link after the buffered messages have been sent. */
   close(): void {
     this.#isClosing = true;
     if (this.#holds === 0) this.#link.close();

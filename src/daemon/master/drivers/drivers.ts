@@ -1,6 +1,6 @@
 /**
- * The scheduler drivers of one term, by UPID: sorts what comes in, hands the core's effects to their sessions, and after an election takes back
- * those that were connected. See DESIGN.md.
+ * Manages the legacy scheduler drivers of one term by UPID. It routes incoming messages and the core's effects to their
+ * sessions, and resumes the sessions of previously connected drivers after an election. See DESIGN.md.
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -28,13 +28,16 @@ import { DriverSession, type Origin, type SessionSurroundings } from './session.
 import { frameworkError, takesEmptyPids } from './to-driver.js';
 import { closedWay, type WaysIn } from './ways-in.js';
 
-/** A KILL of a task whose agent has not returned is dropped, and a driver that is taken back knows of no reason to repeat it. */
+/**
+ * Maximum wait for agents to re-register before resuming drivers. A KILL for a task on a missing agent is dropped, and
+ * a resumed driver would not retry it.
+ */
 const AGENTS_WAIT_MS = 10_000;
 const AGENTS_POLL_MS = 100;
-/** That are told in a minute that they are not connected. */
+/** Maximum number of unknown drivers per minute that are sent "Framework disconnected". */
 const MAX_STRANGERS = 1_000;
 
-/** What does not change with the term. */
+/** The driver dependencies shared by all terms. */
 export interface DriverParts extends Pick<CoreCallsOptions, 'auditor' | 'onInvalidCall'> {
   readonly postOffice: Pick<PostOffice, 'link'>;
   readonly records: Pick<RecordBook, 'all' | 'change' | 'get'>;
@@ -59,7 +62,7 @@ export class Drivers {
   readonly #around: SessionSurroundings;
   readonly #sessions = new Map<string, DriverSession>();
   readonly #decoder: CallDecoder;
-  /** What came while nobody led. */
+  /** Messages received while there was no leader. */
   readonly #early: Held<Incoming>;
   readonly #strangers = new Set<string>();
   readonly #nextMinute: Reminder;
@@ -92,19 +95,19 @@ export class Drivers {
     };
   }
 
-  /** The core has been told of its election. */
+  /** Starts serving drivers. Call it after the core has received the `elected` event. */
   begin(): void {
     if (this.#state !== 'waiting') return;
     this.#state = 'leading';
     this.#takeBack(this.#expectDrivers(), this.#options.clock.now().monotonicMs + AGENTS_WAIT_MS);
-    // A registration that is still meant is repeated; one that is not would do harm.
+    // Drop buffered registrations: a driver retries a current one, and a stale one would do harm.
     for (const message of this.#early.takeAll())
       this.#read(message, (said) => {
         if (said.kind === 'call' || said.kind === 'deactivation') this.#order(message, said);
       });
   }
 
-  /** A message to the process `master`. */
+  /** Handles a message addressed to the libprocess process `master`. */
   receive(message: Incoming): void {
     if (this.#state === 'leading' && message.name === AuthenticateMessage.fullName) this.#options.onAuthenticate();
     if (this.#state === 'waiting') this.#hold(message);
@@ -116,7 +119,7 @@ export class Drivers {
       });
   }
 
-  /** false: it concerns no driver. */
+  /** Performs a core effect. Returns false if the effect is not for a driver. */
   perform(effect: ShellEffect): boolean {
     const { calls, streams } = this.#around;
     switch (effect.kind) {
@@ -186,7 +189,7 @@ export class Drivers {
         return;
       }
       const session = this.#sessions.get(pid) ?? this.#open(pid, isEncrypted);
-      // Drivers warn of each offer without a pid, so only where it is needed.
+      // Drivers log a warning for each offer without a pid, so omit it only with multiple masters.
       const offerPid = this.#options.hasOtherMasters() && takesEmptyPids(message) ? '' : this.#around.masterPid;
       if (session.isEncrypted === isEncrypted) session.register({ ...made, force, offerPid });
     });
@@ -208,11 +211,14 @@ export class Drivers {
     }
   }
 
-  /** It believes that it is connected and would go on for ever: the error ends it, so that it is started again. */
+  /**
+   * Sends an error to a driver without a session. It would consider itself connected forever; the error aborts it so
+   * that it gets restarted.
+   */
   #answerStranger(message: Incoming, order: Order): void {
     const frameworkId = frameworkIdOf(order);
     const fields = { driver: message.from, frameworkId };
-    // The last words of one that ends.
+    // These are the final messages of a driver that is shutting down anyway.
     if (order.kind === 'deactivation' || order.call.type === 'TEARDOWN' || order.call.type === 'ACKNOWLEDGE') return;
     if (this.#nextMinute.isDue()) this.#strangers.clear();
     if (this.#around.findFramework(frameworkId)?.connected === true)
@@ -247,7 +253,8 @@ export class Drivers {
         book.forget(frameworkId, pid);
         continue;
       }
-      // It would hear nothing of what this master says, and hold its offers. If it can find the leader, it registers.
+      // The driver ignores other masters, so it would never answer our offers. If it can discover the leader, it will
+      // register.
       if (stored.master_pid !== masterPid) continue;
       const who = closedWay(this.#options.waysIn, stored) ?? this.#options.authentication.recall(stored);
       if (isRejection(who)) {
@@ -262,7 +269,7 @@ export class Drivers {
     return expected;
   }
 
-  /** When the agents are back, or at the deadline. */
+  /** Resumes the expected drivers once all agents have re-registered, or at the deadline. */
   #takeBack(expected: ReadonlyMap<DriverSession, Origin>, deadlineMs: number): void {
     const { clock, view } = this.#options;
     if (expected.size > 0 && view.recoveredAgents.size > 0 && clock.now().monotonicMs < deadlineMs)

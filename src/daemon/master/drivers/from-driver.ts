@@ -1,4 +1,4 @@
-/** What each message of a scheduler driver comes to, in calls of the v1 API. Pure. */
+/** Translates legacy scheduler driver messages to v1 API calls. Pure. */
 import * as internal from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import * as scheduler from '../../../wire/gen/scheduler.js';
@@ -6,12 +6,12 @@ import type { MessageType } from '../../../wire/schema.js';
 
 export interface Registration {
   readonly kind: 'registration';
-  /** A SUBSCRIBE. */
+  /** The equivalent SUBSCRIBE call. */
   readonly call: scheduler.Call;
   readonly force: boolean;
 }
 
-/** What only a driver that is registered may say. */
+/** A message that only a registered driver may send. */
 export type Order =
   | { readonly kind: 'call'; readonly call: scheduler.Call }
   | { readonly kind: 'deactivation'; readonly frameworkId: string };
@@ -19,7 +19,7 @@ export type Order =
 export type Said =
   | Registration
   | Order
-  /** A registration that is none: its driver is to hear why. */
+  /** An invalid registration. `error` is sent to the driver. */
   | { readonly kind: 'mistake'; readonly error: string }
   | { readonly kind: 'nothing' };
 
@@ -28,7 +28,7 @@ export interface Reading<T extends object = object> {
   meaning(message: T): Said;
 }
 
-/** Under this name drivers from Mesos 0.22 on send calls as v1 has them, but for SUBSCRIBE. */
+/** The message name under which drivers since Mesos 0.22 send calls. Their format matches v1, except for SUBSCRIBE. */
 export const CALL = 'mesos.scheduler.Call';
 
 const NOTHING: Said = { kind: 'nothing' };
@@ -76,7 +76,7 @@ export const READINGS: ReadonlyMap<string, Reading> = new Map([
   [CALL, row(scheduler.Call, ofCall)[1]],
 ]);
 
-/** Of a `CALL` that subscribes. */
+/** Translates a `CALL` message of type SUBSCRIBE. */
 export function subscription({ framework_id, subscribe }: internal.SubscribeCall): Said {
   if (subscribe === undefined) return mistake("Expecting 'subscribe' to be present");
   const { force = false, ...asInV1 } = subscribe;
@@ -87,7 +87,7 @@ function ofCall(call: scheduler.Call): Said {
   if (call.type === 'ACKNOWLEDGE_OPERATION_STATUS' || call.type === 'RECONCILE_OPERATIONS') return NOTHING;
   const { framework_id, accept } = call;
   if (call.type !== 'ACCEPT' || accept === undefined) return order(call);
-  // So Mesos 0.24 and 0.25 decline.
+  // Mesos 0.24 and 0.25 decline offers with an empty LAUNCH.
   const { offer_ids, operations = [], filters } = accept;
   const isEmpty = operations.every(({ type, launch }) => type === 'LAUNCH' && (launch?.task_infos ?? []).length === 0);
   return order(
@@ -108,7 +108,7 @@ export function registration(framework_info: mesos.FrameworkInfo, force: boolean
   return { kind: 'registration', force, call };
 }
 
-/** '': it has none yet. */
+/** Returns the message's framework id, or '' for a first registration. */
 export function frameworkIdOf(said: Order | Registration): string {
   return said.kind === 'deactivation' ? said.frameworkId : (said.call.framework_id?.value ?? '');
 }

@@ -1,9 +1,12 @@
-/** What drivers have sent before anybody could take it. They were answered 202, and repeat nothing but registrations. */
+/**
+ * Buffers driver messages that cannot be processed yet. They were already answered with 202, and drivers retry only
+ * registrations.
+ */
 import type { Clock } from '../../../base/clock.js';
 
 const MAX_COUNT = 10_000;
 const MAX_BYTES = 32 * 1024 * 1024;
-/** Its sender has given up on what is older. */
+/** Older messages are dropped, because their sender has given up on them. */
 const MAX_AGE_MS = 60_000;
 
 export class Held<T> {
@@ -15,7 +18,7 @@ export class Held<T> {
     this.#clock = clock;
   }
 
-  /** false: there is no room for it. */
+  /** Buffers an item. Returns false if the buffer is full. */
   add(item: T, bytes: number): boolean {
     const nowMs = this.#dropOld();
     if (this.#entries.length >= MAX_COUNT || this.#bytes + bytes > MAX_BYTES) return false;
@@ -24,7 +27,7 @@ export class Held<T> {
     return true;
   }
 
-  /** In the order in which they came. */
+  /** Removes and returns all unexpired items in arrival order. */
   takeAll(): readonly T[] {
     this.#dropOld();
     this.#bytes = 0;

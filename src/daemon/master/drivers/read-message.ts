@@ -1,4 +1,4 @@
-/** Decodes what a driver sends as calls of the v1 API are decoded: large bodies in another thread, those of a connection in order. */
+/** Decodes driver messages like v1 calls: large bodies in a worker thread, preserving the order per connection. */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { CallDecoder } from '../../../http/large/call-decoder.js';
 import * as internal from '../../../wire/gen/internal.js';
@@ -6,7 +6,7 @@ import type { MessageType } from '../../../wire/schema.js';
 import type { Incoming } from '../../libprocess/post-office.js';
 import { CALL, READINGS, type Said, subscription } from './from-driver.js';
 
-/** `then` is called at once unless it has to wait for a large one. */
+/** Decodes and translates a message. `then` runs synchronously unless a large body has to be decoded first. */
 export function readMessage(decoder: CallDecoder, message: Incoming, then: (said: Said | Rejection) => void): void {
   const decode = <T extends object>(type: MessageType<T>, take: (decoded: T | Rejection) => void) => {
     const decoded = decoder.decode(message.connection, 'protobuf', type, message.body);
@@ -22,7 +22,7 @@ export function readMessage(decoder: CallDecoder, message: Incoming, then: (said
     const said = isRejection(decoded) ? decoded : reading.meaning(decoded);
     const maySubscribe = isRejection(said) || (said.kind === 'call' && said.call.type === 'SUBSCRIBE');
     if (message.name !== CALL || !maySubscribe) then(said);
-    // Its fields have other numbers than in v1.
+    // The v0 SUBSCRIBE uses different field numbers than v1.
     else
       decode(internal.SubscribeCall, (call) => {
         if (isRejection(call)) then(call);

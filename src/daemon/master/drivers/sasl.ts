@@ -1,8 +1,9 @@
 /**
- * The exchanges by which drivers say who they are: SASL with CRAM-MD5, its only mechanism. A driver has a process for it beside its scheduler, whose UPID it
- * names in the first message; the outcome is of that one.
+ * The SASL exchange by which drivers authenticate, with CRAM-MD5 as the only mechanism. A driver runs it in a separate
+ * libprocess process. The first message names the scheduler's UPID, to which the result applies.
  *
- * Invariants: a challenge is answered once; every exchange ends, by its deadline at the latest, and `onEnded` tells of it unless another took its place.
+ * Invariants: a challenge can be answered only once. Every exchange finishes by its deadline, and `onEnded` reports it
+ * unless a newer exchange replaced it.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
@@ -18,9 +19,9 @@ export interface SaslOptions {
   readonly postOffice: Pick<PostOffice, 'link'>;
   /** Our UPID. */
   readonly pid: string;
-  /** `unauthenticated` is final for a driver; after any other rejection it tries again. */
+  /** Verifies a response. A driver treats `unauthenticated` as final and retries after any other rejection. */
   judge(answer: CramAnswer, remoteIp: string): Caller | Rejection;
-  /** `last`: the driver's last message. */
+  /** Reports the result of an exchange. `last` is the driver's last message. */
   onEnded(scheduler: string, outcome: Caller | Rejection, last: Incoming): void;
 }
 
@@ -33,23 +34,23 @@ interface Exchange {
 }
 
 const MECHANISM = 'CRAM-MD5';
-/** As in Mesos. */
+/** Timeout of an exchange, the same as in Mesos. */
 const TIMEOUT_MS = 15_000;
-/** Each holds a link, and anybody can begin one. */
+/** Limit on concurrent exchanges. Each holds a link, and unauthenticated clients can start them. */
 const MAX_EXCHANGES = 512;
 const MAX_OF_ADDRESS = 64;
 const MAX_MESSAGE_BYTES = 1024;
 
 export class SaslExchanges {
   readonly #options: SaslOptions;
-  /** By the process that answers, oldest first. */
+  /** Open exchanges by the UPID of the authenticating process, oldest first. */
   readonly #exchanges = new Map<string, Exchange>();
 
   constructor(options: SaslOptions) {
     this.#options = options;
   }
 
-  /** Whether it is a message of an exchange. */
+  /** Handles the message if it belongs to SASL, and returns whether it did. */
   take(message: Incoming): boolean {
     switch (message.name) {
       case internal.AuthenticateMessage.fullName:
@@ -99,7 +100,9 @@ export class SaslExchanges {
     send(link, internal.AuthenticationMechanismsMessage, { mechanisms: [MECHANISM] });
   }
 
-  /** The oldest goes: who begins many and ends none must not keep others out. */
+  /**
+   * Evicts the oldest exchange at the limit, so that a client that never finishes its exchanges cannot lock out others.
+   */
   #makeRoom(remoteIp: string): void {
     const all = [...this.#exchanges.values()];
     const theirs = all.filter(({ first }) => first.remoteIp === remoteIp);

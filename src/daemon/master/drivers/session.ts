@@ -1,9 +1,12 @@
 /**
- * One scheduler driver, from its first registration until it is gone. To the core it is a stream; a registration that is repeated makes another
- * stream, on the same link.
+ * The session of one scheduler driver, from its first registration until it disconnects. The core sees it as a stream.
+ * A repeated registration creates a new stream on the same link.
  *
- * Invariants: nothing is subscribed before the driver has been reached; one subscription waits at most; a driver hears that it is registered only
- * when the registry has been asked to keep its address; a session that has neither a stream nor the prospect of one ends.
+ * Invariants:
+ * - The driver is subscribed only after the master has connected back to it.
+ * - At most one subscription is pending.
+ * - The registration is confirmed only after the attempt to persist the driver's address.
+ * - A session with no current or pending stream is closed.
  */
 import type { Clock } from '../../../base/clock.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
@@ -32,7 +35,7 @@ export interface SessionSurroundings {
   readonly calls: CoreCalls;
   readonly book: DriverBook;
   readonly complaints: Complaints;
-  /** Where events of the core find their session. */
+  /** Routes the core's events to sessions. */
   readonly streams: Map<ConnectionId, DriverSession>;
   findFramework(id: string): FrameworkView | undefined;
   post(event: MasterEvent): void;
@@ -40,7 +43,7 @@ export interface SessionSurroundings {
   onEnded(session: DriverSession): void;
 }
 
-/** Who has sent a message from where, and how large it was. */
+/** The caller, IP address and size of a message. */
 export type Origin = Pick<DriverCall, 'bytes' | 'caller' | 'remoteIp'>;
 
 export interface Application extends DriverCall, Pick<Addressee, 'offerPid'> {
@@ -48,21 +51,24 @@ export interface Application extends DriverCall, Pick<Addressee, 'offerPid'> {
 }
 
 interface Wish extends Application {
-  /** Nobody has asked for it: the driver believes that it is connected. */
+  /** Whether the master is resuming the session after an election, without a registration from the driver. */
   readonly isTakeBack: boolean;
 }
 
 interface Subscription extends Wish {
   readonly connectionId: ConnectionId;
-  /** It is answered with FrameworkReregisteredMessage. */
+  /** Whether to reply with FrameworkReregisteredMessage instead of FrameworkRegisteredMessage. */
   readonly isAgain: boolean;
 }
 
 interface Stream extends Addressee {
   readonly connectionId: ConnectionId;
-  /** It was taken back and has not said a word since: whoever is at its address may be somebody else. */
+  /**
+   * Whether the session was resumed and the driver has sent nothing since. A different process may now have its
+   * address.
+   */
   isPresumed: boolean;
-  /** The driver knows that it is over. */
+  /** Whether the driver already knows that the stream is closing, so that it needs no error. */
   isEnding: boolean;
 }
 
@@ -72,12 +78,12 @@ export class DriverSession {
   readonly #streamId = randomUuid();
   #isReached = false;
   #isOver = false;
-  /** Waits for the link. */
+  /** A registration that is waiting for the link to connect. */
   #wish: Wish | undefined;
-  /** Waits for the core. */
+  /** A subscription that is waiting for the core's response. */
   #subscription: Subscription | undefined;
   #stream: Stream | undefined;
-  /** Of a driver of an earlier term, until it is taken back or registers. */
+  /** Set for a driver from an earlier term until it is resumed or registers. */
   #expected: { readonly frameworkId: string; readonly orders: Held<[Order, Origin]> } | undefined;
 
   constructor(
@@ -100,12 +106,15 @@ export class DriverSession {
     });
   }
 
-  /** It was connected for this framework in an earlier term. What it says is held until it is again. */
+  /**
+   * Marks the driver as connected for this framework in an earlier term. Its calls are buffered until it is subscribed
+   * again.
+   */
   expect(frameworkId: string): void {
     this.#expected = { frameworkId, orders: new Held(this.#around.clock) };
   }
 
-  /** Does nothing if it has come by itself meanwhile. */
+  /** Resubscribes a driver from an earlier term. Does nothing if it has registered in the meantime. */
   takeBack(origin: Origin): void {
     if (this.#expected === undefined || this.#wish !== undefined || this.#subscription !== undefined) return;
     const framework = this.#around.findFramework(this.#expected.frameworkId);
@@ -119,13 +128,13 @@ export class DriverSession {
     this.#subscribe();
   }
 
-  /** Drivers repeat it until they are answered, so duplicates are normal. */
+  /** Handles a registration. Drivers retry until they get a reply, so duplicates are normal. */
   register(made: Application): void {
     const stream = this.#stream;
     const id = made.call.framework_id?.value ?? '';
     if (stream !== undefined && id !== stream.frameworkId.value) {
       if (!stream.isPresumed) {
-        // With the id of another framework it gets no answer: that would hit this one.
+        // Ignore a registration with another framework's id: an error reply would abort the current framework's driver.
         if (id === '') this.#link.send(greeting(false, stream.frameworkId, this.#around.masterInfo));
         return;
       }
@@ -156,7 +165,7 @@ export class DriverSession {
     else this.#call(stream, order.call, origin);
   }
 
-  /** Its answers are dropped, and it does not notice: it would hold for ever what others need. */
+  /** Deactivates a driver whose calls are being dropped. It cannot notice that, and would hold its offers forever. */
   stopOffers(): void {
     if (this.#around.findFramework(this.#stream?.frameworkId.value ?? '')?.active === true)
       this.#tellCore((connectionId) => ({ kind: 'driver-deactivated', connectionId }));
@@ -175,7 +184,7 @@ export class DriverSession {
     }
   }
 
-  /** By the core. */
+  /** Handles a stream that the core has closed. */
   onClosed(connectionId: ConnectionId): void {
     this.#around.streams.delete(connectionId);
     const stream = this.#stream;
@@ -185,16 +194,19 @@ export class DriverSession {
       this.#subscribe();
     } else if (connectionId === stream?.connectionId) {
       this.#stream = undefined;
-      // It makes room for the one that waits, or that one is about to be told why not.
+      // The pending subscription either replaces this stream or is about to get its own error.
       if (this.#subscription !== undefined) return;
-      // No driver notices that its link closes.
+      // Drivers ignore a closed link, so send an explicit error.
       if (!stream.isEnding) this.#link.send(frameworkError(REMOVED));
       this.#around.book.forget(stream.frameworkId.value, this.pid);
     }
     if (this.#stream === undefined && this.#subscription === undefined) this.#end();
   }
 
-  /** The term is over, and its offers with it. The address stays in the registry for the next one. */
+  /**
+   * Rescinds the driver's offers and closes the link at the end of the term. The address stays in the registry for the
+   * next leader.
+   */
   close(): void {
     const stream = this.#stream;
     if (stream !== undefined)
@@ -222,7 +234,7 @@ export class DriverSession {
 
   #onRefused(connectionId: ConnectionId, { code, message }: Rejection): void {
     if (this.#isOver) return;
-    // It asks again by itself.
+    // After a temporary failure the driver retries, so do not abort it.
     if (code !== 'unavailable') this.#link.send(frameworkError(message));
     this.onClosed(connectionId);
   }
@@ -239,8 +251,9 @@ export class DriverSession {
     const way = { pid: this.pid, master_pid: masterPid, remote_ip: remoteIp, encrypted: this.isEncrypted };
     const written = book.keep(frameworkId.value, { ...way, proof, principal, credential });
     if (written !== undefined) this.#link.holdUntil(written);
-    // A greeting is ignored by a driver that believes itself connected, and would give another one at its address an id that is not its own. No
-    // offers are harmless to both, and a process that is neither says 404.
+    // When resuming, send an empty offer list instead of Registered. The original driver would ignore Registered, and a
+    // new driver at its address would adopt the wrong id. An empty list is harmless to both, and any other process
+    // replies 404.
     this.#link.send(isTakeBack ? resourceOffers([], masterPid) : greeting(isAgain, frameworkId, masterInfo));
     if (this.#link.isBacklogged) this.#around.post({ kind: 'scheduler-backlog', connectionId, high: true });
     const orders = this.#expected?.orders.takeAll() ?? [];
@@ -264,7 +277,7 @@ export class DriverSession {
     this.#deactivate(stream);
   }
 
-  /** A driver that was aborted never runs again: no later leader is to take it back. */
+  /** Deactivates an aborted driver and deletes its record. It never runs again, so later leaders must not resume it. */
   #deactivate(stream: Stream): void {
     stream.isEnding = true;
     this.#around.post({ kind: 'driver-deactivated', connectionId: stream.connectionId });
@@ -286,7 +299,10 @@ export class DriverSession {
     this.#end();
   }
 
-  /** A stream that closed while it waited has left the address in the registry for it. */
+  /**
+   * Abandons a pending subscription. Also deletes the stored address if the previous stream closed in the meantime and
+   * left it behind.
+   */
   #giveUp({ call, connectionId }: Subscription): void {
     this.#subscription = undefined;
     this.#around.streams.delete(connectionId);

@@ -1,4 +1,4 @@
-/** The old message for each event of the v1 API; every driver since Mesos 0.18 understands these. Pure. */
+/** Translates v1 events to the legacy messages that all drivers since Mesos 0.18 understand. Pure. */
 import * as internal from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
@@ -8,16 +8,19 @@ import type { Incoming } from '../../libprocess/post-office.js';
 export interface Addressee {
   readonly frameworkId: mesos.FrameworkID;
   /**
-   * Stands wherever Mesos names an agent's. Drivers send there what is meant for executors, and the oldest their acknowledgements: so all of it
-   * passes the master, and schedulers need no way to agents.
+   * The master's UPID, used wherever Mesos sends an agent's. Drivers send executor messages there, and the oldest also
+   * acknowledgements. All traffic thus passes through the master, and schedulers need no route to agents.
    */
   readonly masterPid: string;
-  /** The same in offers, or '': see `takesEmptyPids`. */
+  /** The UPID to send with offers: the master's, or ''. See `takesEmptyPids`. */
   readonly offerPid: string;
   has(capability: mesos.FrameworkInfo_Capability_Type): boolean;
 }
 
-/** States that a driver knows only if its framework says so; it drops an update with any other, which is then repeated for ever. */
+/**
+ * Maps newer task states to the required capability and a fallback state. A driver drops an update with an unknown
+ * state, which would be retried forever.
+ */
 const NEWER_STATES: Partial<Record<mesos.TaskState, [mesos.FrameworkInfo_Capability_Type, mesos.TaskState]>> = {
   TASK_KILLING: ['TASK_KILLING_STATE', 'TASK_RUNNING'],
   TASK_DROPPED: ['PARTITION_AWARE', 'TASK_LOST'],
@@ -28,10 +31,13 @@ const NEWER_STATES: Partial<Record<mesos.TaskState, [mesos.FrameworkInfo_Capabil
 };
 
 const NO_UUID = new Uint8Array();
-/** As Mesos has it for an executor whose end nobody saw. */
+/** The status that Mesos reports for an executor whose exit was not observed. */
 const UNKNOWN_STATUS = -1;
 
-/** undefined: drivers have none, as for inverse offers. SUBSCRIBED is `greeting`. */
+/**
+ * Translates an event. Returns undefined if drivers have no equivalent, as for inverse offers. For SUBSCRIBED, see
+ * `greeting`.
+ */
 export function messageOf(event: scheduler.Event, to: Addressee): Outgoing | undefined {
   const { offers, rescind, update, message, failure, error } = event;
   if (update !== undefined) return statusUpdate(update.status, to);
@@ -46,8 +52,9 @@ export function messageOf(event: scheduler.Event, to: Addressee): Outgoing | und
 }
 
 /**
- * A driver keeps the pid of an offer when another master leads, and its messages for executors would go to the wrong one. libmesos and mesos-go
- * keep none that is empty, and send to the leader then; other drivers fail on it.
+ * Returns whether the driver accepts an empty pid in offers. Drivers cache that pid across leader changes and would
+ * send executor messages to the old leader. libmesos and mesos-go use the current leader if it is empty; other drivers
+ * fail.
  */
 export function takesEmptyPids({ from, userAgent = '' }: Pick<Incoming, 'from' | 'userAgent'>): boolean {
   return /^scheduler[-(]/.test(from) && /^(libprocess\/|Go[- ])/.test(userAgent);
@@ -58,7 +65,7 @@ export function greeting(isAgain: boolean, framework_id: mesos.FrameworkID, mast
   return outgoing(type, { framework_id, master_info });
 }
 
-/** A driver aborts for good when it reads this. */
+/** Builds a FrameworkErrorMessage, which aborts the driver permanently. */
 export function frameworkError(message: string): Outgoing {
   return outgoing(internal.FrameworkErrorMessage, { message });
 }

@@ -1,16 +1,22 @@
-/** How drivers may come to this master. It may have been started with other flags than when one came. */
+/**
+ * Checks whether a stored driver's transport is still allowed. The master's flags may have changed since the driver
+ * registered.
+ */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { SecurePort } from '../../../net/secure-port.js';
 import type { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
 import { claimedPid } from '../../libprocess/senders.js';
 
 export interface WaysIn {
-  /** undefined: it has no TLS. */
+  /** The port's TLS settings. Undefined if it has no TLS. */
   readonly port: Pick<SecurePort, 'plain'> | undefined;
   readonly takesAnyAddress: boolean;
 }
 
-/** Taken back, such a driver would be sent offers, perhaps in clear, and none of its answers would arrive. */
+/**
+ * Rejects a driver that can no longer reach this master. If resumed, it would get offers, possibly in plaintext, and
+ * could never answer them.
+ */
 export function closedWay({ port, takesAnyAddress }: WaysIn, driver: StoredDriver): Rejection | undefined {
   const { encrypted = false, pid, remote_ip } = driver;
   if (encrypted && port === undefined) return reject('forbidden', 'it speaks TLS, and this master no longer does');

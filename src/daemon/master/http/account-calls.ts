@@ -1,6 +1,7 @@
 /**
- * Calls of the extension API about accounts and tokens, and tickets for agents. Whoever is known may ask who they are, for tickets, and for what is
- * their account's; all else takes level admin, also as long as a cluster asks nobody yet (`--security optional`). See docs/extension-api.md#accounts.
+ * Extension API calls for accounts, tokens and agent tickets. Any authenticated caller may use WHOAMI, request tickets
+ * and manage its own tokens. Everything else requires level admin, even under `--security optional`. See
+ * docs/extension-api.md#accounts.
  */
 
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -16,11 +17,11 @@ import type { MasterAccounts } from '../accounts/master-accounts.js';
 import { rejectionOfFailure } from '../registry/registry-result.js';
 import type { MasterSite } from './site.js';
 
-/** What a master has when its cluster is secured. */
+/** The dependencies of account calls. They exist only in a secured cluster. */
 export interface AccountDesk {
   readonly mode: 'optional' | 'required';
   readonly accounts: MasterAccounts;
-  /** Its certificate signs tickets. */
+  /** The master's identity, which signs tickets. */
   readonly keys: Pick<KeyRing, 'identity'>;
 }
 
@@ -40,7 +41,7 @@ export function isAccountCall(call: api.Call): call is AccountCall {
   return TYPES.some((type) => type === call.type);
 }
 
-/** Any master knows it. */
+/** Handles WHOAMI. Any master can answer it. */
 export function whoAmI(site: MasterSite, caller: Caller): api.Response {
   const { expiresAtMs, level, principal, roles = [], runAs = [] } = caller;
   return {
@@ -57,16 +58,18 @@ export function whoAmI(site: MasterSite, caller: Caller): api.Response {
   };
 }
 
-/** What a scheduler does for whoever asks it. */
+/** The actions that a scheduler performs on behalf of its users. */
 const BY_SCHEDULERS = [
   ...(['register_frameworks', 'run_tasks', 'teardown_frameworks', 'view_frameworks', 'view_tasks'] as const),
   ...(['reserve_resources', 'unreserve_resources', 'create_volumes', 'destroy_volumes'] as const),
 ];
 
-/** By the rules alone: levels, and what they are bound to, are told. */
+/**
+ * Returns whether --acls restrict the caller in any of those actions. Account levels and roles are reported separately.
+ */
 function isRuled({ isRoot, principal, proof }: Caller, acls: Acls | undefined): boolean {
   if (acls === undefined || isRoot === true) return false;
-  // Processes of services ask each other for what is their own.
+  // Services processes query each other only for their own data.
   if (isServices({ principal, proof })) return false;
   const rules = createApprover({ acls, hasAccounts: false });
   return !BY_SCHEDULERS.every((action) => rules.approvesAll({ proof, principal }, action));
@@ -81,7 +84,7 @@ export async function answerAccountCall(
   if (desk === undefined)
     return reject('conflict', 'This cluster is open: it has no accounts, and asks nobody who they are');
   if (caller.principal === undefined) {
-    // Clients go on without one then; an agent that wants to know more says so itself.
+    // Clients then continue without a ticket. An agent that requires one rejects them itself.
     if (call.type === 'GET_TICKET' && desk.mode === 'optional')
       return reject(
         'conflict',
@@ -89,7 +92,7 @@ export async function answerAccountCall(
       );
     return reject('unauthenticated', 'Only somebody known may ask for that: log in');
   }
-  // A principal of --credentials may be called as a user is: that makes him nobody's owner.
+  // A --credentials principal may have the same name as a user, but does not own that account.
   if (caller.level === undefined && call.type !== 'GET_TICKET')
     return reject('forbidden', `${caller.principal} has no account here: that takes one (mesoctl user create)`);
   try {

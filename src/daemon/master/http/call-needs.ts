@@ -1,4 +1,4 @@
-/** What each call of the master's APIs takes of whoever makes it. docs/security.md has the actions for users. */
+/** The permissions required by each call of the master's APIs. docs/security.md describes the actions for users. */
 import { atDoor, byObject, type CallNeeds } from '../../../http/access.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
@@ -85,7 +85,7 @@ export const EXTENSION_CALL_NEEDS: CallNeeds<api.Call_Type> = {
   ADD_MEMBER: atDoor('administer'),
   REMOVE_MEMBER: atDoor('administer'),
   TRANSFER_LEADERSHIP: atDoor('administer'),
-  // That of the call in it.
+  // CHECK requires the permission of the call that it wraps.
   CHECK: byObject(
     'update_quotas',
     'update_maintenance_schedules',
@@ -104,19 +104,19 @@ export const EXTENSION_CALL_NEEDS: CallNeeds<api.Call_Type> = {
   LIST_USERS: atDoor('administer'),
   SET_USER: atDoor('administer'),
   DELETE_USER: atDoor('administer'),
-  // Of others: everybody has own ones.
+  // The permission is required only for other users' tokens.
   LIST_TOKENS: byObject('administer'),
   CREATE_TOKEN: byObject('administer'),
   DELETE_TOKEN: byObject('administer'),
   LIST_NODES: atDoor('administer'),
   REVOKE_NODE: atDoor('administer'),
   ROTATE_AUTHORITY: atDoor('administer'),
-  // Namespaces have owners. What frameworks keep there is no business of the audit log.
+  // Access depends on namespace ownership. Framework data is not written to the audit log.
   STORE_READ: 'own',
   STORE_WRITE: 'own',
   STORE_WATCH: 'own',
   LEASE_TAKE: 'own',
   LEASE_RELEASE: 'own',
-  // Any master answers, and everybody may ask: it is how a service is found.
+  // Used for service discovery, so any master answers it for any caller.
   LEASE_GET: 'nothing',
 };

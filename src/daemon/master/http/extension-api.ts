@@ -1,6 +1,7 @@
 /**
- * `POST /api/mesoctl/v1`: what Mesos' own API has no place for. Questions are answered from the view in the turn they arrive, but for WHY (why.ts);
- * MEMBERS, WHOAMI and LEASE_GET by every master, the rest by the leader; SUBSCRIBE, KILL_TASK, RESIZE_TASK and CHECK go to the core. docs/extension-api.md describes it for users.
+ * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/extension-api.md). Any master answers MEMBERS,
+ * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
+ * WHY (why.ts). SUBSCRIBE, KILL_TASK, RESIZE_TASK and CHECK go to the core.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import * as api from '../../../wire/gen/mesoctl-api.js';
@@ -43,7 +44,7 @@ async function answer(
   if (call.type === 'MEMBERS') return listMembers(site);
   if (call.type === 'WHOAMI') return whoAmI(site, caller);
   if (call.type === 'LEASE_GET') return findHolder(site, call);
-  // The body of the call took its time: the leader may be another one by now, and is told apart here only.
+  // Check leadership only now, because it may have changed while the body was read.
   if (!leadsOrAnswers(site, exchange)) return undefined;
   if (isMembershipCall(call)) return changeMembers(site, call);
   if (call.type === 'GET_RELEASES') return describeReleases(site);
@@ -51,14 +52,14 @@ async function answer(
   if (isAccountCall(call)) return answerAccountCall(site, call, caller);
   if (isStoreCall(call)) return answerStoreCall(site, { exchange, call, format });
   if (call.type === 'WHY') {
-    // The answer names whoever is in the way.
+    // The explanation names competing frameworks and roles.
     if (site.sights.of(caller) !== undefined)
       return reject(
         'forbidden',
         'Explaining offers needs an account that may see all roles and frameworks. For your own app or job, use mesoctl why app or mesoctl why job',
       );
     const why = await askWhy(site, call.why ?? {}, () => exchange.isClosed);
-    // Again: the question may have been worked on for long.
+    // Check leadership again, because the query may have taken a long time.
     if (!leadsOrAnswers(site, exchange)) return undefined;
     return isRejection(why) ? why : { type: 'WHY', why };
   }

@@ -1,6 +1,7 @@
 /**
- * How nodes get their certificates: `GET /ca`, `POST /join` and `/renew` below the extension API. Who may is judged by the registrar, by a join
- * token or by the certificate of the connection; credentials of people count for nothing here. See docs/extension-api.md#nodes.
+ * The routes through which nodes get certificates: `GET /ca`, `POST /join` and `POST /renew` under the extension API.
+ * The certificate issuer authenticates them by join token or client certificate, and user credentials are ignored. See
+ * docs/extension-api.md#nodes.
  */
 import { messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -35,7 +36,7 @@ export function addJoiningRoutes(router: Router, site: JoiningSite): void {
     });
 }
 
-/** Whoever compares it with what somebody trusted told him may believe it. */
+/** Serves the CA certificates. Clients must verify them against a pin from a trusted source. */
 function showAuthorities({ nodes }: JoiningSite, exchange: Exchange): void {
   if (nodes === undefined) exchange.reject(NOT_SECURED);
   else {
@@ -51,7 +52,8 @@ async function answerNode(site: JoiningSite, exchange: Exchange, way: 'join' | '
     exchange.reject(NOT_SECURED);
     return;
   }
-  // While a cluster is being secured its port takes both, and the answer to a master has the key of the authority.
+  // Under `--security optional` the port also accepts plaintext, and the response to a master contains the CA's private
+  // key.
   if (!exchange.isEncrypted) {
     exchange.reject(IN_CLEAR);
     return;

@@ -1,6 +1,6 @@
 /**
- * GET_STATE and the calls for its parts: answers as large as the cluster, written of pieces that are kept. What they say is decided in
- * core/read/v1.ts.
+ * Renders GET_STATE and its component calls from cached chunks, because the responses grow with the cluster.
+ * core/read/v1.ts defines their content.
  */
 import * as master from '../../../wire/gen/master.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -19,7 +19,7 @@ import {
   MessagesPart,
 } from '../documents/message-parts.js';
 
-/** By call: the field of the answer. */
+/** The response field for each call. */
 const FIELDS = {
   GET_STATE: 'get_state',
   GET_AGENTS: 'get_agents',
@@ -33,7 +33,7 @@ export function isLargeRead(type: master.Call_Type): type is LargeRead {
   return type in FIELDS;
 }
 
-/** The fields of the response. */
+/** Builds the response template for a call. */
 export function largeAnswer(view: MasterView, type: LargeRead, format: MessageFormat): Skeleton {
   const field = { format, type: master.Response, name: FIELDS[type] };
   return fieldsOf(format, master.Response, {
@@ -42,7 +42,7 @@ export function largeAnswer(view: MasterView, type: LargeRead, format: MessageFo
   });
 }
 
-/** The first event of a subscriber, with the state. */
+/** Builds the template of the SUBSCRIBED event, which includes the cluster state. */
 export function snapshotEvent(view: MasterView, { type, subscribed }: master.Event, format: MessageFormat): Skeleton {
   const state = new MessagePart(
     { format, type: master.Event_Subscribed, name: 'get_state' },
@@ -57,7 +57,9 @@ export function snapshotEvent(view: MasterView, { type, subscribed }: master.Eve
   });
 }
 
-/** One for each format: what is kept goes by its forms. */
+/**
+ * Builds the templates for one format. There is one instance per format, because its serializers are the cache keys.
+ */
 class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Skeleton>> {
   readonly #format: MessageFormat;
   readonly #tasks: EntryForm<TaskView>;

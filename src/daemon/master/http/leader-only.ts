@@ -1,7 +1,7 @@
 /**
- * Sends requests that only the leader can answer to the leader: 307 with a protocol-relative Location that always carries
- * the port (clients cut it at the last colon), 503 while nobody leads or the registry is being read.
- * See docs/protocol.md#redirects.
+ * Redirects leader-only requests with 307 and a protocol-relative Location that always has a port (clients split it at
+ * the last colon). Responds with 503 while there is no leader or the registry is being recovered. See
+ * docs/protocol.md#redirects.
  */
 import { messageOf } from '../../../base/error.js';
 import { reject } from '../../../base/rejection.js';
@@ -10,7 +10,7 @@ import type { Route } from '../../../http/router.js';
 import { hostAndPort } from '../../../net/address.js';
 import type { MasterHandler, MasterSite } from './site.js';
 
-/** Returns whether this master leads; if not, the exchange is answered. */
+/** Returns true if this master leads. Otherwise sends a redirect or 503 and returns false. */
 export function leadsOrAnswers(site: Pick<MasterSite, 'leader'>, exchange: Exchange): boolean {
   const state = site.leader();
   switch (state.kind) {
@@ -29,8 +29,8 @@ export function leadsOrAnswers(site: Pick<MasterSite, 'leader'>, exchange: Excha
 }
 
 /**
- * Waits until what this master shows of the registry is at least as new as everything that any leader had acknowledged when
- * the request came. Returns whether that is so and it still leads; if not, the exchange is answered.
+ * Read barrier: waits until this master's state includes every write acknowledged before the request arrived. Returns
+ * true if it then still leads the same term. Otherwise sends a response and returns false.
  */
 export async function passesBarrier(site: MasterSite, exchange: Exchange): Promise<boolean> {
   const term = leadingTerm(site);
@@ -40,7 +40,7 @@ export async function passesBarrier(site: MasterSite, exchange: Exchange): Promi
     if (leadsOrAnswers(site, exchange)) exchange.reject(reject('unavailable', messageOf(error)));
     return false;
   }
-  // The core takes in the results that came before. Those that a busy one leaves for later turns are acknowledged to nobody yet.
+  // Let the core apply the earlier results. Any that a busy core defers have not been acknowledged to a client yet.
   await new Promise((resolve) => setImmediate(resolve));
   if (!leadsOrAnswers(site, exchange)) return false;
   if (leadingTerm(site) === term) return true;
@@ -53,7 +53,10 @@ function leadingTerm(site: MasterSite): number | undefined {
   return state.kind === 'leading' ? state.term : undefined;
 }
 
-/** The route of schedulers, where one that looks for the leader waits while that changes. Calls on a stream are of the last one, and do not. */
+/**
+ * Wraps the scheduler route so that subscriptions wait briefly for an election. Calls with a stream id belong to the
+ * old leader and do not wait.
+ */
 export function afterVacancy(site: Pick<MasterSite, 'vacancy'>, route: Route): Route {
   return {
     ...route,
@@ -64,7 +67,7 @@ export function afterVacancy(site: Pick<MasterSite, 'vacancy'>, route: Route): R
   };
 }
 
-/** The handler, for the leader only. */
+/** Wraps a handler so that it runs only on the leader. */
 export function leaderOnly(handler: MasterHandler): MasterHandler {
   return (site, exchange) => (leadsOrAnswers(site, exchange) ? handler(site, exchange) : undefined);
 }
@@ -75,8 +78,8 @@ export function handleReady(site: Pick<MasterSite, 'leader'>, exchange: Exchange
 }
 
 /**
- * `GET /redirect`: 307 to the leader, also when that is this very master; some clients ask it first. Nothing is below it: whoever asked
- * for `/redirect/state` would come to `/` and not know.
+ * `GET /redirect`: 307 to the leader, even if that is this master, because some clients request it first. Subpaths are
+ * rejected: `/redirect/state` would otherwise lead silently to `/`.
  */
 export function handleRedirect(site: MasterSite, exchange: Exchange): void {
   if (!/^(\/master)?\/redirect$/.test(exchange.path)) {

@@ -15,7 +15,7 @@ import { OPERATOR_CALL_NEEDS } from './call-needs.js';
 import { leadsOrAnswers } from './leader-only.js';
 import type { MasterSite } from './site.js';
 
-/** `read` makes the call of the body, or says what is wrong with it. */
+/** Converts the request body to an operator call with `read`, validates it, and posts it to the core. */
 export async function postCall(
   site: MasterSite,
   exchange: Exchange,
@@ -29,7 +29,7 @@ export async function postCall(
     if (complaint !== undefined) exchange.reject(complaint);
     return;
   }
-  // Again: leadership may have ended while the body came.
+  // Check again, because leadership may have been lost while the body was read.
   if (!leadsOrAnswers(site, exchange)) return;
   const { type = 'UNKNOWN' } = call;
   exchange.tellAuditor(() => lineOfCall(type, OPERATOR_CALL_NEEDS[type], call));
@@ -37,7 +37,7 @@ export async function postCall(
   site.post({ kind: 'operator-call', requestId, caller: exchange.caller, call });
 }
 
-/** A JSON array of messages; `expected` says of what, as in "machines with hostname and ip". */
+/** Parses a JSON array of messages. `expected` describes the items in errors, as in "machines with hostname and ip". */
 export function readList<T extends object>(
   type: MessageType<T>,
   text: string,

@@ -1,6 +1,6 @@
 /**
- * The read endpoints from before the v1 API: whole JSON documents by GET, which old clients also POST to. What follows the
- * endpoint in the path is ignored, as in the original. See docs/protocol.md#older-endpoints.
+ * The read endpoints that predate the v1 API. They return JSON for GET, and for POST from old clients. Trailing path
+ * segments are ignored, as in Mesos. See docs/protocol.md#older-endpoints.
  */
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { JsonObject } from '../../http/legacy-json.js';
@@ -23,15 +23,15 @@ const TASK_FILTERS = ['framework_id', 'task_id', 'limit', 'offset', 'order'];
 type Write = (site: MasterSite, query: URLSearchParams, draft: Draft) => readonly BodyPart[] | Writing;
 
 /**
- * Answers GET (and the POST of old clients). `filters`: what of the query changes the document. Who asks for the same gets the same, whatever else pages
- * put there to get past caches.
+ * Creates a read handler. `filters` lists the query parameters that affect the response. Requests that agree on those
+ * share one render, regardless of cache-busting parameters.
  */
 function endpoint(name: string, filters: readonly string[], write: Write): MasterHandler {
   return async (site, exchange) => {
     const { query } = exchange;
     const wanted = JSON.stringify(filters.map((filter) => query.get(filter)));
     const pieces = await site.documents.ask(`${name} ${wanted}`, (draft) => write(site, query, draft));
-    // It may have taken a while.
+    // Leadership may have been lost during rendering.
     if (leadsOrAnswers(site, exchange)) exchange.sendJson(pieces);
   };
 }

@@ -1,6 +1,6 @@
 /**
- * `/maintenance/schedule` (GET shows, POST replaces it), `/maintenance/status`, `/machine/down` and `/machine/up` (POST of a list of
- * machines): the calls of the operator API, for clients from before it. See docs/protocol.md#older-endpoints.
+ * The legacy equivalents of the maintenance calls: `/maintenance/schedule` (GET and POST), `/maintenance/status`, and
+ * `/machine/down` and `/machine/up` (POST with a list of machines). See docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';

@@ -1,6 +1,7 @@
 /**
- * `/reserve`, `/unreserve`, `/create-volumes` and `/destroy-volumes`: POST of a form with the agent and a JSON list of resources; `/teardown`:
- * with the framework. The operator calls of the same names, for clients from before the v1 API. See docs/protocol.md#older-endpoints.
+ * The legacy form-encoded POST endpoints for operator calls. `/reserve`, `/unreserve`, `/create-volumes` and
+ * `/destroy-volumes` take an agent id and a JSON list of resources. `/teardown` takes a framework id. See
+ * docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { parseMesosQuery } from '../../../http/request-target.js';

@@ -1,6 +1,6 @@
 /**
- * `/quota`: GET shows what GET_QUOTA does, POST sets one as SET_QUOTA, DELETE of `/quota/ROLE` removes it. Deprecated with those.
- * See docs/protocol.md#older-endpoints.
+ * The deprecated `/quota` endpoint: GET is GET_QUOTA, POST is SET_QUOTA, and DELETE `/quota/ROLE` is REMOVE_QUOTA. See
+ * docs/protocol.md#older-endpoints.
  */
 import { isRejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
@@ -34,7 +34,7 @@ export async function handleQuota(site: MasterSite, exchange: Exchange): Promise
     exchange.sendJson(encodeJson(quota.QuotaStatus, quotaStatus(site.view())));
 }
 
-/** What follows `/quota`: roles have slashes themselves. */
+/** Returns the whole path after `/quota`, because role names may contain slashes. */
 function roleOf(path: string): string {
   return path.replace(/^(\/master)?\/quota\/*/, '').replace(/\/+$/, '');
 }

@@ -1,5 +1,5 @@
 /**
- * `GET /registrar(1)/registry`: what the masters keep, in the shape that the registry of Mesos has, where agents are slaves. A backup is
+ * `GET /registrar(1)/registry`: the registry in the JSON format of Mesos, which calls agents slaves. For backups, use
  * `mesoctl master snapshot save`. See docs/protocol.md#registry.
  */
 import type { Exchange } from '../../../http/exchange.js';
@@ -32,7 +32,7 @@ function describeRegistry(site: MasterSite): JsonObject {
   };
 }
 
-/** Those that are not back since the election as well. */
+/** Lists all admitted agents, including those that have not re-registered since the election. */
 function describeAdmitted(view: MasterView): readonly JsonObject[] {
   const infos = [...Array.from(view.agents.values(), ({ info }) => info), ...view.recoveredAgents.values()];
   return infos.map((info) => ({

@@ -1,4 +1,7 @@
-/** `GET /roles`: what is known of each role; amounts have only the names that are there. See docs/protocol.md#older-endpoints. */
+/**
+ * `GET /roles`: each role's weight, quota, frameworks and resources. Absent resources are omitted. See
+ * docs/protocol.md#older-endpoints.
+ */
 import { bytesAsText } from '../../../http/body-parts.js';
 import type { Resources } from '../../../offers/resources/resources.js';
 import type * as quota from '../../../wire/gen/quota.js';
@@ -11,7 +14,7 @@ import { JsonEntries, skeletonOf } from '../documents/json-parts.js';
 import { writeEach } from '../documents/write-each.js';
 import { roleFactsOf } from './role-facts.js';
 
-/** `listed`: the value of `--roles`. */
+/** Renders `/roles`. `listed` is the value of `--roles`. */
 export function* writeRoles(view: MasterView, listed: readonly string[] | undefined, draft: Draft): Writing {
   const facts = roleFactsOf(view, listed, draft);
   const quotas = new Map(view.quotas);

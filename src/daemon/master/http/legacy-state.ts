@@ -1,6 +1,6 @@
 /**
- * Agents, frameworks, roles and the whole master as the legacy endpoints write them. Tools of twenty years read these
- * documents, so names, types and presence of keys are exactly the original's. See docs/protocol.md#older-endpoints.
+ * JSON representations of agents, frameworks and the master for the legacy endpoints. Long-established tools parse
+ * them, so the names, types and presence of keys match Mesos exactly. See docs/protocol.md#older-endpoints.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import * as mesosMessages from '../../../wire/gen/mesos.js';

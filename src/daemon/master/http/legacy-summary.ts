@@ -1,6 +1,6 @@
 /**
- * `GET /state-summary`: agents and frameworks with counts of their tasks by state. Frameworks that are over count nowhere, not even on
- * the agents they ran on: every id that the document names is in it. See docs/protocol.md#older-endpoints.
+ * `GET /state-summary`: agents and frameworks with task counts by state. Completed frameworks are excluded, even from
+ * the agents' counts, so that every framework id in the document resolves. See docs/protocol.md#older-endpoints.
  */
 import { BodyPart, bytesAsText } from '../../../http/body-parts.js';
 import { stringifyLegacy } from '../../http/legacy-json.js';
@@ -77,7 +77,7 @@ function countsText(states: Int32Array): string {
   return text;
 }
 
-/** Without the comma before it and the brace at its end. */
+/** Strips the leading comma and the closing brace. */
 function withoutEnds(entry: string): string {
   return entry.slice(1, -1);
 }

@@ -1,6 +1,7 @@
 /**
- * `GET /tasks`: live, unreachable and completed tasks by the time of their first status, the newest first unless `order` is `asc`; of equals
- * in the order of the books. `framework_id`, `task_id`, `limit` and `offset` say which of them. See docs/protocol.md#older-endpoints.
+ * `GET /tasks`: live, unreachable and completed tasks, sorted by the time of their first status, newest first unless
+ * `order` is `asc`. Ties keep their stored order. `framework_id`, `task_id`, `limit` and `offset` select tasks. See
+ * docs/protocol.md#older-endpoints.
  */
 import { present } from '../../../base/assert.js';
 import { type BodyPart, bytesAsText } from '../../../http/body-parts.js';
@@ -16,14 +17,14 @@ import { pointAtEach, writeEach } from '../documents/write-each.js';
 import { TASKS } from './legacy-state.js';
 
 const DEFAULT_LIMIT = 100;
-/** So many are looked for and described one by one in a turn; for more the texts of all tasks are taken, as `/state` has them. */
+/** Up to this many tasks are selected and serialized individually. Larger ranges use the cached entries of `/state`. */
 const MOST_ONE_BY_ONE = 2_000;
 const STEPS_WITHOUT_PAUSE = 1_000;
 
-/** The tasks on a page as they are wanted: keys that grow, and the places on the page. */
+/** The sort order of one page's tasks: ascending keys and the matching indexes in the page. */
 interface PageOrder {
   readonly keys: Float64Array;
-  /** Left out: they are in order as they stand, which is how tasks come. */
+  /** Omitted if the page is already sorted, which is common. */
   readonly places?: readonly number[];
 }
 type OrderForm = FactForm<PageView<TaskView>, PageOrder>;
@@ -40,7 +41,7 @@ const ENTRIES: FactForm<TaskView, string> = {
 
 interface TaskPage {
   readonly page: PageView<TaskView>;
-  /** Of tasks that say none. */
+  /** The fallback role for tasks that have none. */
   readonly role: string;
 }
 
@@ -55,7 +56,7 @@ export function* writeTasks(view: MasterView, query: URLSearchParams, draft: Dra
     taskId === null ? pagesOf(framework) : pageOfTask(framework, taskId),
   );
   const orders = pages.map(({ page }) => (taskId === null ? draft.fact(page, form) : form.write(page, '')) ?? NOTHING);
-  // Which tasks are wanted is not known before.
+  // Tasks cannot be selected until every page is sorted.
   if (draft.missing.length > 0) return [];
   const all = pages.reduce((sum, { page }) => sum + page.items.length, 0);
   const { from, to } = rangeIn(all, query);
@@ -96,7 +97,7 @@ function pagesOf(framework: FrameworkView): TaskPage[] {
   );
 }
 
-/** All that have or had the id, as a page of their own. */
+/** Returns a synthetic page with all current and past tasks that have this id. */
 function pageOfTask(framework: FrameworkView, taskId: string): TaskPage[] {
   const { tasks, unreachableTasks, completedTasks } = framework;
   const isOver = completedTasks.find(taskId) !== undefined;
@@ -109,7 +110,7 @@ function roleOf({ roles }: FrameworkView): string {
   return roles[0] ?? '*';
 }
 
-/** Every change of a task makes its page look again, so this is quick. */
+/** Creates the cached sort of a page. It must be fast, because any task change invalidates the page. */
 function orderForm(sign: 1 | -1): OrderForm {
   return {
     write({ items }) {
@@ -124,17 +125,17 @@ function orderForm(sign: 1 | -1): OrderForm {
   };
 }
 
-/** Of so many tasks. */
+/** Returns the range that `offset` and `limit` select from `all` tasks. */
 function rangeIn(all: number, query: URLSearchParams): { readonly from: number; readonly to: number } {
   const limit = integerOr(DEFAULT_LIMIT, query.get('limit'));
   const offset = integerOr(0, query.get('offset'));
-  // As unsigned numbers, which they are in the original, negative offsets are beyond every task.
+  // Mesos treats the offset as unsigned, so a negative one is past the end.
   const from = offset < 0 ? all : offset;
-  // A negative limit is how the original's own command line asks for all.
+  // The Mesos CLI requests all tasks with a negative limit.
   return { from, to: limit < 0 ? all : Math.min(all, from + limit) };
 }
 
-/** What is no integer of 32 bits counts as not given. */
+/** Parses a 32-bit integer, or returns `absent` if the text is not one. */
 function integerOr(absent: number, text: string | null): number {
   const number = /^-?\d+$/.test(text ?? '') ? Number(text) : Number.NaN;
   return (number | 0) === number ? number : absent;

@@ -1,6 +1,6 @@
 /**
- * GET_OPERATIONS and GET_ROLES: a list each, of what is found in one turn, written over as many as it takes. What they say is decided in
- * core/read.
+ * Renders GET_OPERATIONS and GET_ROLES. Each captures its data in one tick and serializes it incrementally. core/read
+ * defines their content.
  */
 import { type BodyPart, bytesAsText } from '../../../http/body-parts.js';
 import * as master from '../../../wire/gen/master.js';
@@ -15,7 +15,7 @@ import { EntryForm, fieldsOf, MessagePart, WrittenEntries, wholeMessage } from '
 import { writeEach } from '../documents/write-each.js';
 import { roleFactsOf } from './role-facts.js';
 
-/** By call: the field of the answer. */
+/** The response field for each call. */
 const FIELDS = { GET_OPERATIONS: 'get_operations', GET_ROLES: 'get_roles' } as const;
 export type ListedRead = keyof typeof FIELDS;
 

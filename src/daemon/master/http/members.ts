@@ -1,6 +1,6 @@
 /**
- * The masters of the cluster for people and tools: who they are, who leads, and changes of them. Any master answers what it
- * sees; changes are the leader's. See docs/extension-api.md#members.
+ * Raft membership calls: list the masters, add or remove one, and transfer leadership. Any master reports its own view,
+ * but only the leader makes changes. See docs/extension-api.md#members.
  */
 import { unreachable } from '../../../base/assert.js';
 import { MesoError, type MesoErrorCode, messageOf } from '../../../base/error.js';
@@ -25,7 +25,7 @@ export async function listMembers(site: MasterSite): Promise<api.Response | Reje
   }
 }
 
-/** Waits for what the call asks for, as long as that takes; the answer is the members after it. */
+/** Performs a membership change, waits for it to complete, and returns the resulting members. */
 export async function changeMembers(site: MasterSite, call: MembershipCall): Promise<api.Response | Rejection> {
   try {
     await change(site, call);
@@ -95,7 +95,9 @@ function describeMember(member: MemberPicture): api.Response_Member {
   };
 }
 
-/** `GET /leader`: where the leader is, as one JSON object; 503 while nobody leads. Never a redirect: scripts read it. */
+/**
+ * `GET /leader`: the leader's address as JSON, or 503 if there is none. It never redirects, because scripts read it.
+ */
 export function handleLeader(site: MasterSite, exchange: Exchange): void {
   const info = site.leaderInfo();
   if (info === undefined) {

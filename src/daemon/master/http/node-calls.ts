@@ -1,4 +1,7 @@
-/** Calls of the extension API about masters and agents of a secured cluster, and whose certificates count. See docs/extension-api.md#nodes. */
+/**
+ * Extension API calls that list and revoke the nodes of a secured cluster and rotate its CA. See
+ * docs/extension-api.md#nodes.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -14,7 +17,7 @@ import type { NodeDesk } from './site.js';
 
 type Desk = Pick<NodeDesk, 'keeper' | 'keys' | 'openClients'>;
 
-/** What these calls need of a master. */
+/** The part of the handler context that node calls use. */
 export interface NodeSite {
   readonly clock: Clock;
   readonly nodes?: Desk | undefined;
@@ -51,7 +54,10 @@ async function carryOut(site: NodeSite, desk: Desk, call: NodeCall): Promise<Rej
   return isRejection(id) ? id : keeper.revoke(id);
 }
 
-/** Agents that have no certificate of the new authority yet could not come back, and each would need a token. */
+/**
+ * Finishes a CA rotation unless a connected node lacks a certificate from the new CA. Such a node would need a join
+ * token to reconnect.
+ */
 async function finishRotation(site: NodeSite, desk: Desk): Promise<Rejection | undefined> {
   const { authorities = [], nodes = [] } = await listNodes(site, desk);
   const newest = authorities.find(({ signs }) => signs)?.fingerprint;
@@ -76,7 +82,7 @@ async function listNodes(site: NodeSite, desk: Desk): Promise<security.Nodes> {
   return { ...describeNodes(site, desk, new Set(masters)), ...describeOpenClients(site, desk, members) };
 }
 
-/** By its UUID, the AgentID that it registered, its host name or address. */
+/** Resolves a node UUID, agent id, hostname or address to a node id. */
 function findNode({ registry: { records } }: NodeSite, reference: string): string | Rejection {
   const owner = records.get('agent-owner', reference);
   if (owner !== undefined) return Buffer.from(owner).toString('utf8');
@@ -93,7 +99,7 @@ function findNode({ registry: { records } }: NodeSite, reference: string): strin
     : reject('conflict', `${reference} may be ${found.map(([id]) => id).join(' or ')}: say which`);
 }
 
-/** Other masters first: they are few, and cut off as soon as this one wants to know everybody. */
+/** Lists insecure clients. Masters come first, because there are few and requiring security would disconnect them. */
 function describeOpenClients(
   { clock }: NodeSite,
   { openClients }: Desk,
@@ -107,7 +113,7 @@ function describeOpenClients(
   return { open_clients: [...masters, ...clients], open_clients_total: masters.length + total };
 }
 
-/** `masters`: hosts of those that are connected. */
+/** Describes all nodes and CAs. `masters` holds the hosts of the connected masters. */
 function describeNodes(site: NodeSite, { keys }: Desk, masters: ReadonlySet<string>): security.Nodes {
   const { records } = site.registry;
   const agentIds = new Map<string, string>();
@@ -116,7 +122,7 @@ function describeNodes(site: NodeSite, { keys }: Desk, masters: ReadonlySet<stri
   const signing = keys.authorityOfAgents.certificate;
   const newest = fingerprintOfPem(signing);
   const nodes = [...nodeRecords(records)].map(([id, { key: _, ...record }]): security.Node => {
-    // Masters hear of authorities with everything else that the log brings.
+    // A connected master learns of new CAs through the replicated log.
     if (record.role === 'MASTER') {
       const isConnected = masters.has(record.address ?? '') || masters.has(record.hostname ?? '');
       return { ...record, id, connected: isConnected, authority: isConnected ? newest : record.authority };

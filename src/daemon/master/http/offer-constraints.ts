@@ -10,7 +10,7 @@ import type { FrameworkView, MasterView } from '../core/model/view.js';
 import { leadsOrAnswers } from './leader-only.js';
 import type { MasterSite } from './site.js';
 
-/** One framework in each turn of the event loop: it may ask each of ten thousand agents. */
+/** Yields to the event loop between frameworks, because each may test ten thousand agents. */
 export async function handleOfferConstraints(site: MasterSite, exchange: Exchange): Promise<void> {
   const frameworks: Record<string, JsonObject> = {};
   for (const id of [...site.view().frameworks.keys()]) {

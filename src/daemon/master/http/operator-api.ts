@@ -1,6 +1,6 @@
 /**
- * `POST /api/v1`: the operator API. Reads are answered from the view in the same turn, so they never see half a step;
- * calls that change something and subscriptions go to the core. See docs/protocol.md#operator-calls.
+ * `POST /api/v1`: the operator API. Reads use the view between steps, so they never see a partial step. Mutations and
+ * subscriptions go to the core. See docs/protocol.md#operator-calls.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { BodyPart } from '../../../http/body-parts.js';
@@ -23,7 +23,7 @@ import { siteFor } from './sights.js';
 import type { MasterSite } from './site.js';
 import { weightInfos } from './weight-infos.js';
 
-/** Calls that the core takes. */
+/** The mutating calls, which the core handles. */
 const CHANGES: ReadonlySet<master.Call_Type> = new Set<master.Call_Type>([
   'TEARDOWN',
   'MARK_AGENT_GONE',
@@ -46,8 +46,8 @@ const CHANGES: ReadonlySet<master.Call_Type> = new Set<master.Call_Type>([
 ]);
 
 /**
- * Reads of the registry. It is linearizable, also for readers: a leader that was deposed and does not know it must not answer from
- * what it remembers, so a quorum is asked first (thesis, 6.4).
+ * Reads of registry state, which must be linearizable. A quorum confirms leadership first, so that a deposed leader
+ * cannot serve stale data (Raft thesis, 6.4).
  */
 const REGISTRY_READS: Readonly<Partial<Record<master.Call_Type, (site: MasterSite) => master.Response>>> = {
   GET_WEIGHTS: (site) => ({ type: 'GET_WEIGHTS', get_weights: { weight_infos: weightInfos(site) } }),
@@ -95,10 +95,10 @@ async function answer(site: MasterSite, received: ReceivedCall<master.Call>): Pr
     );
   if (isLargeRead(type) || isListedRead(type)) {
     const body = isLargeRead(type) ? await readLarge(type) : await readListed(site, type, format);
-    // It may have taken a while.
+    // Leadership may have been lost during rendering.
     if (leadsOrAnswers(site, exchange)) exchange.send({ status: 200, contentType: CONTENT_TYPE_OF[format], body });
   } else if (type === 'SUBSCRIBE') {
-    // The first event has it all, and is written in one go: little must be missing by then.
+    // Warm the cache, because the first event contains the whole state and is rendered synchronously.
     await readLarge('GET_STATE');
     if (!leadsOrAnswers(site, exchange)) return undefined;
     const connectionId = site.nextConnectionId();
@@ -118,7 +118,7 @@ function readListed(site: MasterSite, type: ListedRead, format: MessageFormat): 
   return site.documents.ask(`${type} ${format}`, (draft) => writeListed(site.view(), question, draft));
 }
 
-/** The calls that are left, of which there is one. */
+/** Handles GET_MASTER and rejects any remaining call as unsupported. */
 function read(site: MasterSite, { type }: master.Call): master.Response | Rejection {
   return type === 'GET_MASTER'
     ? { type, get_master: describeMaster(site) }

@@ -1,6 +1,6 @@
 /**
- * What the APIs show of quota and maintenance, as of the view. The registry is linearizable, also for readers: whoever answers
- * with these passes the barrier first (leader-only.ts).
+ * Builds the quota and maintenance responses from the view. These reads must be linearizable, so callers pass the read
+ * barrier first (leader-only.ts).
  */
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -24,7 +24,7 @@ export function maintenanceSchedule({ maintenanceSchedule: schedule }: MasterVie
   return schedule ?? {};
 }
 
-/** With what frameworks answered to the inverse offers of the agents on each machine. */
+/** Returns the maintenance status, with the frameworks' responses to inverse offers for each draining machine. */
 export function maintenanceStatus(view: MasterView): maintenance.ClusterStatus {
   const draining = new Map<mesos.MachineInfo, maintenance.ClusterStatus_DrainingMachine>();
   const down: mesos.MachineID[] = [];

@@ -1,4 +1,7 @@
-/** GET_RELEASES: which releases the agents run, and what of the registry an older master would have to read. See docs/extension-api.md#get_releases. */
+/**
+ * GET_RELEASES: the releases that agents run, and the registry format and contents that a downgraded master would have
+ * to read. See docs/extension-api.md#get_releases.
+ */
 import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
@@ -18,7 +21,7 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
 
 export async function describeReleases(site: MasterSite): Promise<api.Response | Rejection> {
   const { registry } = site;
-  // While this master is known to lead.
+  // Read the view before the first await, while this master is known to lead.
   const counts = countAgentReleases(site.view());
   try {
     const { format, hasStore } = await registry.readFormat();

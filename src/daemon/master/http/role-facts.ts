@@ -1,4 +1,4 @@
-/** What is read of the cluster to tell of its roles: worked out again only of frameworks and agents that changed. */
+/** Collects the input of role reports, recomputing it only for frameworks and agents that changed. */
 import type { Resources } from '../../../offers/resources/resources.js';
 import type { PageView } from '../core/model/paged.js';
 import type { AgentView, FrameworkView, MasterView } from '../core/model/view.js';
@@ -13,7 +13,7 @@ const RESERVED: FactForm<PageView<AgentView>, ReadonlyMap<string, Resources>> = 
   write: ({ items }) => reservedOf(items),
 };
 
-/** `listed`: the value of `--roles`. */
+/** Captures the input for `reportRoles`. `listed` is the value of `--roles`. */
 export function roleFactsOf(view: MasterView, listed: readonly string[] | undefined, draft: Draft): RoleFacts {
   return {
     weights: new Map(view.weights),

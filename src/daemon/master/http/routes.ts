@@ -1,4 +1,6 @@
-/** Every path of the master's HTTP server. Leader-only ones redirect elsewhere. See docs/protocol.md#older-endpoints. */
+/**
+ * The routes of the master's HTTP server. Followers redirect leader-only routes. See docs/protocol.md#older-endpoints.
+ */
 import { type Access, atDoor, byObject, FILTERED, OPEN, seesAll } from '../../../http/access.js';
 import type { Route, Router } from '../../../http/router.js';
 import type { Action } from '../../../security/rules/actions.js';
@@ -42,7 +44,7 @@ import type { MasterHandler, MasterSite } from './site.js';
 import { createSnapshotDownload } from './snapshot-download.js';
 import { addTicketReviewRoute } from './ticket-review.js';
 
-/** By path: documents. */
+/** Read-only endpoints by path. */
 const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: MasterHandler]>> = {
   '/redirect': [OPEN, handleRedirect],
   '/leader': [OPEN, handleLeader],
@@ -64,7 +66,7 @@ function whole(...actions: readonly Action[]): Access {
   return { realm: 'readonly', need: seesAll(...actions) };
 }
 
-/** By path: what operators set from before the v1 API. */
+/** Legacy operator endpoints by path. */
 const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods'], Access, handler: MasterHandler]>> =
   {
     '/weights': [['GET', 'PUT'], changes('view_roles', 'update_weights'), handleWeights],
@@ -93,7 +95,7 @@ const SNAPSHOT_PATH = '/api/mesoctl/v1/snapshot';
 
 export function addMasterRoutes(router: Router, site: MasterSite): void {
   const download = leaderOnly(createSnapshotDownload());
-  // It writes a copy of the registry to the leader's disk, and keeps others from theirs meanwhile.
+  // This GET has side effects: it copies the registry on the leader's disk and blocks other downloads.
   router.add(SNAPSHOT_PATH, {
     methods: ['GET'],
     getActs: true,

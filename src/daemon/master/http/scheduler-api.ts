@@ -1,7 +1,6 @@
 /**
- * `POST /api/v1/scheduler`: everything about a scheduler call that can be said without knowing any framework. What depends on
- * frameworks (check 8 of docs/protocol.md#requests-and-answers) is the core's. Errors of what a call asks for never show here:
- * they are events.
+ * `POST /api/v1/scheduler`: the checks that need no framework state. The core does the rest (check 8 of
+ * docs/protocol.md#requests-and-answers). Failures in executing a call are reported as events, not here.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
@@ -16,10 +15,13 @@ import { leadsOrAnswers } from './leader-only.js';
 import type { MasterSite } from './site.js';
 import { refusalByLease } from './store-calls.js';
 
-/** Calls that begin something which somebody else may have begun as well. */
+/** Calls that are fenced by the scheduler's lease, because two scheduler instances must not both make them. */
 const GUARDED: ReadonlySet<scheduler.Call_Type | undefined> = new Set(['SUBSCRIBE', 'ACCEPT']);
 
-/** Only SUBSCRIBE is answered by a stream, and it is refused with this header. */
+/**
+ * Routes calls with a stream id through the HTTP fast path. Only SUBSCRIBE opens a stream, and it is rejected with this
+ * header.
+ */
 export const SCHEDULER_LANE: LaneRule = {
   paths: ['/api/v1/scheduler', '/master/api/v1/scheduler'],
   header: 'mesos-stream-id',
@@ -45,13 +47,13 @@ export function createSchedulerApi(site: MasterSite): CallApi<scheduler.Call> {
   };
 }
 
-/** Whoever asks for the calls of the framework sees this one, too. The body took its time: only a leader's core takes events. */
+/** Records a rejected call in the framework's call log, unless leadership was lost while the body was read. */
 function remembered(site: MasterSite, call: scheduler.Call, rejection: Rejection): Rejection {
   if (site.leader().kind === 'leading') site.post({ kind: 'scheduler-call-refused', call, rejection });
   return rejection;
 }
 
-/** The other calls are answered without a body, whatever the client accepts. */
+/** Negotiates the response format. Calls without a response body ignore the Accept header. */
 function answerFormat(exchange: Exchange, { type }: scheduler.Call): MessageFormat | Rejection {
   if (type !== 'SUBSCRIBE' && type !== 'RECONCILE_OPERATIONS') return 'json';
   const format = negotiateFormat(exchange.header('accept'));
@@ -59,7 +61,10 @@ function answerFormat(exchange: Exchange, { type }: scheduler.Call): MessageForm
   return reject('invalid', "Subscribe calls should not include the 'Mesos-Stream-Id' header");
 }
 
-/** What a scheduler does by a lease that has gone to somebody else is not done. In the same turn, where that is known: calls keep their order. */
+/**
+ * Rejects the call if the scheduler has lost its lease, and otherwise posts it. Stays synchronous where possible, to
+ * preserve call order.
+ */
 function answer(site: MasterSite, received: ReceivedCall<scheduler.Call>): Answer<never> | Promise<Answer<never>> {
   const { call, exchange } = received;
   const refusal = GUARDED.has(call.type) ? refusalByLease(site, exchange) : undefined;
@@ -67,7 +72,7 @@ function answer(site: MasterSite, received: ReceivedCall<scheduler.Call>): Answe
   return refusal.then((late) => late ?? (leadsOrAnswers(site, exchange) ? pass(site, received) : undefined));
 }
 
-/** The core answers. */
+/** Posts the call to the core, which sends the response. */
 function pass(site: MasterSite, { exchange, call, format }: ReceivedCall<scheduler.Call>): undefined {
   const { caller } = exchange;
   if (call.type === 'SUBSCRIBE') {

@@ -1,6 +1,6 @@
 /**
- * The master as callers see it who may not see everything: handlers get a site that shows them their part (`siteFor`), and need not know. For all
- * others it is the site itself: nothing is looked through, and documents are those that everybody shares.
+ * Applies view authorization to HTTP handlers. `siteFor` gives a restricted caller a context with a filtered view, so
+ * handlers need no checks of their own. Unrestricted callers get the original context and share one response cache.
  */
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
@@ -12,16 +12,16 @@ import { seesEverything } from '../core/validation/rights.js';
 import type { DocumentDesk } from '../documents/document-desk.js';
 import type { MasterSite } from './site.js';
 
-/** Who asks for one document asks for its parts, or a stream, soon after; then it is of no use to anybody. */
+/** Cache lifetime for a restricted caller: just long enough for a follow-up read or subscription. */
 const KEEP_MS = 1_000;
 const MOST_KEPT_BYTES = 256 * 2 ** 20;
 
-/** One caller's; kept as long as the request, or the stream, that it is of. */
+/** The filtered view and response cache of one restricted caller. It lives as long as the request or stream. */
 export class Sight {
   readonly #approver: Approver;
   readonly #caller: Caller;
   readonly #clusters = new WeakMap<MasterView, MasterView>();
-  /** Of its own: pieces show what this caller may see. */
+  /** A private response cache, because its chunks are filtered for this caller. */
   readonly documents: DocumentDesk;
 
   constructor(approver: Approver, caller: Caller, documents: DocumentDesk) {
@@ -30,7 +30,7 @@ export class Sight {
     this.documents = documents;
   }
 
-  /** The same for the same view, as documents need it that are written over many turns. */
+  /** Returns the filtered view. It is memoized, because incremental rendering depends on stable object identities. */
   of(view: MasterView): MasterView {
     const known = this.#clusters.get(view);
     if (known !== undefined) return known;
@@ -58,7 +58,7 @@ export class Sights {
     this.#documents = documents;
   }
 
-  /** undefined: the caller sees everything. */
+  /** Returns the caller's filter, or undefined if the caller may view everything. */
   of(caller: Caller): Sight | undefined {
     if (seesEverything(this.#approver, caller)) return undefined;
     const known = this.#known.get(caller);
@@ -70,7 +70,7 @@ export class Sights {
   }
 }
 
-/** `site` as `caller` may see it. */
+/** Returns the handler context filtered for `caller`. */
 export function siteFor(site: MasterSite, caller: Caller): MasterSite {
   const sight = site.sights.of(caller);
   if (sight === undefined) return site;
@@ -80,7 +80,7 @@ export function siteFor(site: MasterSite, caller: Caller): MasterSite {
   const view = () => sight.of(site.view());
   // As in Mesos, --acls allow or forbid the metrics as a whole. Only the limits of an account filter them.
   const metricsView = () => (caller.roles !== undefined || caller.level === 'framework' ? view() : undefined);
-  // Everything else is asked of the site itself, as it changes with each term.
+  // Inherit the other members instead of copying them, because they change with each term.
   return Object.create(site, {
     config: { value: { ...config, ...hidden, roles } },
     documents: { value: sight.documents },

@@ -1,7 +1,8 @@
 /**
- * Signing in and out of browsers, below `/api/mesoctl/v1`: `POST /login`, `/logout`, `/pass` and `/code`. See docs/security.md#browsers.
+ * Browser sign-in routes under `/api/mesoctl/v1`: `POST /login`, `/logout`, `/pass` and `/code`. See
+ * docs/security.md#browsers.
  *
- * Every master looks at what is shown to it. Sessions of accounts are kept by all masters, and opened by the leader.
+ * Every master verifies credentials itself. Account sessions are opened by the leader and replicated to all masters.
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -20,27 +21,27 @@ import { type Browsers, cookieOf, secretOf } from '../callers/browsers.js';
 const PATH = '/api/mesoctl/v1';
 const MAX_BODY_BYTES = 16 * 1024;
 
-/** Part of a `Doorman`. */
+/** The part of `Doorman` that the sign-in routes use. */
 export interface SignIn {
   readonly clock: Clock;
-  /** Nobody is asked who they are. */
+  /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   readonly browsers: Browsers;
   readonly guesses: Guesses;
   checkPassword(user: string, password: string): Promise<Caller | Rejection>;
-  /** An access token or a ticket. */
+  /** Verifies an access token or a ticket. */
   readToken(text: string, nowMs: number): Promise<Caller | Rejection>;
   openSession(caller: Caller): Promise<Session | Rejection>;
 }
 
-/** What somebody shows to sign in. */
+/** The credentials in a login request. */
 type Shown =
   | { readonly user: string; readonly password: string }
   | { readonly token: string }
-  /** Of `mesoctl ui`. */
+  /** A one-time code from `mesoctl ui`. */
   | { readonly code: string };
 
-/** `pages`: what the web UI takes. */
+/** Adds the sign-in routes. `pages` is the access that the web UI requires. */
 export function addSignInRoutes(router: Router, signIn: SignIn, pages: Access = WHOLE_CLUSTER): void {
   const { browsers, clock } = signIn;
   const post = (name: string, access: Access, handle: (exchange: Exchange) => void | Promise<void>) =>
@@ -108,7 +109,7 @@ async function identify(signIn: SignIn, shown: Shown, address: string): Promise<
     return reject('too-many', `Too many wrong passwords: wait ${WAIT_SECONDS} seconds`);
   const caller = await signIn.checkPassword(user, password);
   const isWrong = isRejection(caller) && caller.code === 'unauthenticated';
-  // One that nobody had the time to look at was no guess.
+  // Only a wrong password counts against the rate limit, not an attempt that was skipped under load.
   if (!isWrong) guesses.forgive(user, address);
   if (!isWrong) return caller;
   const left = guesses.left(user, address, nowMs);
@@ -124,7 +125,7 @@ const FEW_TRIES = 4;
 async function logout({ browsers }: SignIn, exchange: Exchange): Promise<void> {
   const secret = secretOf(exchange.header('cookie'));
   exchange.tellAuditor(() => (secret === undefined ? undefined : { event: 'logout', action: 'session' }));
-  // Whoever has the cookie may end the session; the key is not needed for that.
+  // The cookie alone is enough to close the session.
   if (secret !== undefined) await browsers.closeSession(secret);
   exchange.send({ status: 200, headers: { 'Set-Cookie': cookieOf(undefined, exchange.isEncrypted) } });
 }

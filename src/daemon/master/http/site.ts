@@ -1,4 +1,4 @@
-/** What the master's HTTP handlers need of the rest of the master. One object, made in main.ts. */
+/** The context through which HTTP handlers access the rest of the master. main.ts creates it once. */
 import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
@@ -21,7 +21,7 @@ import type { StoreDesk } from '../store/store-desk.js';
 import type { AccountDesk } from './account-calls.js';
 import type { Sights } from './sights.js';
 
-/** Who leads, as this master sees it. */
+/** This master's view of the leadership. */
 export type LeaderState =
   | { readonly kind: 'leading'; readonly term: number; readonly clusterId: string }
   /** Elected, but the registry is not read yet. */
@@ -32,51 +32,53 @@ export type LeaderState =
 export interface MasterSite {
   readonly config: MasterConfig;
   readonly clock: Clock;
-  /** In the term that this master leads, or would lead next. */
+  /** This master's identity in the term that it leads, or would lead next. */
   readonly masterInfo: mesos.MasterInfo;
   readonly registry: Omit<Registry, 'propose' | 'proposeToStore' | 'askStore' | 'close'>;
   readonly store: StoreDesk;
-  /** undefined: the cluster is open, and has no accounts. */
+  /** Account management. Undefined in an open cluster. */
   readonly desk?: AccountDesk | undefined;
   readonly productVersion: string;
   readonly files: SandboxFiles;
   readonly verbosity: Verbosity;
   readonly pending: PendingExchanges;
   readonly documents: DocumentDesk;
-  /** What callers see who may not see everything. */
+  /** Filtered views for restricted callers. */
   readonly sights: Sights;
-  /** undefined: the cluster is open, and nodes need no certificates. */
+  /** Node certificate management. Undefined in an open cluster. */
   readonly nodes?: NodeDesk | undefined;
   leader(): LeaderState;
-  /** While the leader changes: resolves when it is known who leads, or that this takes longer. */
+  /** During a leader change, returns a promise that resolves when a leader is known or the wait times out. */
   vacancy(): Promise<void> | undefined;
-  /** Of whoever leads and can be reached: this master once it has recovered, or another one. */
+  /** Returns the current leader's MasterInfo, or undefined if no leader is ready. */
   leaderInfo(): mesos.MasterInfo | undefined;
-  /** To the core, with the rest of this turn. */
+  /** Queues an event for the core's next step. */
   post(event: MasterEvent): void;
-  /** What the core knows; only to be read synchronously. */
+  /** Returns the core's live state, which must be read synchronously. */
   view(): MasterView;
-  /** Read-only questions to the allocator of this term; the core owns it. */
+  /** Runs a read-only explain query on this term's allocator, which the core owns. */
   readonly explainInSlices: Allocator['explainInSlices'];
   nextConnectionId(): ConnectionId;
-  /** Everything of `/metrics/snapshot`. With `seen`, only the roles and frameworks in that view have series. */
+  /**
+   * Returns the metrics of `/metrics/snapshot`. With `seen`, only the roles and frameworks in that view have series.
+   */
   metrics(seen?: MasterView): Iterable<Metric>;
-  /** What of `/metrics` is not about the process. */
+  /** Adds the master's Prometheus metrics for `/metrics`, excluding process metrics. */
   expose(into: Exposition, seen?: MasterView): Promise<void>;
   /** A scheduler call was refused before the core saw it. */
   onInvalidSchedulerCall(): void;
-  /** When somebody got a whole snapshot of the registry, Unix seconds. */
+  /** Returns when a registry snapshot was last downloaded completely, in Unix seconds. */
   snapshotSavedAt(): number | undefined;
-  /** Somebody has a whole snapshot of the registry. */
+  /** Records a completed snapshot download. */
   onSnapshotSaved(): void;
 }
 
-/** What nodes of a secured cluster get their certificates from. */
+/** The components that issue and manage node certificates in a secured cluster. */
 export interface NodeDesk {
   readonly keys: Pick<MasterKeys, 'authorityOfAgents' | 'ring'>;
   readonly registrar: Registrar;
   readonly keeper: AuthorityKeeper;
-  /** undefined: nobody is let in without. */
+  /** Tracks insecure clients. Undefined unless `--security optional` admits them. */
   readonly openClients?: Pick<OpenClients, 'list'> | undefined;
 }
 

@@ -1,9 +1,9 @@
 /**
- * `GET /api/mesoctl/v1/snapshot`: the registry as one file, taken for this request and streamed, cut off when its reader stalls.
- * One at a time: each is a copy of the whole registry on the disk of the leader.
+ * `GET /api/mesoctl/v1/snapshot`: takes a registry snapshot and streams it, disconnecting a stalled reader. Only one
+ * runs at a time, because each copies the whole registry on the leader's disk.
  *
- * Invariant: the file has no name any more before its first byte leaves, so nothing is left of it, whatever happens; what a
- * crash left of an unfinished one is removed by the next.
+ * Invariant: the file is unlinked before the first byte is sent, so it cannot be left behind. A partial file from a
+ * crash is removed by the next download.
  */
 import { createReadStream, type ReadStream } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
@@ -14,21 +14,21 @@ import type { Exchange } from '../../../http/exchange.js';
 import { SCHEDULER_STREAM_LIMITS, type StreamLimits, type StreamWriter } from '../../../http/stream-writer.js';
 import { registryDirectory } from '../registry/registry-location.js';
 
-/** What it needs of a master. */
+/** The part of the handler context that the download uses. */
 export interface SnapshotSite {
   readonly config: { readonly workDir: string };
   readonly registry: {
-    /** To a new file at an absolute path. */
+    /** Writes a snapshot to a new file at an absolute path. */
     saveSnapshot(path: string): Promise<{ readonly index: number; readonly sizeBytes: number }>;
   };
-  /** Somebody has all of one. */
+  /** Records a completed snapshot download. */
   onSnapshotSaved(): void;
 }
 
-/** The rest of a slow reader's last megabytes may take as long as any others. */
+/** Gives a slow reader as much time for the final megabytes as for any others. */
 const LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, endDeadlineMs: SCHEDULER_STREAM_LIMITS.stallMs };
 
-/** A handler for one master. */
+/** Creates the download handler. Each master needs its own, because it tracks the running download. */
 export function createSnapshotDownload(): (site: SnapshotSite, exchange: Exchange) => Promise<void> {
   let isBusy = false;
   return async (site, exchange) => {
@@ -40,12 +40,12 @@ export function createSnapshotDownload(): (site: SnapshotSite, exchange: Exchang
     const refusal = await answer(site, exchange).finally(() => {
       isBusy = false;
     });
-    // Not before the next one may have it, and nothing is left of this one.
+    // Respond only after the cleanup, so that the client can retry immediately.
     if (refusal !== undefined) exchange.reject(refusal);
   };
 }
 
-/** Sends the snapshot, or says why there is none. */
+/** Sends the snapshot, or returns a rejection if it cannot be taken. */
 async function answer(site: SnapshotSite, exchange: Exchange): Promise<Rejection | undefined> {
   const { config, registry } = site;
   const path = join(registryDirectory(config.workDir), 'download.snapshot');
@@ -66,7 +66,7 @@ async function answer(site: SnapshotSite, exchange: Exchange): Promise<Rejection
   }
 }
 
-/** Resolves with whether the reader has all of it; if not, it is gone. */
+/** Streams the file. Resolves to false if the connection closed before the end. */
 async function send(file: FileHandle, index: number, exchange: Exchange): Promise<boolean> {
   const { size } = await file.stat();
   const stream = createReadStream('', { fd: file, autoClose: false });

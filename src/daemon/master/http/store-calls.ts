@@ -1,6 +1,7 @@
 /**
- * Calls of the extension API about the store and leases (docs/extension-api.md#the-store). Who may use which namespace is judged with the operation
- * itself; here it is found out who asks. The namespace `services` is the masters' own.
+ * Extension API calls for the key-value store and leases (docs/extension-api.md#the-store). This module identifies the
+ * caller, and namespace ownership is checked with the operation itself. The namespace `services` is reserved for the
+ * masters.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -13,10 +14,10 @@ import { parseLease, SERVICES_NAMESPACE } from '../../../wire/validation/store-c
 import type { ReceivedCall } from '../../http/handle-call.js';
 import type { MasterSite } from './site.js';
 
-/** Names the lease that a scheduler acts by: its calls are refused once somebody else has it. */
+/** Names the lease under which a scheduler acts. Its calls are rejected once another holder has the lease. */
 const LEASE_HEADER = 'mesoctl-lease';
 
-/** A call may have others too: nobody has validated those. */
+/** The payload field of each call type. Any other payload in a call is unvalidated and must not be read. */
 const PAYLOADS = {
   STORE_READ: 'store_read',
   STORE_WRITE: 'store_write',
@@ -55,7 +56,10 @@ export async function answerStoreCall(
   return undefined;
 }
 
-/** Why a call of a scheduler is refused for the lease that it names; undefined: it names none, or still has it. */
+/**
+ * Returns a rejection if the request names a lease that is no longer current. Undefined if it is current or none is
+ * named.
+ */
 export function refusalByLease(
   site: MasterSite,
   exchange: Exchange,
@@ -107,7 +111,7 @@ function namespaceOf(call: StoreCall): string {
   return call[PAYLOADS[call.type]]?.namespace ?? '';
 }
 
-/** Who asks for something of a namespace, as the registry judges it. */
+/** Returns the identity that the registry checks against the namespace's owner, or a rejection. */
 function writerOf(site: MasterSite, caller: Caller, namespace: string): registry.StoreWriter | Rejection {
   const { isRoot = false, level, principal, proof } = caller;
   const mayAll =
@@ -122,7 +126,10 @@ function writerOf(site: MasterSite, caller: Caller, namespace: string): registry
   return { principal };
 }
 
-/** 503 where nothing happened: another master may lead. */
+/**
+ * Maps a failure to 503 if nothing was changed, so that the client can try another master, and otherwise to an unknown
+ * outcome.
+ */
 function toRejection(error: unknown): Rejection {
   const isOpen = error instanceof MesoError && (error.code === 'OUTCOME_UNKNOWN' || error.code === 'TIMEOUT');
   return reject(isOpen ? 'unknown-outcome' : 'unavailable', messageOf(error));

@@ -1,6 +1,7 @@
 /**
- * The counts of `/state-summary`: tasks by state, and who has to do with whom, of some ten thousand agents and some hundred thousand tasks. Kept in
- * a few large arrays: as many small objects would hold the event loop up when they are collected.
+ * Computes the task counts and the agent-framework pairs of `/state-summary`, for tens of thousands of agents and
+ * hundreds of thousands of tasks. It uses a few large arrays, because collecting that many small objects would stall
+ * the event loop.
  */
 import { bytesAsText } from '../../../http/body-parts.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -17,37 +18,43 @@ export const COUNTED_STATES: readonly mesos.TaskState[] = [
   'TASK_ERROR',
   'TASK_UNREACHABLE',
 ];
-/** Of the other states, which are counted and not told. */
+/** The index shared by all other states, which are counted but not reported. */
 export const OTHERS = COUNTED_STATES.length;
 const NONE = -1;
 const ROOM = COUNTED_STATES.length + 1;
 
-/** Of the tasks on a page, by their place there. */
+/** The agent and state of each task on a page, as parallel arrays. */
 export interface TaskPlaces {
   readonly agentIds: readonly string[];
-  /** Their places among the counted ones. */
+  /** Indexes into `COUNTED_STATES`. */
   readonly states: Uint8Array;
 }
 
 interface FrameworkCounts {
   /** Tasks by state. */
   readonly states: Int32Array;
-  /** By number, in the order they were found. */
+  /** Indexes of the agents with tasks of the framework, in order of discovery. */
   readonly agents: readonly number[];
 }
 
-/** Agents have numbers in the order they are entered, frameworks in the order they are counted. */
+/**
+ * Accumulates task counts. Agents are indexed in the order of `enter` calls, and frameworks in the order of `count`
+ * calls.
+ */
 export class SummaryCounts {
-  /** Of agents, by number. */
+  /** Serialized agent ids, by agent index. */
   readonly entries: string[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #states: Int32Array;
-  /** Of an agent: the pair that was found last; of a pair: its framework, and the pair of the same agent before it. */
+  /**
+   * One linked list of frameworks per agent, in arrays: the head node by agent, then each node's framework and previous
+   * node.
+   */
   readonly #lastPair: number[] = [];
   readonly #frameworkOfPair: number[] = [];
   readonly #pairBefore: number[] = [];
 
-  /** `agents`: so many are told. Others are away; their tasks are unreachable or over. */
+  /** `agents` is the number of registered agents to report. Others have only unreachable or completed tasks. */
   constructor(readonly agents: number) {
     this.#states = new Int32Array(agents * ROOM);
   }
@@ -59,7 +66,7 @@ export class SummaryCounts {
     return number;
   }
 
-  /** May pause after each page. */
+  /** Counts one framework's tasks, yielding after each page. */
   *count(framework: number, pages: readonly TaskPlaces[]): Generator<void, FrameworkCounts, void> {
     const states = new Int32Array(ROOM);
     const agents: number[] = [];
@@ -94,7 +101,7 @@ export class SummaryCounts {
   }
 }
 
-/** An id as an entry of a list. */
+/** Serializes an id as a JSON list entry with a leading comma. */
 export function entryOf(id: string): string {
   return bytesAsText(`,${JSON.stringify(id)}`);
 }

@@ -1,9 +1,9 @@
 /**
- * Tunnels for clients that know neither TLS nor tokens: `mesoctl proxy` opens one for each of their connections, with its own credentials. From then on the
- * bytes of the client are HTTP as if it had connected here itself.
+ * Tunnels for clients that support neither TLS nor tokens. `mesoctl proxy` opens one per client connection with its own
+ * credentials, and the master then serves the client's bytes as an ordinary HTTP connection.
  *
- * Invariants: only the leader has tunnels, and loses them with its leadership: clients would follow a redirect to where they cannot speak. A request in a
- * tunnel passes every check of other requests.
+ * Invariants: only the leader has tunnels, and it closes them when it is deposed, because clients would follow a
+ * redirect to a master that they cannot access. Tunnelled requests pass the same checks as all others.
  */
 import type { Socket } from 'node:net';
 import type { Access } from '../../../http/access.js';
@@ -13,7 +13,7 @@ import { TUNNEL_PROTOCOL } from '../../../wire/tunnel-protocol.js';
 import { lend } from '../../http/callers/tunnel-callers.js';
 import type { MasterSite } from './site.js';
 
-/** Whoever is known may; each request in it has needs of its own. */
+/** Any authenticated caller may open a tunnel. Each request in it is authorized separately. */
 const ACCESS: Access = { realm: 'extension', need: 'by-call' };
 const SWITCHED = [
   'HTTP/1.1 101 Switching Protocols',
@@ -28,7 +28,7 @@ export class Tunnels implements Upgrade {
   readonly #serve: (socket: Socket) => void;
   readonly #open = new Set<Socket>();
 
-  /** `serve`: has the socket answered as any other connection. */
+  /** `serve` hands a socket to the HTTP server as an ordinary connection. */
   constructor(site: Pick<MasterSite, 'leader'>, serve: (socket: Socket) => void) {
     this.#site = site;
     this.#serve = serve;
@@ -45,7 +45,7 @@ export class Tunnels implements Upgrade {
     return undefined;
   };
 
-  /** This master leads no more. */
+  /** Closes all tunnels. Called when this master loses leadership. */
   close(): void {
     for (const socket of this.#open) socket.destroy();
   }

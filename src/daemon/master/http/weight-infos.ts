@@ -1,4 +1,4 @@
-/** The weights that were ever set, as the APIs show them; every other role weighs 1. */
+/** Lists the configured role weights for the APIs. All other roles have weight 1. */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterSite } from './site.js';
 

@@ -1,9 +1,9 @@
 /**
- * WHY of the extension API: the question as the allocator understands it, its answer as the wire carries it. What the question names must
- * exist: an unknown framework or agent is 404, never "no offers". Source: mesoctl/api.proto, `Why`.
+ * WHY of the extension API: converts the call to an allocator query and the result to wire format. An unknown framework
+ * or agent is a 404, never "no offers". Source: mesoctl/api.proto, `Why`.
  *
- * On a large cluster an answer takes a tenth of a second, so it is made in slices of SLICE_MS with a turn of the event loop between them,
- * one answer after the other: however many ask, the core gets its turns. The line is bounded, and so is the time in it.
+ * A query takes about 100 ms on a large cluster. Queries therefore run one at a time, in slices of `SLICE_MS`, so that
+ * they cannot starve the core. Both the queue length and the waiting time are limited.
  */
 import type { Clock, Instant } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
@@ -26,25 +26,27 @@ import type { MasterSite } from './site.js';
 export type WhySite = Pick<MasterSite, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
 
 const SLICE_MS = 4;
-/** A piece of work takes some microseconds; a look at the clock, a tenth of one. */
+/** Work units between clock checks. A unit takes a few microseconds, and reading the clock about a tenth of one. */
 const PIECES_PER_LOOK = 32;
-/** From the call to the answer. */
+/** Deadline of a query, including its time in the queue. */
 const DEADLINE_MS = 10_000;
-/** The one that is worked on included; a person or a view has one or two on their way. */
+/** Maximum number of queued and running queries. A user or UI has only one or two in flight. */
 const MAX_QUESTIONS = 32;
 
 const BUSY = reject('unavailable', `${MAX_QUESTIONS} questions wait for their answers: try again later`);
 const LATE = reject('unavailable', `The master is too busy to answer within ${DEADLINE_MS / 1000} s: try again later`);
 const DEPOSED = reject('unavailable', 'The leader changed meanwhile: ask again');
 
-/** Answers calls that passed validation (wire/validation/extension-call); `isGone`: nobody waits for the answer any more. */
+/**
+ * Handles a validated WHY call (wire/validation/extension-call). `isGone` returns whether the client has disconnected.
+ */
 export type WhyDesk = (
   site: WhySite,
   call: api.Call_Why,
   isGone: () => boolean,
 ) => Promise<api.Response_Why | Rejection>;
 
-/** For one master. */
+/** Creates a master's WHY handler with its queue. */
 export function createWhyDesk(): WhyDesk {
   let waiting = 0;
   let last: Promise<unknown> = Promise.resolve();
@@ -77,7 +79,7 @@ async function answerWhy(
     if (answer !== undefined) return describeAnswer(answer);
     await new Promise((resolve) => setImmediate(resolve));
     if (site.view() !== view) return DEPOSED;
-    // What is asked about may be gone by now.
+    // The queried framework or agent may have been removed between slices.
     const stop = findStop() ?? questionOf(view, call);
     if (isRejection(stop)) return stop;
   }

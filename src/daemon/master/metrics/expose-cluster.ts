@@ -1,6 +1,6 @@
 /**
- * What the leader tells Prometheus of its cluster besides the metrics of Mesos. Agents, frameworks and tasks are counted by the states that
- * lists, `top` and the web UI have.
+ * The leader's Prometheus metrics that have no Mesos equivalent. Agents, frameworks and tasks are counted by the states
+ * that lists, `top` and the web UI use.
  */
 import type { Exposition, Sample } from '../../metrics/exposition.js';
 import { RESOURCES } from '../../metrics/named-families.js';
@@ -41,7 +41,7 @@ function exposeStates(into: Exposition, view: MasterView): void {
   ]);
 }
 
-/** By state, in the order in which they are first named. */
+/** Counts by state, in insertion order. */
 class Counts {
   readonly #counts: Map<string, number>;
 
@@ -58,7 +58,9 @@ class Counts {
   }
 }
 
-/** Of the counters `master/task_failed/source_executor/reason_command_executor_failed`. */
+/**
+ * Converts counters such as `master/task_failed/source_executor/reason_command_executor_failed` to labelled samples.
+ */
 function exposeEndings(into: Exposition, counters: ReadonlyMap<string, number>): void {
   const samples: Sample[] = [];
   for (const [name, count] of counters) {

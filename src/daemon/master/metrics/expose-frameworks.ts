@@ -1,6 +1,6 @@
 /**
- * What Prometheus hears of single frameworks: the numbers that lists have of them. Those of `task launch` have no series of their own, since
- * there may be thousands in an hour.
+ * Per-framework Prometheus metrics, with the same figures as framework lists. `task launch` frameworks are excluded,
+ * because there may be thousands per hour.
  */
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../../wire/int64.js';

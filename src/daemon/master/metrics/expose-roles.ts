@@ -1,10 +1,10 @@
-/** What Prometheus hears of single roles. Amounts and shares are those of a role with everything below it. */
+/** Per-role Prometheus metrics. Amounts and shares include descendant roles. */
 import type { RoleUse } from '../../../offers/allocator/allocator.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import { RESOURCES } from '../../metrics/named-families.js';
 import { MOST_LISTED, type Reading, samplesOf } from './series.js';
 
-/** Longer names are cut in labels, and may then be those of others. */
+/** Maximum role name length. Longer names are skipped, because truncated labels could collide. */
 const MOST_CHARS = 200;
 
 const READINGS: readonly Reading<RoleUse>[] = [
@@ -14,7 +14,7 @@ const READINGS: readonly Reading<RoleUse>[] = [
 
 type Amounts = ReadonlyMap<string, number> | undefined;
 
-/** `least`: of an amount that is not there; undefined: it is no amount then. */
+/** Per-resource metrics of a role. `least` is the value for a missing amount; undefined omits the sample. */
 const AMOUNTS: readonly (readonly [
   name: string,
   help: string,

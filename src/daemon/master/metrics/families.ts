@@ -1,4 +1,4 @@
-/** What of the metrics of Mesos a master gives to Prometheus, and as what. See src/daemon/metrics/DESIGN.md. */
+/** Maps Mesos metrics to Prometheus metric families. See src/daemon/metrics/DESIGN.md. */
 import type { NamedFamily } from '../../metrics/named-families.js';
 
 const MESSAGES =
@@ -7,7 +7,7 @@ const MESSAGES =
   'framework_to_executor operation_status_update_acknowledgement register_slave reregister_slave unregister_slave status_update ' +
   'exited_executor update_slave executor_to_framework operation_status_update';
 
-/** Of every master. */
+/** The families that every master exports. */
 export const MASTER_FAMILIES: readonly NamedFamily[] = [
   {
     name: 'mesoctl_master_is_leader',
@@ -32,7 +32,7 @@ export const MASTER_FAMILIES: readonly NamedFamily[] = [
   },
 ];
 
-/** Of the leader. */
+/** The families that only the leader exports. */
 export const CLUSTER_FAMILIES: readonly NamedFamily[] = [
   {
     name: 'mesoctl_master_stream_subscribers',

@@ -1,5 +1,5 @@
 /**
- * Everything of `/metrics/snapshot`, and of `/metrics` what is a master's own: what the core counts, what the shell measures, the machine.
+ * Collects `/metrics/snapshot` and the master's part of `/metrics`: core counters, shell timings and system metrics.
  * See docs/protocol.md#metrics.
  */
 import { statSync } from 'node:fs';
@@ -23,20 +23,20 @@ import { CLUSTER_FAMILIES, MASTER_FAMILIES } from './families.js';
 import { MeasuredAllocator } from './measured-allocator.js';
 import { samplesOf } from './series.js';
 
-/** What others count. */
+/** Metric inputs from other components. */
 export interface MetricSources {
   readonly view: MasterView;
   readonly queueLength: number;
   readonly pendingRequests: number;
   /** Voting members of the cluster, as far as this master knows. */
   readonly ensembleSize: number;
-  /** As this master sees them now. */
+  /** Returns this master's current view of the Raft members. */
   members(): Promise<MembersPicture>;
-  /** What frameworks keep in the store. */
+  /** Returns the usage of each store namespace. */
   namespaces(): Promise<readonly StoreNamespace[]>;
 }
 
-/** The registrar's timers count a day in Mesos, the others an hour. */
+/** In Mesos, the registrar's timers have a one-day window and the others one hour. */
 const DAY_MS = 86_400_000;
 
 export class MasterMetrics {
@@ -55,7 +55,7 @@ export class MasterMetrics {
     private readonly config: Pick<MasterConfig, 'publishPerFrameworkMetrics' | 'storeLimitBytes' | 'workDir'>,
   ) {}
 
-  /** A scheduler call that did not reach the core. */
+  /** Counts a scheduler call that was rejected before it reached the core. */
   countInvalidSchedulerCall(): void {
     this.#invalidSchedulerCalls += 1;
   }
@@ -65,24 +65,24 @@ export class MasterMetrics {
     this.#authentications += 1;
   }
 
-  /** Unix seconds. */
+  /** When a registry snapshot was last downloaded, in Unix seconds. */
   get snapshotSavedAt(): number | undefined {
     return this.#snapshotAtMs === undefined ? undefined : this.#snapshotAtMs / 1000;
   }
 
-  /** Somebody has a whole snapshot of the registry. */
+  /** Records a completed snapshot download. */
   onSnapshotSaved(): void {
     this.#snapshotAtMs = this.clock.now().unixMs;
   }
 
-  /** Between `recovering` and `leading` the registry is read. */
+  /** Times the registry read, which lasts from `recovering` to `leading`. */
   onLeadership(kind: RegistryLeadership['kind']): void {
     if (kind === 'recovering') this.#electedMs = this.#nowMs();
     else if (kind === 'leading' && this.#electedMs !== undefined) this.#fetch.record(this.#nowMs() - this.#electedMs);
     if (kind !== 'recovering') this.#electedMs = undefined;
   }
 
-  /** The same registry, its proposals measured. */
+  /** Wraps the registry to time and count its proposals. */
   measureRegistry(registry: Registry): Pick<Registry, 'propose'> {
     return {
       propose: async (operations) => {
@@ -96,7 +96,7 @@ export class MasterMetrics {
     };
   }
 
-  /** An allocator whose runs are timed; `dueMs`: when the next one is to begin. */
+  /** Creates an allocator whose runs are timed. `dueMs` returns when the run was due. */
   createAllocator(options: AllocatorOptions, dueMs: () => number | undefined): Allocator {
     return new MeasuredAllocator(options, {
       clock: this.clock,
@@ -106,13 +106,13 @@ export class MasterMetrics {
     });
   }
 
-  /** By the names of Mesos; those of frameworks are the last, and read as they are asked for. */
+  /** Yields all metrics by Mesos name. Per-framework metrics come last and are computed lazily. */
   *collect(sources: MetricSources): Generator<Metric, void> {
     yield* sortByName(this.#collectCommon(sources));
     if (this.config.publishPerFrameworkMetrics) yield* sources.view.gaugesOfFrameworks();
   }
 
-  /** For Prometheus. Only the leader knows the cluster. */
+  /** Adds the Prometheus metrics. Only the leader exports cluster metrics. */
   async expose(sources: MetricSources, into: Exposition): Promise<void> {
     const { view } = sources;
     const metrics = this.#collectCommon(sources);
@@ -171,7 +171,7 @@ export class MasterMetrics {
   }
 }
 
-/** Connected ones include this master. */
+/** Exports the number of connected voters, including this master. */
 async function exposeMembers(into: Exposition, { members }: MetricSources): Promise<void> {
   const seen = await inTime(members());
   if (seen === undefined) return;

@@ -6,7 +6,7 @@ import type { TimingWindow } from '../../metrics/timing-window.js';
 
 export interface RunTimes {
   readonly clock: Clock;
-  /** Undefined: no run is due. */
+  /** Returns when the current run was due, or undefined if none is. */
   dueMs(): number | undefined;
   readonly run: TimingWindow;
   readonly latency: TimingWindow;
@@ -14,7 +14,7 @@ export interface RunTimes {
 
 export class MeasuredAllocator extends HierarchicalAllocator {
   readonly #times: RunTimes;
-  /** In the run that is not finished. */
+  /** Time spent so far in the current run. Undefined between runs. */
   #spentMs: number | undefined;
 
   constructor(options: AllocatorOptions, times: RunTimes) {

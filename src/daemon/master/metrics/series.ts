@@ -1,10 +1,10 @@
-/** Series of single roles and frameworks, bounded: who has a hundred thousand of them looks at them otherwise. */
+/** Helpers for per-role and per-framework series, with limited cardinality. */
 import type { Labels, Sample } from '../../metrics/exposition.js';
 
-/** Of each kind of thing: those that are there longest. */
+/** Maximum number of roles or frameworks with their own series. The oldest are chosen. */
 export const MOST_LISTED = 1_000;
 
-/** What a family says of one thing, and how its name ends; undefined: nothing. */
+/** A per-entity metric: name suffix, help text and value function. An undefined value omits the sample. */
 export type Reading<Thing> = readonly [name: string, help: string, read: (thing: Thing) => number | undefined];
 
 export function* samplesOf<Thing>(

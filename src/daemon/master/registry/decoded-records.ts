@@ -1,4 +1,7 @@
-/** What the documents of records say, each decoded once: those of accounts are read with every request, those of all nodes with every certificate. */
+/**
+ * Caches decoded registry records. Account records are read on every request, and all node records for every
+ * certificate.
+ */
 import type { Rejection } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import type { MessageType } from '../../../wire/schema.js';
@@ -11,7 +14,7 @@ export class DecodedRecords<T extends object> {
     this.#type = type;
   }
 
-  /** `value`: as the book has it. */
+  /** Decodes a record. `value` must be the buffer from `RecordBook`, because its identity is the cache key. */
   decode(value: Uint8Array): Readonly<T> | Rejection {
     let found = this.#known.get(value);
     if (found === undefined) {

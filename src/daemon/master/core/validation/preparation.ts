@@ -1,6 +1,6 @@
 /**
- * What the master fills in before it judges a task: resources in post-refinement format with the offer's role, the
- * framework of an executor, the type of a health check that old frameworks leave out. See docs/protocol.md#accept.
+ * Normalizes tasks before validation: converts resources to post-refinement format with the offer's role, and fills in
+ * an executor's framework id and the health check type that old frameworks omit. See docs/protocol.md#accept.
  */
 import { merged } from '../../../../base/merged.js';
 import { isRejection, type Rejection } from '../../../../base/rejection.js';
@@ -12,9 +12,9 @@ import { resourcesComplaint } from './resources.js';
 
 export interface PreparedTask {
   readonly info: mesos.TaskInfo;
-  /** Of `info`, tagged with allocation_info. */
+  /** The resources of `info`, tagged with allocation_info. */
   readonly resources: Resources;
-  /** What `resourcesComplaint` says of them. */
+  /** The validation error of the resources, if any. */
   readonly resourcesComplaint: string | undefined;
 }
 
@@ -25,8 +25,8 @@ interface PreparedResources {
 }
 
 /**
- * Prepares the tasks of one ACCEPT, one after the other. They nearly always ask for the same: tasks with the same plain resources
- * as their predecessor share one list and one `Resources`, which are read, checked and kept in memory once.
+ * Normalizes the tasks of one ACCEPT. They nearly always request the same resources, so a task with the same plain
+ * resources as its predecessor shares its list and `Resources`, which are parsed, validated and stored only once.
  */
 export class TaskPreparation {
   #given: readonly mesos.Resource[] = [];
@@ -60,8 +60,8 @@ export class TaskPreparation {
 }
 
 /**
- * Member by member, all of them always: a spread costs ten times as much, and what it makes is as much slower to read. The type
- * sees to it that no member is forgotten.
+ * Copies a task field by field, because a spread is ten times slower to create and to read. The return type ensures
+ * that no field is missed.
  */
 function taskWith(
   task: mesos.TaskInfo,
@@ -88,7 +88,7 @@ function taskWith(
   };
 }
 
-/** The same names with the same amounts and roles in the same order, and nothing else said of them. False for all other resources. */
+/** Returns whether both lists contain only plain scalars, with the same names, amounts and roles in the same order. */
 function samePlainResources(left: readonly mesos.Resource[], right: readonly mesos.Resource[]): boolean {
   if (left.length !== right.length) return false;
   for (let i = 0; i < left.length; i++) if (!samePlainResource(left[i], right[i])) return false;
@@ -131,7 +131,10 @@ export function preparedExecutor(
   return merged(executor, { resources, framework_id: executor.framework_id ?? { value: frameworkId } });
 }
 
-/** With `role` undefined (operator calls) nothing is allocated. Operations that are no conversions are left alone. */
+/**
+ * Normalizes the resources of a reservation or volume operation. For operator calls, `role` is undefined and no
+ * allocation role is added.
+ */
 export function preparedOperation(
   operation: mesos.Offer_Operation,
   role: string | undefined,

@@ -1,12 +1,12 @@
 /**
- * Rules for the resources of tasks and executors that a single well-formed Resource does not show.
- * See docs/protocol.md#task-validation.
+ * Validates task and executor resources beyond the well-formedness of each Resource. See
+ * docs/protocol.md#task-validation.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateId } from '../../../../wire/validation/ids.js';
 
-/** Prepared resources of one task or executor. */
+/** Returns an error message if the normalized resources of a task or executor are invalid. */
 export function resourcesComplaint(resources: readonly mesos.Resource[]): string | undefined {
   return (
     gpusComplaint(resources) ??
@@ -78,9 +78,12 @@ function mixComplaint(resources: readonly mesos.Resource[]): string | undefined 
   return mixed === undefined ? undefined : `revocable and non-revocable '${mixed.name}' are mixed`;
 }
 
-/** Ports or set items that several of `lists` claim. As in Mesos, what one list names twice counts once. */
+/**
+ * Returns an error message if several lists claim the same port or set item. Duplicates within one list are allowed, as
+ * in Mesos.
+ */
 export function overlapComplaint(lists: readonly (readonly mesos.Resource[])[]): string | undefined {
-  // Loops: this is asked for every task, and `flatMap` is slow.
+  // Use loops, because this runs for every task and `flatMap` is slow.
   const parts: Resources[] = [];
   for (const list of lists) {
     const claims = list.filter(({ type }) => type !== 'SCALAR');

@@ -1,6 +1,6 @@
 /**
- * What whoever asks may do, in terms of frameworks, tasks and operations: which actions and objects each comes to is Mesos' choice
- * (src/master/authorization.cpp there). What follows from a no is said where these are asked. See docs/security.md.
+ * Authorizes registrations, launches and operations. The actions and objects that each requires follow Mesos (its
+ * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
  */
 import { type Caller, isServices } from '../../../../security/caller.js';
 import { type MesosActionName, SEEING_EVERYTHING } from '../../../../security/rules/actions.js';
@@ -14,32 +14,32 @@ import { rootPowerOf } from '../../../../wire/validation/root-power.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { FrameworkScope } from '../model/view.js';
 
-/** An action and what it is done to; undefined: whatever there is. */
+/** An action and its object. An undefined object stands for any object. */
 export type Asked = readonly [action: MesosActionName, object?: ActionObject | undefined];
 
 export function mayAll(approver: Approver, caller: Caller, asked: readonly Asked[]): boolean {
   return asked.every(([action, object]) => approver.approves(caller, action, object));
 }
 
-/** Whether nothing of the cluster is kept from them. */
+/** Returns whether the caller may view the whole cluster. */
 export function seesEverything(approver: Approver, caller: Caller): boolean {
   return SEEING_EVERYTHING.every((action) => approver.approvesAll(caller, action));
 }
 
-/** Equal for those who see the same; '': everything. */
+/** Returns a key that is equal for callers with the same visibility. '' means unrestricted. */
 export function sightOf(approver: Approver, caller: Caller): string {
   if (seesEverything(approver, caller)) return '';
-  // All that rules look at.
+  // These are all the caller fields on which authorization depends.
   const { claims, isRoot, level, principal, roles, runAs } = caller;
   return JSON.stringify([principal, level, roles, runAs, isRoot, claims]);
 }
 
-/** A scheduler that nobody asked who it is acts as the principal that its framework names. */
+/** Returns the identity to authorize. An unauthenticated scheduler acts as the principal in its FrameworkInfo. */
 export function schedulerOf(caller: Caller, { principal }: mesos.FrameworkInfo): Caller {
   return caller.principal !== undefined || principal === undefined ? caller : { ...caller, principal };
 }
 
-/** In the words of Mesos: why `caller` does not speak for the framework. */
+/** Returns the Mesos error message if the authenticated principal differs from the framework's. */
 export function principalComplaint({ principal }: Caller, info: mesos.FrameworkInfo): string | undefined {
   if (principal === undefined || principal === info.principal) return undefined;
   return `Authenticated principal '${principal}' does not match principal '${info.principal ?? ''}' set in \`FrameworkInfo\``;
@@ -50,7 +50,7 @@ export function frameworkObject({ info, roles }: FrameworkScope, value: string, 
   return { value, owner: info.principal, roles: role === undefined ? [...roles] : [role] };
 }
 
-/** In the words of Mesos. */
+/** Returns the Mesos error message if the caller may not register a framework with these roles. */
 export function registrationComplaint(
   approver: Approver,
   caller: Caller,
@@ -66,7 +66,7 @@ export function registrationComplaint(
     : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }`;
 }
 
-/** Why the agent may not come in with what it says to be reserved on it. */
+/** Returns an error message if the caller may not register an agent with these static reservations. */
 export function agentComplaint(approver: Approver, caller: Caller, info: mesos.AgentInfo): string | undefined {
   const roles = new Set((info.resources ?? []).map((resource) => roleOf(stackOf(resource).at(-1))));
   roles.delete(DEFAULT_ROLE);
@@ -80,13 +80,13 @@ export function agentComplaint(approver: Approver, caller: Caller, info: mesos.A
     : `${nameOf(caller)} is not authorized to ${refused}: see --acls of the masters`;
 }
 
-/** `role`: of the offer. Everybody as whom something of the task runs must be allowed. */
+/** Returns an error message unless the caller may run as every user that the task uses. `role` is the offer's role. */
 export function rightsComplaint(
   approver: Approver,
   caller: Caller,
   { info, task, role }: { readonly info: mesos.FrameworkInfo; readonly task: mesos.TaskInfo; readonly role: string },
 ): string | undefined {
-  // In open clusters a launch, of which there are many, costs nothing more.
+  // Fast path for open clusters, because launches are frequent.
   if (approver === ALLOWS_EVERYTHING) return undefined;
   for (const value of usersOfTask(task, info))
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
@@ -104,7 +104,10 @@ export function mayRunAsRoot(approver: Approver, caller: Caller, info: mesos.Fra
   return approver.approves(caller, 'run_tasks', { value: 'root', owner: info.principal, roles: [role] });
 }
 
-/** Of a prepared operation: its resources are in the format with a stack of reservations. */
+/**
+ * Returns an error message if the caller may not perform the operation. Its resources must be in the reservation stack
+ * format.
+ */
 export function operationComplaint(
   approver: Approver,
   caller: Caller,
@@ -114,7 +117,7 @@ export function operationComplaint(
   return refused === undefined ? undefined : `${nameOf(caller)} is not authorized to ${refused}`;
 }
 
-/** The first that is forbidden, in words. */
+/** Describes the first denied permission, or returns undefined if all are granted. */
 function refusedOf(approver: Approver, caller: Caller, asked: readonly Asked[]): string | undefined {
   const refused = asked.find(([action, object]) => !approver.approves(caller, action, object));
   if (refused === undefined) return undefined;
@@ -146,14 +149,17 @@ function askedBy(operation: mesos.Offer_Operation): readonly Asked[] {
       return [ofRole('resize_volumes', volume === undefined ? undefined : stackOf(volume).at(-1))];
     }
     default:
-      // Of disks: no agent has what they need, and they are refused for that.
+      // Disk operations need a resource provider and are rejected as unsupported elsewhere.
       return [];
   }
 }
 
 type Reservation = mesos.Resource_ReservationInfo | undefined;
 
-/** With a source, what it does not have in common with the target is undone first, then done anew. */
+/**
+ * Returns the permissions for RESERVE. With a `source`, the reservations that differ from the target are unreserved and
+ * then reserved again.
+ */
 function reservations({ resources = [], source = [] }: mesos.Offer_Operation_Reserve): readonly Asked[] {
   if (source.length === 0) return resources.map((resource) => ofRole('reserve_resources', stackOf(resource).at(-1)));
   const target = resources[0] === undefined ? [] : stackOf(resources[0]);

@@ -1,6 +1,6 @@
 /**
- * Whether a task may be launched here and now: the rules that need the state of the master beside the message itself.
- * First failure wins. See docs/protocol.md#task-validation.
+ * Validates a task launch against the master's state. The first error is returned. See
+ * docs/protocol.md#task-validation.
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -12,7 +12,7 @@ import { overlapComplaint } from './resources.js';
 
 type TaskIds = Pick<ReadonlySet<string>, 'has'>;
 
-/** Where a launch is to happen and what is left to pay for it. */
+/** The framework and agent of a launch, and the offered resources available to it. */
 export interface LaunchSite {
   readonly framework: { readonly id: string; readonly tasks: TaskIds; readonly unreachableTasks: TaskIds };
   readonly agent: Pick<AgentRecord, 'id' | 'capabilitySet' | 'holdings'>;
@@ -20,7 +20,7 @@ export interface LaunchSite {
   readonly remaining: Resources;
 }
 
-/** A prepared task of a LAUNCH. */
+/** Returns an error message if a normalized task of a LAUNCH is invalid. */
 export function launchComplaint(site: LaunchSite, prepared: PreparedTask): string | undefined {
   const task = prepared.info;
   return (
@@ -32,7 +32,7 @@ export function launchComplaint(site: LaunchSite, prepared: PreparedTask): strin
   );
 }
 
-/** Rules 1 to 11: the same for tasks of groups. */
+/** Checks rules 1 to 11, which also apply to tasks in groups. */
 export function taskComplaint(site: LaunchSite, prepared: PreparedTask): string | undefined {
   const { framework, agent } = site;
   const { info: task, resources } = prepared;
@@ -100,7 +100,7 @@ function holdsShared(offered: Resources, parts: readonly Resources[]): boolean {
   return parts.every((part) => offered.contains(part.shared()));
 }
 
-/** Absent means true. */
+/** Returns the task's `share_cgroups`, which defaults to true. */
 export function sharesCgroups(task: mesos.TaskInfo): boolean {
   return task.container?.linux_info?.share_cgroups !== false;
 }

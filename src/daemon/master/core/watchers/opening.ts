@@ -1,7 +1,8 @@
 /**
- * What a new watcher is told first, all that it may see: sliced work, one agent, framework, offer or task per unit, in SNAPSHOT events that a
- * step's end closes. Every unit reads the books anew, and whatever changes in between is told as it changes, so parts need not be of
- * one moment. While the stream's queue is long the rest waits: the master never holds a whole one for a slow reader.
+ * Sends the initial snapshot to a new subscriber of the extension stream. It is built incrementally, one entity per
+ * unit, in SNAPSHOT events that are flushed at the end of each step. Each unit reads the current state and concurrent
+ * changes are published as usual, so the parts need not reflect one instant. The snapshot pauses under back-pressure,
+ * so the master never buffers all of it for a slow reader.
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
@@ -12,7 +13,7 @@ import type { Watcher } from '../step/watchers.js';
 import { join, type Topic, tellEvent } from '../tell/broadcast.js';
 import { countsOf, tellRoles } from '../tell/usage.js';
 
-/** Goes on with it as long as the reader keeps up; lets other work in between. */
+/** Schedules the next slice of the snapshot, unless the subscriber is backlogged. */
 export function continueOpening(context: Context, watcher: Watcher): void {
   if (watcher.opening !== undefined && !watcher.backlogged) context.jobs.add(slice(context, watcher));
 }
@@ -27,7 +28,7 @@ function* slice(context: Context, watcher: Watcher): Generator<void, void> {
   continueOpening(context, watcher);
 }
 
-/** `onEnd`: runs after SNAPSHOT_END. */
+/** Generates a subscriber's snapshot, and calls `onEnd` after SNAPSHOT_END. */
 export function* openingFor(context: Context, watcher: Watcher, onEnd: () => void): Generator<void, void> {
   const { audience, interests } = watcher;
   const { cluster } = audience;
@@ -42,7 +43,10 @@ export function* openingFor(context: Context, watcher: Watcher, onEnd: () => voi
   onEnd();
 }
 
-/** All watchers of roles are brought up to date first, so that from here on one list says what each of them was told. */
+/**
+ * Sends roles and counts. Existing subscribers are updated first, so that one table records what the whole group has
+ * received.
+ */
 function* sums(context: Context, watcher: Watcher): Generator<void, void> {
   const { audience, interests } = watcher;
   const snapshot: api.Event_Snapshot = {};
@@ -87,7 +91,7 @@ function* allFrameworks(cluster: MasterView): Generator<FrameworkView, void> {
 
 function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<void, void> {
   for (const framework of allFrameworks(cluster)) {
-    // The history is a ring that turns; a copy does not.
+    // Iterate over a copy, because the ring buffer can rotate between units.
     for (const task of [...framework.completedTasks]) {
       if (isNewest(framework, task)) add(taskPicture(task));
       yield;
@@ -100,7 +104,7 @@ function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<v
   }
 }
 
-/** Whether a completed task is still known and what its id stands for. */
+/** Returns whether a completed task is still in the history and is the newest task with its id. */
 function isNewest({ tasks: live, unreachableTasks, completedTasks }: FrameworkView, task: TaskView): boolean {
   if (task.place !== 'completed' || live.has(task.id) || unreachableTasks.has(task.id)) return false;
   return completedTasks.find(task.id) === task;

@@ -1,7 +1,7 @@
 /**
- * SUBSCRIBE of the extension API: SUBSCRIBED, all there is, and from then on whatever happens, with a heartbeat in each second
- * without another event. Beyond the maximum the oldest watcher is dropped. Who may see a part of the cluster is told of that part, as if it was all.
- * Source: mesoctl/api.proto, `Event`.
+ * SUBSCRIBE of the extension API: sends SUBSCRIBED, a snapshot, and then every change, with a heartbeat after each idle
+ * second. At the subscriber limit, the oldest is dropped. A restricted caller receives only the visible part of the
+ * cluster. Source: mesoctl/api.proto, `Event`.
  */
 import type { Caller } from '../../../../security/caller.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -52,17 +52,20 @@ function audienceOf(context: Context, caller: Caller, view: MasterView): Audienc
   });
 }
 
-/** Also again, when it comes to see other things: receivers take SUBSCRIBED for the beginning of all there is. */
+/**
+ * Sends SUBSCRIBED and starts a snapshot. Also called when visibility changes, because clients reset their state on
+ * SUBSCRIBED.
+ */
 function begin(context: Context, watcher: Watcher, info: api.Response_Info): void {
   const { audience } = watcher;
   const isTold = watcher.opening !== undefined;
   tellEvent(context, audience, watcher, { type: 'SUBSCRIBED', subscribed: subscribed(context, audience, info) });
   watcher.opening = openingFor(context, watcher, () => endOpening(context, watcher));
-  // Whoever tells the one before goes on with this one.
+  // If a snapshot was in progress, its scheduled work continues with the new one.
   if (!isTold) continueOpening(context, watcher);
 }
 
-/** Every kind there is takes the counts too. */
+/** Returns the requested kinds. A subscription to all kinds also includes the counts. */
 function interestsOf({ kinds = [] }: api.Call_Subscribe): ReadonlySet<Interest> {
   const wanted = WATCHED_KINDS.filter((kind) => kinds.length === 0 || kinds.includes(kind));
   return new Set<Interest>(wanted.length === WATCHED_KINDS.length ? [...wanted, 'COUNTS'] : wanted);
@@ -76,7 +79,7 @@ function makeRoom(context: Context): void {
 }
 
 function subscribed({ state }: Context, { eyes }: Audience, info: api.Response_Info): api.Event_Subscribed {
-  // How much they will see is known when it was looked through.
+  // The totals for a restricted caller are unknown until the snapshot has been filtered.
   if (eyes !== undefined) return { info, heartbeat_interval_seconds: HEARTBEAT_S, partial: true, roles: eyes.boundTo };
   const { frameworks, completedFrameworks } = state;
   let tasks = 0;
@@ -103,7 +106,7 @@ function endWatch(context: Context, watcher: Watcher): void {
   context.outbox.closeStream(watcher.connectionId);
 }
 
-/** The stream ended, from either side. */
+/** Handles an extension stream that either side has closed. */
 export function handleWatchClosed(context: Context, connectionId: ConnectionId): void {
   const watcher = context.watchers.get(connectionId);
   if (watcher !== undefined) forget(context, watcher);
@@ -120,7 +123,7 @@ function forget(context: Context, watcher: Watcher): void {
   audience.usageTimer = undefined;
 }
 
-/** `high`: the reader is behind; its opening waits for it. */
+/** Pauses the snapshot when the subscriber falls behind (`high`), and resumes it otherwise. */
 export function handleWatchBacklog(context: Context, connectionId: ConnectionId, high: boolean): void {
   const watcher = context.watchers.get(connectionId);
   if (watcher === undefined || watcher.backlogged === high) return;
@@ -128,7 +131,7 @@ export function handleWatchBacklog(context: Context, connectionId: ConnectionId,
   continueOpening(context, watcher);
 }
 
-/** A heartbeat when it has heard nothing for the interval; the timer is only moved on when it comes. */
+/** Sends a heartbeat after an idle interval. The timer is rescheduled only when it fires, not on every event. */
 function awaitSilence(context: Context, watcher: Watcher): void {
   const dueMs = watcher.lastEventMs + WATCH_HEARTBEAT_MS;
   watcher.heartbeat = context.timers.arm(dueMs, () => {
