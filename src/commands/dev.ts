@@ -3,7 +3,7 @@ import { BaseCommand } from '../cli/base-command.js';
 import { taskFlags, taskInputOf } from '../cli/launch/task-flags.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Runs a cluster on this machine that leaves nothing behind. */
+/** Runs a temporary local cluster and cleans it up on exit. */
 export default class Dev extends BaseCommand {
   static override summary = 'Run a whole cluster on this machine: for one command, or until Ctrl-C.';
   static override description = [

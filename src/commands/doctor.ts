@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.js';
 import { Flags } from '../cli/oclif.js';
 
-/** Says what this machine offers an agent. */
+/** Checks which agent features this machine supports. */
 export default class Doctor extends BaseCommand {
   static override summary = 'Say what this machine offers for each isolator, and what to do about what is missing.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../cli/base-command.js';
 import { queryFlags } from '../cli/client-flags.js';
 import { Flags } from '../cli/oclif.js';
 
-/** What happens, as it happens. */
+/** Streams cluster events. */
 export default class Events extends BaseCommand {
   static override summary = 'Follow what happens in the cluster: agents, frameworks, tasks, offers, roles.';
   static override description = [

@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
 
-/** Makes this user known to a secured cluster. */
+/** Logs in to a secured cluster and saves the credentials. */
 export default class Login extends BaseCommand {
   static override summary = 'Log in to a secured cluster: commands typed here are yours from then on.';
   static override description = [

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.js';
 import { queryFlags } from '../cli/client-flags.js';
 
-/** Ends a login. */
+/** Revokes and deletes the token of a login. */
 export default class Logout extends BaseCommand {
   static override summary = 'Log out of a cluster: the token that a login left here counts no more.';
   static override examples = ['mesoctl logout', 'mesoctl logout -c prod'];

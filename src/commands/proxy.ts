@@ -2,7 +2,7 @@ import { BaseCommand } from '../cli/base-command.js';
 import { queryFlags } from '../cli/client-flags.js';
 import { Flags } from '../cli/oclif.js';
 
-/** A secured cluster for clients that know no TLS. */
+/** Proxies a secured cluster for clients without TLS support. */
 export default class ProxyCommand extends BaseCommand {
   static override summary =
     'Lend your login to clients that know neither TLS nor tokens, by a plain port of this machine.';

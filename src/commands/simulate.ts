@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { Args, Flags } from '../cli/oclif.js';
 
-/** What a cluster would do. */
+/** Simulates resource allocation for a scenario in virtual time. */
 export default class Simulate extends BaseCommand {
   static override summary =
     "Simulate who would get what: the real allocator, an invented cluster's work, virtual time.";

@@ -4,7 +4,7 @@ import { Flags } from '../cli/oclif.js';
 import { runTop } from '../cli/top/run-top.js';
 import { SCREEN_NAMES } from '../cli/top/settings.js';
 
-/** The whole cluster on one screen, live. */
+/** Shows a live terminal dashboard of the cluster. */
 export default class Top extends BaseCommand {
   static override summary = 'Show the whole cluster on one screen, live; act on what is wrong.';
   static override description = [

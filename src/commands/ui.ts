@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.js';
 import { queryFlags, showFlags } from '../cli/client-flags.js';
 
-/** The same cluster in a browser. */
+/** Prints the URL of the web UI. */
 export default class Ui extends BaseCommand {
   static override summary = 'Print an address of the web UI; in a secured cluster it signs a browser in as you, once.';
   static override examples = ['mesoctl ui', 'xdg-open "$(mesoctl ui)"                             open it at once'];

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.js';
 import { queryFlags, showFlags } from '../cli/client-flags.js';
 
-/** Who the masters take the user for. */
+/** Shows the authenticated user and its permissions. */
 export default class Whoami extends BaseCommand {
   static override summary = 'Show who you are to the cluster, what you may there, and until when.';
   static override examples = ['mesoctl whoami', 'mesoctl whoami -c prod --json'];

@@ -3,7 +3,7 @@ import { showFlags } from '../cli/client-flags.js';
 import { Args, Flags } from '../cli/oclif.js';
 import { servicesFlags } from '../cli/services/services-flags.js';
 
-/** Why something is as it is, and what to do first. */
+/** Explains why a workload is not placed or has terminated, and suggests a first step. */
 export default class Why extends BaseCommand {
   static override summary = 'Say why something gets no offers or has ended, and what to do first.';
   static override description = [

@@ -36,7 +36,7 @@ export const imageFlags = {
 
 export const taskFlags = {
   name: Flags.string({ summary: 'name of the task (default: that of the program)', helpValue: 'NAME' }),
-  // Without `default`: --resources may have them as well.
+  // These flags have no oclif `default`, because --resources may set the same amounts.
   cpus: Flags.string({ summary: `cores (${DEFAULT_CPUS})`, helpValue: 'N' }),
   mem: Flags.string({ summary: `memory, the limit of the task: 512, 512M, 2G (${DEFAULT_MEM})`, helpValue: 'MB' }),
   disk: Flags.string({ summary: `disk (${DEFAULT_DISK})`, helpValue: 'MB' }),
@@ -247,7 +247,7 @@ function healthInputOf(flags: TaskFlags): HealthInput {
   };
 }
 
-/** It can be read once. */
+/** Rejects flag combinations that would read stdin more than once. */
 function checkStdin(flags: TaskFlags): void {
   const readers = [...(flags['env-file'] ?? []), flags['image-secret-file']].filter((path) => path === STDIN);
   if (readers.length > 1) throw badFlag('--env-file', 'stdin can be read only once');
@@ -260,7 +260,7 @@ async function readEnvFile(path: string): Promise<readonly string[]> {
   throw badFile('--env-file', path, pairs.message);
 }
 
-/** Of pairs with the same name the last one, in its place. */
+/** Keeps only the last NAME=VALUE pair for each name, preserving order. */
 function lastOfEach(pairs: readonly string[]): readonly string[] {
   const nameOf = (pair: string) => pair.split('=', 1)[0];
   const last = new Map(pairs.map((pair, i) => [nameOf(pair), i]));

@@ -1,10 +1,10 @@
-/** `--network`, `--publish` and `--hostname`: where a task is to be found, and by which ports. Pure. */
+/** Parses `--network`, `--publish` and `--hostname` into a task's network settings. */
 
 import { isHostname } from '../../base/text/hostname.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag } from '../bad-flag.js';
 
-/** As the command line gives it. */
+/** The unparsed network flags. */
 export interface NetworkInput {
   readonly networks?: readonly string[] | undefined;
   readonly publish?: readonly string[] | undefined;
@@ -12,22 +12,22 @@ export interface NetworkInput {
 }
 
 export interface PublishedPort {
-  /** Of the machine; undefined: any that is offered. */
+  /** Undefined accepts any offered host port. */
   readonly hostPort: number | undefined;
   readonly containerPort: number;
   readonly protocol: 'tcp' | 'udp';
 }
 
 export interface TaskNetwork {
-  /** Empty: that of the machine. */
+  /** Names of the networks to join. Empty means the host network. */
   readonly names: readonly string[];
   readonly ports: readonly PublishedPort[];
   readonly hostname: string | undefined;
 }
 
-/** As Docker calls it; no network of that name can be had. */
+/** Docker's name for the host network. No container network can have this name. */
 const NETWORK_OF_MACHINE = 'host';
-/** The one that needs nothing but an agent. */
+/** The built-in network, which needs no plugin or configuration. */
 const DEFAULT_NETWORK = 'bridge';
 const PORT = /^(?:(\d{1,5}):)?(\d{1,5})(?:\/(tcp|udp))?$/i;
 
@@ -72,14 +72,17 @@ function isPort(port: number): boolean {
   return port >= 1 && port <= 65_535;
 }
 
-/** `hostPorts`: of each published port the one that the task got. undefined: the network of the machine. */
+/**
+ * Builds the network infos, or undefined for the host network. `hostPorts` has the assigned host port for each
+ * published port.
+ */
 export function networkInfosOf(
   { names, ports }: TaskNetwork,
   hostPorts: readonly number[],
 ): mesos.NetworkInfo[] | undefined {
   if (names.length === 0) return undefined;
   const port_mappings = portMappingsOf(ports, hostPorts);
-  // One way in is enough, and two networks cannot have the same port of the machine.
+  // Publish only on the first network, because two networks cannot map the same host port.
   return names.map((name, i) => (i === 0 && port_mappings.length > 0 ? { name, port_mappings } : { name }));
 }
 

@@ -1,4 +1,4 @@
-/** Where the task of a command is, and how to reach it. */
+/** The placement of a launched task, and the addresses for reaching it. */
 import { type Address, hostAndPort } from '../../net/address.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
@@ -10,11 +10,11 @@ export interface TaskPlace {
   readonly agent: Address | undefined;
   /** Virtual path of its sandbox. */
   readonly sandbox: string;
-  /** Ports of the machine that lead to it; undefined: it asked for none. */
+  /** The task's host port mappings. Undefined if it publishes no ports. */
   readonly published?: readonly mesos.NetworkInfo_PortMapping[] | undefined;
 }
 
-/** `10.0.0.4:31005 leads to port 80 of web.11d0`, for each that is published. */
+/** Describes each published port, such as `10.0.0.4:31005 leads to port 80 of web.11d0`. */
 export function describePorts({ agent, hostname, published = [], taskId }: TaskPlace): readonly string[] {
   return published.map(({ container_port, host_port, protocol }) => {
     const way = hostAndPort(agent?.host ?? hostname, host_port);

@@ -1,4 +1,6 @@
-/** What `task launch` and `dev` are asked to run, checked. Pure but for the names of the user and of its environment. */
+/**
+ * Parses and validates the task that `task launch` and `dev` run. The caller supplies the user name and environment.
+ */
 import { MesoError, messageOf } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -21,41 +23,41 @@ export interface TaskRequest extends WantedResources {
   readonly command: mesos.CommandInfo;
   readonly image?: mesos.Image | undefined;
   readonly dockerSemantics?: DockerSemantics | undefined;
-  /** Who makes its container; undefined: the agent. */
+  /** The external container runtime. Undefined selects the agent's built-in containerizer. */
   readonly runtime?: RuntimeRequest | undefined;
   readonly volumes?: readonly mesos.Volume[] | undefined;
   readonly network: TaskNetwork;
-  /** Its cpus and memory are revocable. */
+  /** Whether the task's CPUs and memory are revocable. */
   readonly onLoan?: boolean | undefined;
   readonly role: string;
   readonly user: string;
   readonly healthCheck?: mesos.HealthCheck | undefined;
-  /** undefined: as agents have it. */
+  /** Undefined uses the agent's default. */
   readonly killPolicy?: mesos.KillPolicy | undefined;
   readonly maxCompletionTime?: mesos.DurationInfo | undefined;
 }
 
-/** As the command line gives it. */
+/** The unparsed flags that describe a task. */
 export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessInput {
   readonly image?: string | undefined;
-  /** The text of a Docker configuration. */
+  /** Contents of a Docker configuration file with registry credentials. */
   readonly imageSecret?: string | undefined;
-  /** Its registry is asked although the agent has it. */
+  /** Whether to check the registry even if the agent has the image. */
   readonly mustPull?: boolean | undefined;
-  /** As `parseTaskVolume` reads them. */
+  /** Values of `--volume`; see `parseTaskVolume`. */
   readonly volumes?: readonly string[] | undefined;
   readonly volumeDriver?: string | undefined;
   readonly name?: string | undefined;
   readonly onLoan?: boolean | undefined;
   /** NAME=VALUE, or NAME to pass on the caller's own value. */
   readonly env: readonly string[];
-  /** As `parseTaskFile` reads them. */
+  /** Values of `--uri`; see `parseTaskFile`. */
   readonly uris?: readonly string[] | undefined;
   readonly user?: string | undefined;
   readonly health?: HealthInput | undefined;
-  /** From SIGTERM to SIGKILL. */
+  /** Grace period between the stop signal and SIGKILL. */
   readonly grace?: string | undefined;
-  /** From its start; undefined: it may run for ever. */
+  /** Maximum run time. Undefined means no limit. */
   readonly killAfter?: string | undefined;
 }
 
@@ -103,7 +105,9 @@ export function parseTaskRequest(input: TaskRequestInput, { userName, env }: Sur
   };
 }
 
-/** A whole system has to stop its services one by one. */
+/**
+ * Returns the kill policy. A system container gets a longer grace period, because it stops its services sequentially.
+ */
 function killPolicyOf(
   { grace, runtime, words }: TaskRequestInput,
   hasDockerSemantics: boolean,
@@ -117,7 +121,7 @@ function durationOf(flag: string, text: string): mesos.DurationInfo {
   return { nanoseconds: Math.round(checkFlag(flag, parseDuration(text)) * NS_PER_MS) };
 }
 
-/** `NAME=VALUE`, or `NAME` for what `env` has. */
+/** Parses `NAME=VALUE` pairs. A bare `NAME` takes its value from `env`. */
 export function parseEnvironment(
   pairs: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
@@ -153,7 +157,7 @@ function imageOf({ image, imageSecret, mustPull = false, runtime }: TaskRequestI
   return { type: 'DOCKER', docker: { name: image, config }, ...(mustPull ? { cached: false } : {}) };
 }
 
-/** Of the machine, with a whole system in it. */
+/** Whether `image` is a host directory with the root file system for an LXC container. */
 function isDirectory(image: string, runtime: TaskRequestInput['runtime']): boolean {
   return runtime === 'lxc' && image.startsWith('/');
 }
@@ -164,7 +168,7 @@ function volumesOf(input: TaskRequestInput): readonly mesos.Volume[] | undefined
   return volumes?.map((volume) => checkFlag('--volume', parseTaskVolume(volume, surroundings)));
 }
 
-/** The words do not name a program if they are arguments of an ENTRYPOINT. */
+/** Derives the default task name from the program, or from the image if the words are arguments of its ENTRYPOINT. */
 function nameOfTask({ areWordsArguments, entrypoint, image, runtime, words }: TaskRequestInput): string {
   const areArguments = runtime === 'docker' || areWordsArguments === true || entrypoint !== undefined;
   if (image === undefined || (words.length > 0 && !areArguments)) return nameOfProgram(words);
@@ -187,7 +191,10 @@ function nameOfProgram(words: readonly string[]): string {
   return asciiWordOf(program.split('/').at(-1) ?? '').slice(0, 60);
 }
 
-/** What a name gives to the id of its task, which is also a directory and typed in commands: `ete` of `été`, `q-logs` of `/q/logs`. */
+/**
+ * Converts a name to a task ID prefix that is safe in paths and shells: `été` becomes `ete`, and `/q/logs` becomes
+ * `q-logs`.
+ */
 export function idWordOf(name: string): string {
   return asciiWordOf(name.normalize('NFKD').replaceAll(/\p{M}/gu, '')).slice(0, 100);
 }

@@ -1,4 +1,4 @@
-/** `--cpus`, `--mem`, `--disk`, `--gpus` and `--resources`: what a task wants of its agent. Pure. */
+/** Parses `--cpus`, `--mem`, `--disk`, `--gpus` and `--resources` into a task's resource request. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import { parseAmount } from '../../offers/resources/amount-text.js';
@@ -8,33 +8,33 @@ import { isAllocatableToRole } from '../../offers/resources/roles.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag, checkFlag } from '../bad-flag.js';
 
-/** Cores, MB, MB. */
+/** Standard resource amounts: CPUs in cores, and memory and disk in MB. */
 export interface Amounts {
   readonly cpus: number;
   readonly mem: number;
   readonly disk: number;
-  /** undefined: none. */
+  /** Undefined means no GPUs. */
   readonly gpus?: number | undefined;
 }
 
-/** As the command line gives it. */
+/** The unparsed resource flags. */
 export interface ResourceInput {
   readonly cpus?: string | undefined;
   readonly mem?: string | undefined;
   readonly disk?: string | undefined;
   readonly gpus?: number | undefined;
-  /** As Mesos has them: `cpus:1;ports:[8080-8080]`, or a JSON array. */
+  /** Resources in Mesos syntax: `cpus:1;ports:[8080-8080]` or a JSON array. */
   readonly resources?: string | undefined;
   readonly role: string;
 }
 
 export interface WantedResources {
   readonly amounts: Amounts;
-  /** What is no plain amount of these four: ports, what is reserved, volumes. undefined: nothing. */
+  /** Any resources other than the four standard amounts, such as ports, reservations and volumes. */
   readonly others?: Resources | undefined;
 }
 
-/** Small enough for any agent: a task gets idle cpus beyond its share, but not memory. */
+/** Defaults that fit on any agent. A task can use idle CPU beyond its share, but not extra memory. */
 export const DEFAULT_CPUS = '0.1';
 export const DEFAULT_MEM = '256';
 export const DEFAULT_DISK = '0';
@@ -57,7 +57,7 @@ export function parseTaskResources(input: ResourceInput): WantedResources {
   return checkFlag('--resources', completeResources(listed, input.role, given));
 }
 
-/** `given`: what it has of those that are not listed. */
+/** Splits `listed` into standard amounts and other resources. `given` supplies the amounts that are not listed. */
 export function completeResources(
   listed: readonly mesos.Resource[],
   role: string,
@@ -84,7 +84,7 @@ export function completeResources(
   };
 }
 
-/** All that it wants; `onLoan`: its cpus and memory are revocable. */
+/** Returns all requested resources. With `onLoan`, CPUs and memory are revocable. */
 export function resourcesOf(
   { amounts, others = Resources.empty }: WantedResources,
   onLoan: boolean | undefined,
@@ -92,7 +92,7 @@ export function resourcesOf(
   return Resources.of(NAMES.map((name) => plainResource(name, amounts[name] ?? 0, onLoan))).add(others);
 }
 
-/** Agents lend cpus and memory alone. */
+/** Builds a scalar resource. Only CPUs and memory can be revocable. */
 export function plainResource(name: string, value: number, onLoan: boolean | undefined): mesos.Resource {
   const isLent = onLoan === true && (name === 'cpus' || name === 'mem');
   return { name, type: 'SCALAR', scalar: { value }, ...(isLent ? { revocable: {} } : {}) };
@@ -103,7 +103,7 @@ function parseListed(text: string): readonly mesos.Resource[] | Rejection {
   return isRejection(listed) || listed.length > 0 ? listed : reject('invalid', 'there is none: write cpus:1;mem:512');
 }
 
-/** Cores; Mesos counts in thousandths. */
+/** Parses a number of cores. The minimum is 0.001, the precision of Mesos. */
 export function parseCpus(text: string): number | Rejection {
   const cpus = parseAmount('cpus', text);
   return isRejection(cpus) || cpus < MIN_CPUS

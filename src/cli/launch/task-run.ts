@@ -1,10 +1,12 @@
 /**
- * The tasks of a launch from the wait for offers to their ends, as a framework of their own: what `mesoctl task launch` and
- * `mesoctl dev` do. Uses the public API only.
+ * A short-lived framework that runs the tasks of `mesoctl task launch` and `mesoctl dev`, from the first offer to
+ * termination. It uses only the public API.
  *
- * Invariants: each part of the launch is alive at most once; nothing is launched after an interrupt; a terminal status is
- * acknowledged only after all output of the task is out; whatever happens, the framework is torn down at the end, except when
- * tasks are to outlive us (`detach`).
+ * Invariants:
+ * - Each part of the launch has at most one live attempt.
+ * - Nothing is launched after an interrupt.
+ * - A terminal status is acknowledged only after all of the task's output is written.
+ * - The framework is always torn down at the end, unless its tasks are detached.
  */
 import { MesoError } from '../../base/error.js';
 import { sharedController } from '../../base/system/shared-signal.js';
@@ -40,18 +42,20 @@ export interface TaskRunOptions extends Output {
   readonly masters: readonly Address[];
   readonly access?: Access | undefined;
   readonly launch: Launch;
-  /** Leave once all of it runs. */
+  /** Returns as soon as all tasks are running, and leaves them running. */
   readonly detach: boolean;
   /** How long to wait for an offer that fits. */
   readonly fitTimeoutMs: number;
-  /** How long the agent's own word on the end of a task is waited for when the master knows of the end. Default 20 s. */
+  /** How long to wait for the agent's terminal update after reconciliation reports a termination. Defaults to 20 s. */
   readonly ownWordMs?: number | undefined;
-  /** Of the one task; undefined: it reads nothing, and its output comes from its logs. */
+  /**
+   * Interactive streams of a single task. If undefined, the task gets no stdin and its output is read from its logs.
+   */
   readonly console?: TaskConsole | undefined;
   readonly debug: (line: string) => void;
-  /** First: kill the tasks and wait for them. */
+  /** The first interrupt, which kills the tasks and waits for them. */
   readonly interrupt: AbortSignal;
-  /** Second: do not wait for them; the master is told to end them, and would do so by itself later. */
+  /** The second interrupt, which sends TEARDOWN and stops waiting. The failover timeout would also remove the tasks. */
   readonly leave: AbortSignal;
 }
 
@@ -60,42 +64,42 @@ export type TaskRunResult =
       readonly kind: 'ended';
       readonly outcome: TaskOutcome;
       readonly place: TaskPlace;
-      /** It was killed, perhaps for the end of another one. */
+      /** Whether the task was killed, possibly because another task terminated. */
       readonly isKilled: boolean;
     }
   | { readonly kind: 'detached'; readonly place: TaskPlace }
-  /** No agent had room for it. */
+  /** No agent had enough free resources. */
   | { readonly kind: 'unplaced'; readonly error: MesoError }
-  /** Interrupted before anything was launched, or told to leave. */
+  /** The run was interrupted before the launch, or stopped waiting for the task. */
   | { readonly kind: 'left'; readonly place: TaskPlace | undefined };
 
-/** A part of the launch, and how far it is. */
+/** The state of one part of the launch. */
 interface Progress {
   part: LaunchPart;
   launches: number;
-  /** Empty: it waits for an agent. */
+  /** Empty while the part waits for an offer. */
   tasks: readonly Tracked[];
   unplaced?: MesoError;
 }
 
 interface Tracked {
   readonly task: LaunchedTask;
-  /** ending: its last output is on its way; missing: its agent never got it. */
+  /** `ending` means that the last output is being drained, and `missing` that the launch never reached the agent. */
   phase: 'launched' | 'running' | 'ending' | 'missing';
-  /** What a master was told or asked may be lost. */
+  /** True if the task needs reconciliation, because a call to the master may have been lost. */
   isUnsure: boolean;
-  /** Once it is over, as far as this run is concerned. */
+  /** Set when this run has finished with the task. */
   result?: TaskRunResult;
 }
 
-/** Long enough to find a new master, short enough for a command that was killed. */
+/** Long enough for a master failover, and short enough to clean up soon after this command is killed. */
 const FAILOVER_TIMEOUT_S = 60;
-/** A detached task has nobody who comes back; a year is for ever here. */
+/** One year, effectively unlimited, because no scheduler reconnects for a detached task. */
 const DETACHED_FAILOVER_TIMEOUT_S = 365 * 86_400;
 const MAX_LAUNCHES = 5;
-/** An agent repeats its update after 10 s and says it anew when it hears of the scheduler. */
+/** An agent retries a status update after 10 s, and also when the scheduler reconnects. */
 const OWN_WORD_MS = 20_000;
-/** For tasks that were told to end and do not, because their agent cannot be reached. */
+/** Maximum wait after a kill, in case the task's agent is unreachable. */
 const KILL_DEADLINE_MS = 60_000;
 const TEARDOWN_DEADLINE_MS = 2_000;
 const LEAVE_DEADLINE_MS = 300;
@@ -106,13 +110,13 @@ export class TaskRun {
   readonly #parts: readonly Progress[];
   readonly #fit: FitWatch;
   readonly #sharing: LaunchedTaskOptions['sharing'];
-  /** Ends timers and waits of this run. */
+  /** Cancels the timers and waits of this run. */
   readonly #over = sharedController();
-  /** In the order in which they came. */
+  /** Results of the finished tasks, in order of completion. */
   readonly #ends: TaskRunResult[] = [];
   #lastEndMs = 0;
   #failure: Error | undefined;
-  /** Why the connection is lost, as people were told; each further try fails alike. */
+  /** The last printed reason for a lost connection, so that retries do not repeat it. */
   #lossTold: string | undefined;
 
   constructor(options: TaskRunOptions) {
@@ -137,8 +141,8 @@ export class TaskRun {
   }
 
   /**
-   * Those that ended come first, in the order in which they did. Throws NO_MASTER, NO_LEADER, NO_FIT if nothing of it fitted, or what
-   * the master refused the framework with.
+   * Runs the launch and returns its results, finished tasks first in order of completion. Throws NO_MASTER, NO_LEADER,
+   * NO_FIT if no part could be placed, or the master's rejection of the framework.
    */
   async run(): Promise<readonly TaskRunResult[]> {
     const { interrupt, leave } = this.#options;
@@ -177,7 +181,7 @@ export class TaskRun {
     return this.#parts.flatMap(({ tasks }) => tasks);
   }
 
-  /** Launched, and not known to be over. */
+  /** Returns the launched tasks that are not known to have terminated. */
   #live(): readonly Tracked[] {
     return this.#tracked().filter(({ result }) => result === undefined);
   }
@@ -187,7 +191,7 @@ export class TaskRun {
     return this.#parts.filter(({ tasks, unplaced }) => tasks.length === 0 && unplaced === undefined);
   }
 
-  /** Tears the framework down if it fails: afterwards there is no subscription to do it with. */
+  /** Handles an event, and tears the framework down on an error while the subscription is still open. */
   async #handle(event: SchedulerEvent): Promise<void> {
     try {
       await this.#onEvent(event);
@@ -253,7 +257,10 @@ export class TaskRun {
     return fillOffers(offers, parts, choose).finally(() => operator.close());
   }
 
-  /** To be closed, unless it only leads to agents: idle connections keep no process alive. */
+  /**
+   * Creates an operator client. Close it unless it is used only to reach agents; idle connections do not keep the
+   * process alive.
+   */
   #openOperator(): OperatorClient {
     const { access, masters } = this.#options;
     return new OperatorClient({ access, masters });
@@ -283,7 +290,7 @@ export class TaskRun {
     const tracked = progress?.tasks.find((one) => isAbout(status, one));
     if (progress === undefined || tracked === undefined || tracked.result !== undefined)
       return this.#tell(this.#client.acknowledge(status));
-    // The agent repeats what waits for its output.
+    // The agent resends the unacknowledged update while the output is being drained.
     if (tracked.phase === 'ending') return undefined;
     const meaning = tracked.task.take(status);
     if (meaning === 'hearsay') return undefined;
@@ -299,7 +306,7 @@ export class TaskRun {
     return this.#leaveIfOver();
   }
 
-  /** Other tasks go on meanwhile. */
+  /** Drains a terminated task's output and then acknowledges its update. Other tasks' events are handled meanwhile. */
   async #onEnd(tracked: Tracked, status: mesos.TaskStatus): Promise<void> {
     await tracked.task.drain();
     await this.#tell(this.#client.acknowledge(status));
@@ -307,7 +314,7 @@ export class TaskRun {
     await this.#leaveIfOver();
   }
 
-  /** The offer went away before the launch arrived, or the launch got lost with its master. */
+  /** Retries a launch that never reached its agent, because the offer was rescinded or the master failed. */
   async #onMissing(progress: Progress, tracked: Tracked, status: mesos.TaskStatus): Promise<void> {
     tracked.phase = 'missing';
     if (progress.tasks.some(({ phase }) => phase !== 'missing')) return;
@@ -349,7 +356,7 @@ export class TaskRun {
     await this.#teardown();
   }
 
-  /** Ends the subscription, and with it the run. */
+  /** Closes the subscription, which finishes the run, once every part is finished or detached. */
   async #leaveIfOver(): Promise<void> {
     const isInterrupted = this.#options.interrupt.aborted;
     const canStay = this.#options.detach && !isInterrupted;
@@ -403,7 +410,10 @@ export class TaskRun {
     this.#client.close();
   }
 
-  /** A lost connection shows in the event stream as well, which mends it; only a refusal is ours to report. */
+  /**
+   * Awaits a scheduler call and logs its failure for debugging. The event stream recovers from a lost connection, after
+   * which the tasks are reconciled.
+   */
   async #tell(call: Promise<void>): Promise<void> {
     try {
       await call;

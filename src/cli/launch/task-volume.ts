@@ -1,10 +1,10 @@
-/** `--volume SOURCE:PLACE[:ro]`, as Docker has it: a path of the machine that the task runs on, or the name of a volume of a driver. Pure. */
+/** Parses `--volume SOURCE:PLACE[:ro]` like Docker. The source is a path on the agent or the name of a volume. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 interface VolumeSurroundings {
   readonly hasImage: boolean;
-  /** Brings volumes that have a name. */
+  /** The volume driver that provides named volumes. */
   readonly driver?: string | undefined;
   /** True if a name needs no driver, because it is a volume of a Docker Engine or a persistent volume of an app. */
   readonly allowsNames?: boolean | undefined;

@@ -16,19 +16,19 @@ import { MessageReader } from './message-reader.js';
 import { completeResources, resourcesOf, type WantedResources } from './task-resources.js';
 
 export interface WrittenLaunchOptions {
-  /** What people call the file. */
+  /** File name for messages. */
   readonly file: string;
   readonly role: string;
   readonly userName: string;
 }
 
-/** A task of the file, and what it needs. */
+/** A task from the file and its placement requirements. */
 interface WrittenTask {
   readonly plan: TaskPlan;
   readonly need: Need;
 }
 
-/** Of a group, made of the names in it. */
+/** Maximum length of a group's label, which joins the names of its tasks. */
 const MAX_LABEL = 60;
 
 type Item = Node | null | undefined;
@@ -97,7 +97,7 @@ function readTask(reader: MessageReader, item: Item, role: string, ids: Set<stri
   };
 }
 
-/** What it does not name is as on the command line. */
+/** Validates the listed resources and fills in the same defaults as the flags. */
 function wantedOf(listed: readonly mesos.Resource[], role: string): WantedResources | Rejection {
   const checked = checkResourceList(listed);
   return isRejection(checked) ? checked : completeResources(checked, role);
@@ -112,7 +112,7 @@ function surroundingsOf(container: mesos.ContainerInfo | undefined): Pick<Need, 
   };
 }
 
-/** All on one agent. */
+/** Sums the requirements of a group's tasks, which must all fit on one agent. */
 function needOfAll(tasks: readonly WrittenTask[], role: string): Need {
   const needs = tasks.map(({ need }) => need);
   const sum = (name: keyof WantedResources['amounts']) =>

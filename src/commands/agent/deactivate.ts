@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 
-/** Takes an agent out of the offers. */
+/** Deactivates an agent, so that its resources are no longer offered. */
 export default class AgentDeactivate extends BaseCommand {
   static override summary = 'Deactivate an agent: nothing of it is offered, its tasks run on.';
   static override examples = [

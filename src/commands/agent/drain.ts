@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, changeFlags, durationFrom, finalFlags, queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Empties an agent: its tasks are killed, and nothing new comes. */
+/** Drains an agent: kills its tasks and stops offering its resources. */
 export default class AgentDrain extends BaseCommand {
   static override summary = 'Drain an agent: it is not offered any more, and its tasks are killed.';
   static override examples = [

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, finalFlags, queryFlags } from '../../cli/client-flags.js';
 
-/** Gives an agent up for good. */
+/** Marks an agent as permanently gone. */
 export default class AgentGone extends BaseCommand {
   static override summary = 'Mark an agent gone: its tasks are over, and it never comes back.';
   static override examples = [

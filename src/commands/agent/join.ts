@@ -4,7 +4,7 @@ import { Args } from '../../cli/oclif.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
 import { MESOS_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
 
-/** Starts an agent and keeps it until a signal comes. */
+/** Runs an agent in the foreground until it receives a signal. */
 export default class AgentJoin extends BaseCommand {
   static override summary = 'Start an agent on this machine and join it to a cluster: it runs tasks in containers.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** The machines that run tasks. */
+/** Lists the cluster's agents. */
 export default class AgentList extends BaseCommand {
   static override summary = 'List agents: state, tasks, and what is allocated of what they have.';
   static override description =

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, logFlags, queryFlags } from '../../cli/client-flags.js';
 
-/** What an agent itself logs. */
+/** Prints an agent's daemon log. */
 export default class AgentLogs extends BaseCommand {
   static override summary = 'Print the log of an agent itself, not of its tasks; with -f go on with it.';
   static override description = [

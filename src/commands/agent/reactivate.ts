@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 
-/** Brings an agent back into the offers. */
+/** Reactivates an agent, so that its resources are offered again. */
 export default class AgentReactivate extends BaseCommand {
   static override summary = 'Reactivate an agent that was deactivated or drained: it is offered again.';
   static override examples = [

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentArgs, queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** Everything about one agent. */
+/** Shows the details of an agent. */
 export default class AgentShow extends BaseCommand {
   static override summary = 'Show an agent: its state, resources four ways, what each role has of it.';
   static override examples = [

@@ -3,7 +3,7 @@ import { questionFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Ends apps. */
+/** Deletes apps and stops their instances. */
 export default class AppDelete extends BaseCommand {
   static override summary = 'Delete apps with all their instances and versions, and wait until they have ended.';
   static override description =

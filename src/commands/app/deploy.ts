@@ -3,7 +3,7 @@ import { membershipFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Creates and changes apps as files say. */
+/** Creates or updates apps and jobs from definition files. */
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or change the apps that files describe, and wait until they are ready.';
   static override description = [

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** A way into an instance of an app. */
+/** Runs a command inside an app instance. */
 export default class AppExec extends BaseCommand {
   static override summary = 'Run a command inside an instance of an app, as task exec does.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { showFlags } from '../../cli/client-flags.js';
 import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** What an app was. */
+/** Lists the versions of an app. */
 export default class AppHistory extends BaseCommand {
   static override summary = 'List the versions of an app, newest first: who changed what, and why.';
   static override description = [

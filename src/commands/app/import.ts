@@ -3,7 +3,7 @@ import { membershipFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Takes over what a running Marathon has. */
+/** Imports definitions from Marathon or Metronome. */
 export default class AppImport extends BaseCommand {
   static override summary = 'Take over the apps, groups and jobs of a running Marathon or Metronome.';
   static override description = [

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, showFlags } from '../../cli/client-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** All apps. */
+/** Lists the apps. */
 export default class AppList extends BaseCommand {
   static override summary = 'List apps, those with problems first: state, ready instances, address.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** What the tasks of an app write. */
+/** Prints the output of an app's tasks. */
 export default class AppLogs extends BaseCommand {
   static override summary = 'Print what the instances of an app write, each line with its instance.';
   static override description = [

@@ -1,6 +1,6 @@
 import { SteerCommand } from '../../cli/app/steer-command.js';
 
-/** A change that is under way. */
+/** Pauses an app's rollout. */
 export default class AppPause extends SteerCommand {
   static override summary = 'Stop a change of an app where it is; what ends meanwhile is replaced.';
   static override examples = ['mesoctl app pause web'];

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** New tasks for an app, a few at a time. */
+/** Performs a rolling restart of an app. */
 export default class AppRestart extends BaseCommand {
   static override summary = 'Replace all instances of an app by new ones, as a change of it would.';
   static override examples = ['mesoctl app restart web'];

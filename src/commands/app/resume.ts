@@ -1,6 +1,6 @@
 import { SteerCommand } from '../../cli/app/steer-command.js';
 
-/** A change that was paused. */
+/** Resumes a paused, cancelled or failed rollout. */
 export default class AppResume extends SteerCommand {
   static override summary = 'Continue a change that is paused, was cancelled or has failed.';
   static override examples = ['mesoctl app resume web'];

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** An older version of an app. */
+/** Rolls an app back to an earlier version. */
 export default class AppRollback extends BaseCommand {
   static override summary = 'Restore the last healthy release of an app, and keep its instance count.';
   static override examples = ['mesoctl app rollback web', 'mesoctl app rollback web 2026-11-22T14:02'];

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** How many instances an app has. */
+/** Changes an app's instance count. */
 export default class AppScale extends BaseCommand {
   static override summary = 'Change how many instances an app has, and wait until they are ready.';
   static override examples = ['mesoctl app scale web 3', 'mesoctl app scale web 0      suspends it'];

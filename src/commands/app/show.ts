@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { showFlags } from '../../cli/client-flags.js';
 import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** One app. */
+/** Shows the details of an app. */
 export default class AppShow extends BaseCommand {
   static override summary = 'Show an app: its state, instances, last failure and versions.';
   static override examples = ['mesoctl app show web', "mesoctl app show web --json | jq '.instances[].host'"];

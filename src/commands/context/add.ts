@@ -2,7 +2,7 @@ import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { BAR_COLORS } from '../../views/tui/ui.js';
 
-/** A cluster gets a name. */
+/** Saves a cluster as a named context. */
 export default class ContextAdd extends BaseCommand {
   static override summary = 'Give a cluster a name for commands typed here, with what guards it.';
   static override description = [

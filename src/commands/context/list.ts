@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { jsonFlag, showFlags } from '../../cli/client-flags.js';
 
-/** Clusters that have a name here. */
+/** Lists the saved contexts. */
 export default class ContextList extends BaseCommand {
   static override summary = 'List contexts: the clusters that have a name here, and which one is in use.';
   static override examples = ['mesoctl context list', 'mesoctl context list -o name | xargs -n 1 mesoctl context test'];

@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 
-/** A name for a cluster goes; the cluster does not notice. */
+/** Removes a context without affecting its cluster. */
 export default class ContextRemove extends BaseCommand {
   static override summary = 'Remove a context: its name goes, nothing happens to the cluster.';
   static override examples = ['mesoctl context remove lab'];

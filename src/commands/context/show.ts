@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { clientFlags, showFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Which cluster a command typed here is about. */
+/** Shows which cluster commands currently target. */
 export default class ContextShow extends BaseCommand {
   static override summary = 'Show which cluster commands typed here are about, and with --origin what says so.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { clientFlags, showFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Whether the masters of a cluster can be reached from here. */
+/** Tests connectivity to each master of a cluster. */
 export default class ContextTest extends BaseCommand {
   static override summary =
     'Ask each master of a cluster: does it answer, does it lead, what is its version and its clock.';

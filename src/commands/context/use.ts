@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Which cluster commands are about when they do not say. */
+/** Sets the default context. */
 export default class ContextUse extends BaseCommand {
   static override summary = 'Use a context from now on: commands are about its cluster unless they name another.';
   static override examples = [

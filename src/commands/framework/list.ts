@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** Who runs tasks here. */
+/** Lists the frameworks. */
 export default class FrameworkList extends BaseCommand {
   static override summary = 'List frameworks: state, tasks, share of the cluster, offers they hold.';
   static override examples = [

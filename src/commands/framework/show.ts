@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Everything about one framework. */
+/** Shows the details of a framework. */
 export default class FrameworkShow extends BaseCommand {
   static override summary = 'Show a framework: whether its scheduler is there, what it has, its newest tasks.';
   static override examples = [

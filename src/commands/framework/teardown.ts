@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { changeFlags, queryFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Ends a framework with everything it runs. */
+/** Removes a framework and kills its tasks. */
 export default class FrameworkTeardown extends BaseCommand {
   static override summary = 'End a framework: its tasks are killed, and it cannot come back.';
   static override examples = [

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { agentFlags, listFlags, queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** What agents have stored. */
+/** Lists the images that agents store. */
 export default class ImageList extends BaseCommand {
   static override summary = 'List the images that agents have, and how many containers use them.';
   static override description =

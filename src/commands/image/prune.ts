@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { agentFlags, patientFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Removes images that nobody uses. */
+/** Deletes unused images from agents. */
 export default class ImagePrune extends BaseCommand {
   static override summary = 'Remove the images that no container uses, on one agent or on all.';
   static override description =

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { agentFlags, patientFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Brings an image to agents. */
+/** Pulls an image on agents ahead of time. */
 export default class ImagePull extends BaseCommand {
   static override summary = 'Pull an image on agents, so that no task has to wait for it.';
   static override description =

@@ -3,7 +3,7 @@ import { questionFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Ends jobs. */
+/** Deletes jobs and their runs. */
 export default class JobDelete extends BaseCommand {
   static override summary = 'Delete jobs with all their runs; those that live are ended.';
   static override examples = ['mesoctl job delete once', 'mesoctl job delete report import --yes'];

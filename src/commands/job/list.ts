@@ -3,7 +3,7 @@ import { listFlags, showFlags } from '../../cli/client-flags.js';
 import { JOB_COLUMNS } from '../../cli/job/job-rows.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** All jobs. */
+/** Lists the jobs. */
 export default class JobList extends BaseCommand {
   static override summary = 'List jobs, those whose last run failed first: last run, next time.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** What a run of a job wrote. */
+/** Prints the output of a job run. */
 export default class JobLogs extends BaseCommand {
   static override summary = 'Print what the last run of a job wrote, or another one of its runs.';
   static override description =

@@ -3,7 +3,7 @@ import { newRunFlags } from '../../cli/job/job-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Runs again what went wrong. */
+/** Reruns a failed or finished job run. */
 export default class JobRetry extends BaseCommand {
   static override summary = 'Run a job again whose last run failed, or repeat any run that is over.';
   static override description = [

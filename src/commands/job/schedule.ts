@@ -5,7 +5,7 @@ import { taskInputOf } from '../../cli/launch/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Says when a job runs by itself. */
+/** Creates a scheduled job or changes its schedule. */
 export default class JobSchedule extends BaseCommand {
   static override summary = 'Create a job that runs by itself, or change when one does; prints the next three times.';
   static override description = [

@@ -3,7 +3,7 @@ import { showFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** One job. */
+/** Shows a job and its recent runs. */
 export default class JobShow extends BaseCommand {
   static override summary = 'Show a job: when it runs, and how its last runs ended.';
   static override examples = ['mesoctl job show report', "mesoctl job show report --json | jq '.runs[0].exit_status'"];

@@ -3,7 +3,7 @@ import { questionFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Ends runs of a job. */
+/** Stops a job's active runs. */
 export default class JobStop extends BaseCommand {
   static override summary = 'End the runs of a job that live, or one of them; asks if there are several.';
   static override description = 'A run that was stopped is not tried again. The job and its schedule stay.';

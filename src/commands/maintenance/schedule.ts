@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { machineArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Plans when machines are out of service. */
+/** Schedules or clears maintenance windows. */
 export default class MaintenanceSchedule extends BaseCommand {
   static override summary = 'Schedule maintenance of machines, change when it is, or take them out of the schedule.';
   static override description = [

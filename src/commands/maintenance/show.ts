@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** When machines are out of service, and how far that is. */
+/** Shows the maintenance schedule and the state of each machine. */
 export default class MaintenanceShow extends BaseCommand {
   static override summary = 'Show maintenance: windows, the state of each machine, and what frameworks answer.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { membershipFlags, patientFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Lets one more master vote. */
+/** Adds a master as a voting member. */
 export default class MasterAdd extends BaseCommand {
   static override summary = 'Add a master that is started with --join meanwhile: it gets the log, then it votes.';
   static override examples = [

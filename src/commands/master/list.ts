@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags } from '../../cli/client-flags.js';
 import { MEMBER_COLUMNS } from '../../views/facts/member-columns.js';
 
-/** Who keeps the state of the cluster, and how many of them may fail. */
+/** Lists the masters and how many failures they tolerate. */
 export default class MasterList extends BaseCommand {
   static override summary = 'List masters: who leads, who votes, who is silent, how far behind, which release.';
   static override examples = ['mesoctl master list', 'mesoctl --master m1:5050,m2:5050,m3:5050 master list -o wide'];

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { logFlags, queryFlags } from '../../cli/client-flags.js';
 
-/** What the leading master logs. */
+/** Prints the leading master's daemon log. */
 export default class MasterLogs extends BaseCommand {
   static override summary = 'Print the log of the master that leads; with -f go on with it.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { finalFlags, patientFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Takes a master out of the cluster for good. */
+/** Permanently removes a master from the cluster. */
 export default class MasterRemove extends BaseCommand {
   static override summary = 'Remove a master from the cluster, the leader too: its directory cannot come back.';
   static override examples = [

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** Who leads, and what the cluster has. */
+/** Shows the leading master and the cluster's totals. */
 export default class MasterShow extends BaseCommand {
   static override summary = 'Show the leading master and the cluster: version, term, counts, resources four ways.';
   static override examples = [

@@ -3,7 +3,7 @@ import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemo
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
 import { MESOS_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
-/** Starts a master and keeps it until a signal comes. */
+/** Runs a master in the foreground until it receives a signal. */
 export default class MasterStart extends BaseCommand {
   static override summary = 'Start a master: it offers the resources of agents to frameworks.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { membershipFlags, queryFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Lets another master lead, for instance before work on a machine. */
+/** Transfers leadership to another master, for example before maintenance. */
 export default class MasterTransfer extends BaseCommand {
   static override summary = 'Hand leadership to another master: no election, and no task notices.';
   static override examples = [

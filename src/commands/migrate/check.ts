@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { jsonFlag, queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Whether what runs on Apache Mesos runs here. */
+/** Checks whether an Apache Mesos cluster can migrate to mesoctl. */
 export default class MigrateCheck extends BaseCommand {
   static override summary = 'Say what of a running Apache Mesos cluster would work here, and how to start it.';
   static override description = [

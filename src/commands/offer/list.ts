@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** Who holds which resources. */
+/** Lists the outstanding offers. */
 export default class OfferList extends BaseCommand {
   static override summary = 'List offers: which framework holds what of which agent, and for how long already.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** `offer list --watch` under the name that people look for. */
+/** A more discoverable name for `offer list --watch`. */
 export default class OfferWatch extends BaseCommand {
   static override summary =
     'Follow offers as they are made and end: a table on a terminal, a line each (+ -) in a pipe.';

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, showFlags } from '../../cli/client-flags.js';
 import { QUOTA_COLUMNS } from '../../cli/quota/quota-columns.js';
 
-/** What roles are guaranteed and how much they may have. */
+/** Lists the quotas of roles and their usage. */
 export default class QuotaList extends BaseCommand {
   static override summary = 'List quotas: what each role uses and is offered of its guarantees and limits.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { changeFlags, queryFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Takes quotas away. */
+/** Removes the quotas of roles. */
 export default class QuotaRemove extends BaseCommand {
   static override summary =
     'Remove the quotas of roles: nothing is guaranteed to them any more, and nothing limits them.';

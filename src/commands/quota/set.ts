@@ -4,7 +4,7 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 const amounts = { helpValue: 'NAME=AMOUNT,...', multiple: true, multipleNonGreedy: true } as const;
 
-/** Guarantees something to a role, or limits it. */
+/** Sets a role's resource guarantees and limits. */
 export default class QuotaSet extends BaseCommand {
   static override summary = 'Set what a role is guaranteed and how much it may have, together with the roles below it.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** Who shares the cluster, and how. */
+/** Lists the roles with their weights and shares. */
 export default class RoleList extends BaseCommand {
   static override summary = 'List roles: weight, dominant share, allocated, reserved, quota.';
   static override examples = ['mesoctl role list', 'mesoctl role list --sort -share -o wide'];

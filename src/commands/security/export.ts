@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** The authority goes where snapshots go. */
+/** Exports the cluster's CA, to be backed up with its snapshots. */
 export default class SecurityExport extends BaseCommand {
   static override summary = 'Write the authority of this cluster to a file, to be kept beside its snapshots.';
   static override description = [

@@ -1,7 +1,7 @@
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** One authority for masters that are founded together. */
+/** Creates a shared CA for masters that bootstrap a cluster together. */
 export default class SecurityInit extends BaseCommand {
   static override summary = 'Make the authority of a new cluster, for masters that are founded together.';
   static override description = [

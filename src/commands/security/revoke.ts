@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, questionFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** A machine belongs to the cluster no more. */
+/** Revokes a node's certificate. */
 export default class SecurityRevoke extends BaseCommand {
   static override summary = 'Revoke the certificate of a machine: it is cut off at once.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { patientFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** A new authority. */
+/** Rotates the cluster's CA. */
 export default class SecurityRotate extends BaseCommand {
   static override summary =
     'Give a cluster a new authority, in place: nodes get new certificates and no connection ends.';

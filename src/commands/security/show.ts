@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** Whose certificates count. */
+/** Shows the cluster's CAs and node certificates. */
 export default class SecurityShow extends BaseCommand {
   static override summary =
     'Show the authorities and nodes of a secured cluster, and who still comes without TLS or credentials.';

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { clusterFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** The scheduler of apps and jobs, without a master beside it. */
+/** Runs the app and job scheduler as a standalone process. */
 export default class ServicesStart extends BaseCommand {
   static override summary = 'Run the scheduler of apps and jobs by hand. Masters usually do it themselves.';
   static override description = [

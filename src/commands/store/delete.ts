@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, questionFlags } from '../../cli/client-flags.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
-/** Keys go. */
+/** Deletes keys from the masters' key-value store. */
 export default class StoreDelete extends BaseCommand {
   static override summary = 'Delete keys and their values.';
   static override description =

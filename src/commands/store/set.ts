@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, questionFlags } from '../../cli/client-flags.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
-/** One value, from stdin. */
+/** Stores stdin as the value of a key. */
 export default class StoreSet extends BaseCommand {
   static override summary = 'Give a key what stdin holds as its value, byte for byte: 256 KiB at most.';
   static override description = 'The namespace "services", where apps and jobs are kept, is changed after a question.';

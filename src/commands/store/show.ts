@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { keyArgs } from '../../cli/store/store-flags.js';
 
-/** One value. */
+/** Prints the value of a key. */
 export default class StoreShow extends BaseCommand {
   static override summary = 'Print the value of a key, byte for byte.';
   static override description = 'A terminal gets text only. --json has the value as base64, and its revision.';

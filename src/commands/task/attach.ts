@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** The terminal of a task. */
+/** Attaches to a running task's terminal. */
 export default class TaskAttach extends BaseCommand {
   static override summary = 'Use the terminal of a running task that has one, as if it ran here.';
   static override description = [

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** A way into a running task. */
+/** Runs a command inside a running task's container. */
 export default class TaskExec extends BaseCommand {
   static override summary = 'Run a command inside a running task: a shell, a look at its files, a tool.';
   static override description = [
@@ -46,7 +46,7 @@ export default class TaskExec extends BaseCommand {
     const { withSession } = await import('../../cli/cluster/session.js');
     const { checkWords, execInTask } = await import('../../cli/task/exec-task.js');
     const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty, user };
-    // Before `sh -c` without `--` is taken for a context.
+    // Validate first. Without `--`, the `-c` of `sh -c` would be reported as an unknown context.
     checkWords(options);
     process.exitCode = await withSession(flags, (session) => execInTask(options, session));
   }

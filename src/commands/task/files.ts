@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** What a task has in its directory. */
+/** Lists the files in a task's sandbox. */
 export default class TaskFiles extends BaseCommand {
   static override summary = 'List the files in the sandbox of a task, while it runs and after.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Files of a task come here. */
+/** Downloads files from a task's sandbox. */
 export default class TaskGet extends BaseCommand {
   static override summary = 'Copy files and directories from the sandbox of a task to this machine.';
   static override description = [

@@ -3,7 +3,7 @@ import { changeFlags, queryFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Ends tasks, whoever launched them. */
+/** Kills tasks of any framework. */
 export default class TaskKill extends BaseCommand {
   static override summary = 'Kill tasks of any framework, and wait until they have ended.';
   static override description = [

@@ -4,7 +4,7 @@ import { clientFlags } from '../../cli/client-flags.js';
 import { taskFlags, taskInputOf } from '../../cli/launch/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Runs tasks on the cluster, in the foreground unless told otherwise. */
+/** Runs tasks on the cluster, in the foreground by default. */
 export default class TaskLaunch extends BaseCommand {
   static override summary = 'Run a command as a task of the cluster, show its output, exit as it does.';
   static override description = [

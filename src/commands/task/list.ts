@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
-/** What runs, ran a while ago, or waits. */
+/** Lists active and recently terminated tasks. */
 export default class TaskList extends BaseCommand {
   static override summary = 'List tasks: problems first, then newest.';
   static override examples = [

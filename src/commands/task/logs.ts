@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** What a task wrote. */
+/** Prints a task's output. */
 export default class TaskLogs extends BaseCommand {
   static override summary = "Print a task's stdout or stderr, while it runs and after it, from its agent.";
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { patientFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Gives a running task more or less than it has. */
+/** Changes a running task's CPUs and memory. */
 export default class TaskResize extends BaseCommand {
   static override summary = 'Change the cpus and the memory of a running task.';
   static override description = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Everything about one task. */
+/** Shows the details of a task. */
 export default class TaskShow extends BaseCommand {
   static override summary = 'Show a task: its state and why, what it was given, every status it had.';
   static override examples = [

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** A token for somebody, or for machines that are to join. */
+/** Creates an access token or a join token. */
 export default class TokenCreate extends BaseCommand {
   static override summary = 'Create a token: for a user, or to let machines join a secured cluster.';
   static override description = [

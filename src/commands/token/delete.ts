@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
-/** Tokens count no more. */
+/** Revokes tokens. */
 export default class TokenDelete extends BaseCommand {
   static override summary = 'Delete tokens: whoever has them is nobody from now on.';
   static override examples = [

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** What counts now. */
+/** Lists the valid tokens. */
 export default class TokenList extends BaseCommand {
   static override summary = 'List tokens: your own, or as an admin all of them. Secrets are never shown.';
   static override examples = ['mesoctl token list', 'mesoctl token list --user ann'];

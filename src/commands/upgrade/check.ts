@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
-/** Where a rolling upgrade stands. */
+/** Shows the progress and the next step of a rolling upgrade. */
 export default class UpgradeCheck extends BaseCommand {
   static override summary = 'Say which releases run, what may be upgraded next, and whether one can go back.';
   static override description = [

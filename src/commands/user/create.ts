@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Somebody new may come. */
+/** Creates a user account and its first token. */
 export default class UserCreate extends BaseCommand {
   static override summary = 'Create a user of a secured cluster, with a first token.';
   static override description = [

@@ -2,7 +2,7 @@ import { userArgs } from '../../cli/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, questionFlags } from '../../cli/client-flags.js';
 
-/** Somebody may come no more. */
+/** Deletes a user account and its tokens. */
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user with all its tokens, after a question.';
   static override examples = ['mesoctl user delete ann', 'mesoctl user delete ann --yes'];

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** Who may come. */
+/** Lists the user accounts. */
 export default class UserList extends BaseCommand {
   static override summary = 'List the users of a secured cluster and what they may.';
   static override examples = [

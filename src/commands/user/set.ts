@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** What somebody may changes. */
+/** Changes a user's permissions or password. */
 export default class UserSet extends BaseCommand {
   static override summary = 'Change what a user may, or the password; what is not named stays.';
   static override examples = [

@@ -2,7 +2,7 @@ import { userArgs } from '../../cli/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
-/** What somebody may. */
+/** Shows a user's permissions. */
 export default class UserShow extends BaseCommand {
   static override summary = 'Show a user of a secured cluster and what it may.';
   static override examples = ['mesoctl user show ann'];

@@ -2,7 +2,7 @@ import { BaseCommand, globalFlags } from '../../../cli/base-command.js';
 import { finalFlags } from '../../../cli/client-flags.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
-/** A new cluster from a backup, after the loss of most masters. */
+/** Restores a snapshot as a new cluster after the quorum is lost. */
 export default class MasterSnapshotRestore extends BaseCommand {
   static override summary = 'Make the work directory of a new cluster from a snapshot, after the loss of a majority.';
   static override description = [

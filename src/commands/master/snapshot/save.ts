@@ -2,7 +2,7 @@ import { BaseCommand } from '../../../cli/base-command.js';
 import { patientFlags } from '../../../cli/client-flags.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
-/** A backup of what the masters keep. */
+/** Saves a backup of the registry. */
 export default class MasterSnapshotSave extends BaseCommand {
   static override summary = 'Save the registry to a file of this machine, while the masters work.';
   static override examples = [
