@@ -1,4 +1,4 @@
-/** What the process of services is told by its master: where both are, who they are, and what changes of that. */
+/** Starts the services subprocess with the master's addresses and identity, and forwards later changes to it. */
 import { accountName } from '../../base/system/account.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -22,26 +22,26 @@ export interface ServicesSurroundings {
   readonly logger: Logger;
   /** Where the master listens. */
   readonly bound: Endpoint;
-  /** By which name others reach it. */
+  /** The master's advertised hostname. */
   readonly hostname: string;
-  /** Known when it has opened its registry; nothing begins before that. */
+  /** Resolves once the master has opened its registry. The subprocess gets its settings only then. */
   readonly memberId: Promise<string>;
-  /** As the master's own port; undefined: plain HTTP. */
+  /** The TLS settings of the master's port, which the subprocess shares. Undefined for plain HTTP. */
   readonly secure: SecurePort | undefined;
-  /** undefined: the cluster is open. */
+  /** The master's keys. Undefined in an open cluster. */
   readonly keys: KeyRing | undefined;
   readonly access: ServicesAccess;
   isLeading(): boolean;
 }
 
-/** Where clients of Marathon look. */
+/** Marathon's default port. */
 const USUAL_PORT = 8080;
-/** The one beside the leader goes first: it is nearest to all that it needs. */
+/** Start delay on followers. It favours the leader's subprocess, which is closest to everything that it needs. */
 const DELAY_MS = 2_000;
 const NOBODY = 'nobody';
 
 export interface ServicesBeside {
-  /** Of its API, as soon as that answers for the first time. */
+  /** Resolves to the URL of the services API when it first starts serving. */
   readonly url: Promise<string>;
   stop(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The process of services beside a master: started, watched, started again, and ended with it. Nothing that it does or fails to do delays the
- * master, and nothing that befalls the master leaves it behind (`startTiedWorker`).
+ * Supervises the services subprocess: starts, health-checks, restarts and stops it. It can never block the master, and
+ * never outlives it (`startTiedWorker`).
  */
 import { messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -13,35 +13,38 @@ import type { ServicesAccess } from './callers/services-access.js';
 
 export interface ServicesChildOptions {
   readonly logger: Logger;
-  /** For what it knows; beyond that it ends, and begins anew. */
+  /** The subprocess's heap limit. Beyond it, the process exits and is restarted. */
   readonly memoryBytes: number;
-  /** Asked at each start. */
+  /** Returns the settings. Called on every start. */
   settings(): Promise<ServicesSettings>;
-  /** What shows masters who it is; undefined: the cluster is open. */
+  /** Issues a ticket with which the subprocess authenticates to the masters. Undefined in an open cluster. */
   readonly ticket?: (() => Promise<Shown>) | undefined;
   /** Handles authentication requests and audit lines of the process. */
   readonly access?: Pick<ServicesAccess, 'handle'> | undefined;
-  /** Its API answers there; after each start. */
+  /** Called with the API's URL after every start. */
   readonly onServing?: ((url: string) => void) | undefined;
-  /** Between two questions whether it still answers; for tests. */
+  /** Overrides the health-check interval, for tests. */
   readonly pingIntervalMs?: number | undefined;
-  /** Left out: the program itself. */
+  /** Overrides how the process is spawned. The default runs the services worker. */
   readonly startProcess?: ((flags: readonly string[]) => ChildProcess) | undefined;
 }
 
-/** Between its end and the next start: doubling, and from the beginning when it has lived for a while. */
+/** Initial restart delay. It doubles with each restart, and resets once the process has run for `GOOD_LIFE_MS`. */
 const FIRST_DELAY_MS = 200;
 const MAX_DELAY_MS = 30_000;
 const GOOD_LIFE_MS = 60_000;
-/** One that leaves three questions unanswered hangs. */
+/** Health-check interval. A process that misses three pings is considered hung. */
 const PING_INTERVAL_MS = 5_000;
 const MAX_UNANSWERED = 3;
-/** From its start to the first word: doubled when it has passed, or a machine that is too slow for it would try for ever. */
+/**
+ * Timeout for the `ready` message. It doubles after each expiry, so that a slow machine does not restart the process
+ * forever.
+ */
 const START_DEADLINE_MS = 30_000;
 const MAX_START_DEADLINE_MS = 240_000;
-/** It gives its office back, and tells those who wait. */
+/** Grace period for the process to release its lease and respond to pending requests. */
 const STOP_DEADLINE_MS = 3_000;
-/** Offers, heartbeats and links of the master go first. */
+/** Lowers the subprocess's CPU priority in favour of the master's offers, heartbeats and links. */
 const NICENESS = 5;
 
 export class ServicesChild {
@@ -79,12 +82,12 @@ export class ServicesChild {
     }, this.#startDeadlineMs);
   }
 
-  /** Whatever it has to know by now. One that is away is told at its next start. */
+  /** Sends a message if the process is running. A restarted process gets the current state with its settings. */
   tell(message: ToServices): void {
     if (this.#child?.connected === true) this.#child.send(message, () => undefined);
   }
 
-  /** Resolves when it has ended. */
+  /** Stops the process and resolves when it has exited. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     clearTimeout(this.#restart);
@@ -103,7 +106,7 @@ export class ServicesChild {
     const { memoryBytes, startProcess } = this.#options;
     const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 ** 20)}`];
     if (startProcess !== undefined) return startProcess(flags);
-    // By its place in the program: this room knows nothing of services.
+    // Refer to the worker by path, because this layer must not import services.
     return startTiedWorker(import.meta.url, '../../services/services-worker', {
       environment: {},
       flags,
@@ -139,7 +142,7 @@ export class ServicesChild {
   async #tellSettings(): Promise<void> {
     const child = this.#child;
     const settings = await this.#options.settings();
-    // It may have ended meanwhile, and the next one asks itself.
+    // The process may have exited in the meantime. Its replacement requests its own settings.
     if (child === this.#child) this.tell({ kind: 'start', settings });
   }
 
@@ -172,7 +175,7 @@ export class ServicesChild {
     this.#child?.kill('SIGKILL');
   }
 
-  /** Once for each. */
+  /** Handles a process's exit or error, at most once per process. */
   #onGone(child: ChildProcess, reason: string): void {
     if (child !== this.#child) return;
     this.#child = undefined;

@@ -1,6 +1,7 @@
 /**
- * Whether a master has the process of services beside it. It has, unless somebody says otherwise or it would do harm: an upgrade must not take the
- * port of a Marathon that runs on the same machine, and no port may be open where the master asks for credentials.
+ * Decides whether a master runs the services subprocess. It is on by default, except where that could do harm: an
+ * upgrade must not take the port of a Marathon on the same machine, and a master that requires credentials must not
+ * expose an unauthenticated port.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +24,10 @@ type Settings = Pick<
 const MARK = 'services';
 const MARK_TEXT = 'A master on this directory runs apps and jobs, unless it is started with --no-services.\n';
 
-/** Before the registry is opened. Throws BAD_INPUT where they are asked for and cannot be had. */
+/**
+ * Returns whether to run services. Call it before the registry is opened. Throws BAD_INPUT if they are requested but
+ * cannot run.
+ */
 export async function chooseServices(settings: Settings, isSecured: boolean): Promise<boolean> {
   const { dnsPort, workDir } = settings;
   if (dnsPort !== undefined && settings.services === false)
@@ -31,7 +35,7 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
       suggestions: ['leave out one of the two'],
     });
   const services = dnsPort === undefined ? settings.services : true;
-  // Only in a secured cluster their process has something to show.
+  // The subprocess has credentials only in a secured cluster.
   const isLockedOut = !isSecured && demandsCredentials(settings);
   const flag = settings.services === true ? '--services' : '--dns-port';
   if (isLockedOut && services === true)
@@ -44,7 +48,7 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
   return services ?? (isMarked && !isLockedOut);
 }
 
-/** Also of a work directory that is restored from a cluster which had them. */
+/** Marks a work directory as running services by default. Also used when restoring a cluster that ran them. */
 export function markForServices(workDir: string): Promise<void> {
   return writeDurably(servicesMark(workDir), MARK_TEXT);
 }

@@ -1,18 +1,20 @@
 /**
- * The moment between two leaders. Schedulers that come in it are kept until it is known who leads: after a 503 they would back off for longer than an
- * election takes, and then stand behind all agents.
+ * Holds scheduler subscriptions during a leader change until the new leader is known. After a 503 they would back off
+ * for longer than an election takes, and then queue behind all reconnecting agents.
  */
 import { type Deferred, deferred } from '../../runtime/deferred.js';
 import type { RegistryLeadership } from './registry/registry.js';
 
-/** Ten elections. A master that has been without a leader for longer says so at once. Ms. */
+/**
+ * Maximum wait in ms, about ten times an election. A master that has been leaderless for longer responds immediately.
+ */
 export const MAX_VACANCY_MS = 1_000;
 
 export class Vacancy {
   #isLed = false;
   #open: { readonly end: Deferred<void>; readonly timer: NodeJS.Timeout } | undefined;
 
-  /** undefined: nobody is to wait. */
+  /** Resolves when the wait is over. Undefined if requests need not wait. */
   get end(): Promise<void> | undefined {
     return this.#open?.end.promise;
   }
@@ -20,7 +22,7 @@ export class Vacancy {
   onLeadership(kind: RegistryLeadership['kind']): void {
     const isChanging = this.#isLed || kind === 'recovering';
     this.#isLed = kind === 'leading' || kind === 'following';
-    // After the first step of a new leader.
+    // Release the requests after the new leader's first step.
     if (this.#isLed) setImmediate(() => this.#isLed && this.close());
     else if (isChanging) this.#open ??= { end: deferred(), timer: setTimeout(() => this.close(), MAX_VACANCY_MS) };
   }

@@ -1,7 +1,8 @@
 /**
- * Watches the file of hosts whose agents may be offered: read at the start (it must be readable then), looked at every 5 s. What cannot be
- * read later, or names nobody (an editor that empties a file before it writes), keeps the last list and is logged. Host names, one a line
- * or joined by commas; `#` begins a comment; `*` alone means every host.
+ * Watches the whitelist of hosts whose agents may be offered. The file must be readable at startup and is polled every
+ * 5 s. If it later becomes unreadable or empty (an editor may truncate it first), the last list stays in effect and a
+ * warning is logged. Hostnames are separated by newlines or commas, `#` starts a comment, and a lone `*` allows all
+ * hosts.
  */
 import { stat } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -11,10 +12,10 @@ import { splitList } from '../../base/text/split-list.js';
 import { isIpAddress } from '../../net/ip.js';
 
 const POLL_INTERVAL_MS = 5_000;
-/** A file may change again within one tick of its clock and look the same: it counts as known when it was that old. */
+/** Minimum file age before its stat data is trusted. Two writes within one timestamp tick look identical. */
 const SETTLED_MS = 1_000;
 
-/** In lower case, as host names have none; null: every host. */
+/** Lowercased hostnames, or null to allow all hosts. */
 export type Whitelist = ReadonlySet<string> | null;
 
 /** Throws BAD_INPUT when the file cannot be read. */
@@ -36,7 +37,7 @@ interface WatchOptions {
   readonly onChange: (whitelist: Whitelist) => void;
 }
 
-/** Calls back with every list that differs from the one before. Returns a function that ends it. */
+/** Polls the file and calls `onChange` when the list changes. Returns a function that stops polling. */
 export function watchWhitelist(options: WatchOptions): () => void {
   const watch = new WhitelistWatch(options);
   const timer = setInterval(() => void watch.look(), POLL_INTERVAL_MS);
@@ -50,10 +51,10 @@ class WhitelistWatch {
   isStopped = false;
   readonly #options: WatchOptions;
   #current: Whitelist;
-  /** Size and times of the file that `#current` is from; undefined: read it again. */
+  /** Stat fingerprint of the file from which `#current` was read. Undefined forces another read. */
   #known: string | undefined;
   #isLooking = false;
-  /** Said once, not every five seconds. */
+  /** The last logged error, so that it is not repeated on every poll. */
   #complaint: string | undefined;
 
   constructor(options: WatchOptions) {
@@ -99,7 +100,7 @@ export function parseWhitelist(text: string): Whitelist {
   return names.length === 1 && names[0] === '*' ? null : new Set(names);
 }
 
-/** `node-*` fits no host, and neither do a port or an address with a scheme. */
+/** Warns about entries that can never match a host, such as `node-*`, `host:port` or a URL. */
 function warnOfPatterns(whitelist: Whitelist, path: string, logger: Logger): void {
   const names = [...(whitelist ?? [])].filter((name) => !isIpAddress(name) && /[^\p{L}\p{N}._-]/u.test(name));
   if (names.length > 0) logger.warn({ path, names: names.slice(0, 5) }, 'the whitelist has names that no host has');

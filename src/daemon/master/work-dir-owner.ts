@@ -1,6 +1,6 @@
 /**
- * Whose the files of a master are. A master often runs as a user of its own, and root looks after it: what root makes in the work directory is
- * given to the owner of that, and a master that meets files of somebody else says so.
+ * File ownership in a master's work directory. A master often runs as a dedicated user while root administers it. Files
+ * that root creates are therefore chowned to the directory's owner, and the master reports files that it cannot access.
  */
 import { accessSync, constants, existsSync, lchownSync, readFileSync, statSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -15,8 +15,8 @@ import { registryDirectory, registryFile } from './registry/registry-location.js
 const { R_OK, W_OK, X_OK } = constants;
 
 /**
- * As root, gives `paths` to the user and group of `workDir`, in their order; links are not followed. Returns the name of that user; undefined:
- * the files stay ours. Throws NOT_ALLOWED.
+ * When running as root, chowns `paths` in order to the user and group of `workDir`, without following links. Returns
+ * that user's name, or undefined if nothing was changed. Throws NOT_ALLOWED.
  */
 export function giveToOwner(workDir: string, paths: readonly string[]): string | undefined {
   const { gid, uid } = statSync(workDir);
@@ -35,8 +35,8 @@ export function giveToOwner(workDir: string, paths: readonly string[]): string |
 }
 
 /**
- * Throws NOT_ALLOWED where the master needs what belongs to somebody else, and may not use it. Before anything is read: keys in a closed
- * directory look as if there were none, and closed keys as if they were damaged.
+ * Throws NOT_ALLOWED if a required file belongs to another user and is inaccessible. Call it before reading anything:
+ * keys in an unreadable directory would seem missing, and unreadable keys would seem corrupt.
  */
 export function checkOwnFiles(config: Pick<MasterConfig, 'auditLog' | 'workDir'>): void {
   const ownUid = process.geteuid?.();
@@ -49,14 +49,14 @@ export function checkOwnFiles(config: Pick<MasterConfig, 'auditLog' | 'workDir'>
     const mend = `chown -R ${shellWord(user)} ${shellWord(workDir)}`;
     throw new MesoError('NOT_ALLOWED', `${path} belongs to user ${owner}, and this master runs as ${user}`, {
       details: { file: path, owner, user },
-      // A directory that is not ours may be anything, as /var/lib.
+      // Be careful with `chown -R`: a foreign directory could be shared, such as /var/lib.
       suggestions:
         path === workDir ? ['--work-dir DIR', `as root, if nothing else is kept there: ${mend}`] : [`as root: ${mend}`],
     });
   }
 }
 
-/** Directories before what is in them. Others may leave more there, such as copies. */
+/** Lists the required paths and access modes, directories first. Other files, such as backups, are ignored. */
 function needsOf({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir'>): readonly [string, number][] {
   const [directory, file] = [registryDirectory(workDir), registryFile(workDir)];
   const written = [
@@ -75,7 +75,10 @@ function needsOf({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir
   ];
 }
 
-/** undefined: it may be used, is not there, or fails for a reason that whoever opens it will tell. */
+/**
+ * Returns the owner's uid if access is denied. Undefined if the path is accessible or missing; other errors surface
+ * when it is opened.
+ */
 function ownerOfDenied(path: string, access: number): number | undefined {
   try {
     accessSync(path, access);
@@ -86,7 +89,7 @@ function ownerOfDenied(path: string, access: number): number | undefined {
   }
 }
 
-/** Else the number, which chown takes as well. */
+/** Returns the user name for `uid`, or the uid as a string if /etc/passwd has no entry. `chown` accepts both. */
 function nameOf(uid: number): string {
   try {
     return findPasswdEntry(readFileSync('/etc/passwd', 'utf8'), String(uid))?.name ?? String(uid);

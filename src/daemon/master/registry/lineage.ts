@@ -1,13 +1,14 @@
 /**
- * Which cluster this one was restored from: its agents may follow. Only the directory that was made from the snapshot knows. Records would tell the other
- * masters, but those of an open cluster can go back to a release without records; secured ones have them (authority/cluster-line.ts).
+ * Tracks the cluster that this one was restored from, whose agents may re-register here. Only the master whose
+ * directory was created from the snapshot knows it. An open cluster does not replicate it as a record, so that it can
+ * be downgraded to a release without records. Secured clusters do (authority/cluster-line.ts).
  */
 import type { LeadershipPicture } from '../../../raft/node/protocol.js';
 
 export class Lineage {
   #picture: Pick<LeadershipPicture, 'clusterId' | 'predecessorId'> | undefined;
 
-  /** Of this master's cluster. Empty: it is in none; undefined: that is not known yet. */
+  /** This master's cluster id. Empty if it is in no cluster, and undefined until that is known. */
   get clusterId(): string | undefined {
     return this.#picture && (this.#picture.clusterId ?? '');
   }

@@ -1,4 +1,7 @@
-/** Records as the replicated log brings them: what the log's thread shares comes in, changes go out as operations. */
+/**
+ * The `RecordBook` backed by the replicated log. It receives updates from the log worker and proposes changes as
+ * registry operations.
+ */
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
@@ -15,13 +18,13 @@ export class LoggedRecords extends RecordShelf implements RecordBook {
     this.#propose = propose;
   }
 
-  /** Of this build's own log thread: anything that cannot be read is a bug. */
+  /** Applies a record update from this process's log worker. A decoding failure is a bug. */
   onShared(data: Uint8Array): void {
     const decoded = decodeProtobuf(registry.Records, data);
     if (isRejection(decoded)) throw new MesoError('INTERNAL', `records of the registry: ${decoded.message}`);
     const { records = [], is_all: isAll = false } = decoded;
     this.put(
-      // Of a later version there may be kinds that nobody here asks for.
+      // A later version may add kinds. They are stored here but never read.
       records.map(({ kind, id, value }) => ({ kind: kind as RecordKind, id, value })),
       isAll,
     );

@@ -1,6 +1,6 @@
 /**
- * The operations of maintenance on the registry's tables. What they mean is in core/model/maintenance-plan.ts, which the leader
- * asks as well. Deterministic, as everything in registry-machine.ts, and a refused operation changes nothing.
+ * Applies maintenance operations to the registry's tables, using the rules in core/model/maintenance-plan.ts that the
+ * leader also uses. Like all of registry-machine.ts, they are deterministic, and a rejected operation changes nothing.
  */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import { type MaintenancePlan, withSchedule, withStarted, withStopped } from '../core/model/maintenance-plan.js';
@@ -33,7 +33,7 @@ function planOf(tables: RegistryTables): MaintenancePlan {
   return { machines: tables.machines(), schedule: tables.schedule() };
 }
 
-/** Only the rows that change. */
+/** Writes the rows that differ between two plans, or rejects the operation if `after` is an error message. */
 function put(tables: RegistryTables, before: MaintenancePlan, after: MaintenancePlan | string): RegistryResult {
   if (typeof after === 'string') return refuse(after);
   for (const key of before.machines.keys()) if (!after.machines.has(key)) tables.delete('machines', key);

@@ -1,7 +1,6 @@
 /**
- * What a master must be able to do for the registry that is there (docs/protocol.md#registry). It follows from the rest of the
- * state, so nothing stores it. A build that lacks one of them never comes as far as to lead such a registry: it knows neither
- * the operations that made it nor the format that holds it, and stops at either.
+ * Derives the master capabilities that the registry's contents require (docs/protocol.md#registry). They need not be
+ * stored: a build that lacks one stops at the unknown operation or format before it can lead.
  */
 import type { RegistryState } from '../core/protocol.js';
 

@@ -1,4 +1,7 @@
-/** Starts the Raft member of a master by its flags: the thread of the log, with the registry as its state machine, and the Raft thread. */
+/**
+ * Starts a master's Raft member from its flags: the Raft thread, and the log worker with the registry as its state
+ * machine.
+ */
 import type { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
@@ -13,7 +16,7 @@ import { readProductVersion } from '../../http/version.js';
 import type { LogWorkerData } from './log-worker.js';
 import { REGISTRY_FEATURES } from './registry-codec.js';
 
-/** Of a busy machine: connecting with itself, and both Hellos. Ms. */
+/** Time that a loopback connection and both Hello messages take on a busy machine, in ms. */
 const LOCAL_ATTEMPT_MS = 500;
 
 export interface OpenRaftOptions {
@@ -24,16 +27,18 @@ export interface OpenRaftOptions {
   /** HOST:PORT of the API of this master, as others reach it. */
   readonly apiAddress?: string | undefined;
   readonly logger: Logger;
-  /** The work directory was made for this start: no other master can know of it. */
+  /** Whether the work directory was just created for this start, so that no other master can know it. */
   readonly isNew: boolean;
   readonly security?: RaftSecurity | undefined;
   onPicture(picture: LeadershipPicture): void;
-  /** Of the registry's records: `LoggedRecords.onShared`. */
+  /** Receives updates of the registry's records; see `LoggedRecords.onShared`. */
   onShared(data: Uint8Array): void;
   onEnded(error: MesoError | undefined): void;
 }
 
-/** Another master reaches a new one within its longest wait between two attempts, and one attempt; on one machine that is short. */
+/**
+ * Returns how long a new master waits for existing ones to contact it: their maximum reconnect delay plus one attempt.
+ */
 function quietMsAt(ip: string): number {
   const { reconnectMaxMs, connectTimeoutMs } = DEFAULT_TRANSPORT_LIMITS;
   return reconnectMaxMs + (isLoopback(ip) ? LOCAL_ATTEMPT_MS : connectTimeoutMs);

@@ -1,8 +1,8 @@
 /**
- * The way of operations into the log: group commit, one entry after the other. While one is on its way further proposals collect and share the next
- * ones. The core's operations and those of the store have a lane each, so that neither waits for the other's.
+ * Batches registry operations into log entries (group commit). One entry is in flight at a time, and proposals that
+ * arrive meanwhile share the next ones. The core and the store each have a batcher, so neither waits for the other.
  *
- * Invariants: results come in the order of the proposals; a result of a term that is over is never told.
+ * Invariants: results are delivered in proposal order, and never after their term has ended.
  */
 import type { Clock } from '../../../base/clock.js';
 import { MesoError, type MesoErrorCode, messageOf } from '../../../base/error.js';
@@ -20,7 +20,7 @@ import {
 
 export interface ProposalLaneOptions {
   readonly clock: Clock;
-  /** The term that this master leads; 0: it does not. */
+  /** Returns the term that this master leads, or 0 if it is not the leader. */
   leadTerm(): number;
   readonly propose: RaftMember['propose'];
 }
@@ -31,15 +31,15 @@ interface Proposal {
   readonly reject: (error: MesoError) => void;
 }
 
-/** One try after the other while the log is full of what is not committed yet. Ms. */
+/** Retry delay while the log has too many uncommitted entries, in ms. */
 const OVERLOAD_PAUSE_MS = 20;
-/** Mesos' own --registry_store_timeout. */
+/** Timeout of a registry write. It matches --registry_store_timeout of Mesos. */
 const STORE_TIMEOUT_MS = 20_000;
-/** Timers count whole milliseconds, and so may end by less than one too early. */
+/** Timer resolution. A timer can fire up to this much early. */
 const TIMER_GRAIN_MS = 1;
-/** Until a leader that was stopped has heard of the next one. */
+/** Time for a suspended leader to learn of its successor after it resumes. */
 const RESUME_GRACE_MS = 1_000;
-/** Of an entry: it is too large, or not every member knows its operations. */
+/** Errors that definitively reject an entry: it is too large, or a member does not support its operations. */
 const REFUSALS: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['BAD_INPUT', 'REFUSED']);
 
 export class ProposalLane {
@@ -62,13 +62,13 @@ export class ProposalLane {
     });
   }
 
-  /** What waits was decided in a term that is over. */
+  /** Rejects the queued proposals, because their term has ended. */
   leaveOffice(): void {
     const lost = new MesoError('NOT_LEADER', 'this master leads no more');
     for (const { reject } of this.#proposals.splice(0)) reject(lost);
   }
 
-  /** At once, in as many entries as their size and kinds ask for, one after the other. */
+  /** Commits operations without queueing, as sequential entries split by size and feature level. */
   async commit(operations: readonly registry.Operation[]): Promise<readonly RegistryResult[]> {
     const term = this.#options.leadTerm();
     const results: RegistryResult[] = [];
@@ -78,13 +78,13 @@ export class ProposalLane {
   }
 
   async #commitAll(): Promise<void> {
-    // What the same turn proposes shares the first entry.
+    // Let the proposals of the current tick share the first entry.
     await Promise.resolve();
     while (this.#proposals.length > 0) await this.#commitBatch(this.#takeBatch());
     this.#committing = undefined;
   }
 
-  /** At least one proposal; no more operations than one entry takes, unless a single proposal has them. */
+  /** Dequeues as many proposals as fit into one entry, and always at least one. */
   #takeBatch(): readonly Proposal[] {
     let count = 0;
     let operations = 0;
@@ -111,7 +111,10 @@ export class ProposalLane {
     }
   }
 
-  /** What the log does not take has not happened and never will: that is the answer to it, and not the end of this master. */
+  /**
+   * Commits one entry. If the log rejects it, it can never take effect, so this returns failed results instead of a
+   * fatal error.
+   */
   async #commitLot(term: number, lot: Lot): Promise<readonly RegistryResult[]> {
     const data = encodeEntry(lot, this.#options.clock.now().unixMs);
     let result: Uint8Array;
@@ -121,7 +124,7 @@ export class ProposalLane {
       if (!(error instanceof MesoError) || !REFUSALS.has(error.code)) throw error;
       return lot.operations.map(() => ({ ok: false, message: error.message }));
     }
-    // A result of a term that is over must not be taken for one of the next.
+    // A result from an ended term must not reach the next term.
     if (this.#options.leadTerm() !== term) throw new MesoError('OUTCOME_UNKNOWN', 'this master leads no more');
     return decodeResults(result);
   }
@@ -134,10 +137,10 @@ export class ProposalLane {
       try {
         return (await propose(data, features)).result;
       } catch (error) {
-        // An outcome that is unknown although this master leads on would be taken for the loss of its office.
+        // Report a timeout explicitly while still leading. OUTCOME_UNKNOWN would be mistaken for a loss of leadership.
         const isOver = clock.now().monotonicMs + TIMER_GRAIN_MS >= deadlineMs;
         if (isOver && leadTerm() === term) {
-          // A machine that slept hears only now that others lead.
+          // After a suspension, this master may not have learned of a new leader yet.
           await new Promise((resolve) => setTimeout(resolve, RESUME_GRACE_MS));
           if (leadTerm() === term) throw storeTimedOut(error);
         }
@@ -155,7 +158,7 @@ function storeTimedOut(cause: unknown): MesoError {
   });
 }
 
-/** An operation that not every member knows is refused without its neighbours. */
+/** Splits operations into runs of equal feature level, so that an unsupported one does not fail its neighbours. */
 function runsOfOneLevel(operations: readonly registry.Operation[]): readonly (readonly registry.Operation[])[] {
   const runs: registry.Operation[][] = [];
   let level = 0;

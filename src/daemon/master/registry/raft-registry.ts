@@ -1,9 +1,10 @@
 /**
- * The registry on the replicated log: hands operations to it (proposal-lane.ts), follows who leads, and reads the whole registry when this master is
- * elected.
+ * The `Registry` implemented on Raft. It proposes operations (proposal-lane.ts), tracks leadership, and reads the whole
+ * registry when this master is elected.
  *
- * Invariants: results come in the order of the proposals; `onLeadership` says `leading` only when the registry of that term is
- * read and this master's address is in the log; after it said anything else no result of that term is told any more.
+ * Invariants: results are delivered in proposal order. `onLeadership` reports `leading` only after this master's
+ * address is in the log and the registry has been read. Once it reports anything else, no result of that term is
+ * delivered.
  */
 
 import { present } from '../../../base/assert.js';
@@ -24,18 +25,18 @@ import { decodeRegistryState } from './registry-codec.js';
 
 export interface RaftRegistryOptions {
   readonly clock: Clock;
-  /** This master cannot go on. */
+  /** Called on an unrecoverable error. */
   onFatal(error: unknown): void;
 }
 
-/** Whom the registry is kept for. */
+/** The master that uses the registry and receives its leadership changes. */
 export interface RegistryOwner {
-  /** Who this master is in the term that it would lead now. */
+  /** The identity under which this master would lead if elected now. */
   readonly masterInfo: mesos.MasterInfo;
   onLeadership(leadership: RegistryLeadership): void;
 }
 
-/** What the registry asks of its Raft member. */
+/** The methods of the Raft member that the registry uses. */
 export type RegistryMember = Pick<
   RaftMember,
   | 'propose'
@@ -57,7 +58,7 @@ export class RaftRegistry implements Registry {
   #parts: { readonly member: RegistryMember; readonly owner: RegistryOwner } | undefined;
   readonly #lane: ProposalLane;
   readonly #storeLane: ProposalLane;
-  /** The term that this master leads; 0: it does not. */
+  /** The term that this master leads, or 0 if it is not the leader. */
   #leadTerm = 0;
   #toldFollowing: RegistryLeadership | undefined;
   #ensembleSize = 0;
@@ -73,12 +74,12 @@ export class RaftRegistry implements Registry {
     this.#storeLane = new ProposalLane(lane);
   }
 
-  /** `member`: whose pictures come to `onPicture`. Called once, before anything else. */
+  /** Connects the Raft member, which reports to `onPicture`, and the owner. Call it once, before any other method. */
   attach(member: RegistryMember, owner: RegistryOwner): void {
     this.#parts = { member, owner };
   }
 
-  /** Masters that vote, as this one knows; 0: it is in no cluster yet. */
+  /** The number of voting masters known to this one. 0 until it is in a cluster. */
   get ensembleSize(): number {
     return this.#ensembleSize;
   }
@@ -149,18 +150,18 @@ export class RaftRegistry implements Registry {
   }
 
   #takeOffice(picture: LeadershipPicture): void {
-    // Deposed and elected again before it was told: what waits was decided in a term that is over.
+    // This master was deposed and re-elected between two notifications, so the queued proposals belong to an old term.
     if (this.#leadTerm !== 0) this.#leaveOffice();
     this.#leadTerm = picture.term;
     this.#toldFollowing = undefined;
     this.#attached.owner.onLeadership({ kind: 'recovering', term: picture.term });
     this.#recover(picture).catch((error: unknown) => {
-      // Whoever leads instead is told of by the next picture.
+      // A loss of leadership is reported by the next leadership update.
       if (this.#leadTerm === picture.term && !isLossOfOffice(error)) this.#options.onFatal(error);
     });
   }
 
-  /** This master's address goes into the log first, so that everybody finds it; then the registry is whole and is read. */
+  /** Commits this master's address so that the others can find it. The registry is then up to date and is read. */
   async #recover({ term, clusterId }: LeadershipPicture): Promise<void> {
     const [told] = await this.#lane.commit([{ set_master: { master_info: this.#attached.owner.masterInfo } }]);
     if (told?.ok === false) throw new MesoError('REFUSED', `nobody would find this master: ${told.message}`);

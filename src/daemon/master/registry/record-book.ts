@@ -1,26 +1,27 @@
 /**
- * Records: small named documents of the registry, which keeps them without reading them. Every master has all of them in memory and hears of
- * changes as they are applied, also one that follows. Whoever owns a kind decides what its documents hold.
+ * Records are small named values that the registry stores as opaque bytes. Every master, including followers, holds all
+ * of them in memory and is notified as changes are applied. The module that owns a kind defines its contents.
  *
- * Invariants: a change is seen here before its `change` resolves; listeners hear of what differs, once, after all of one entry is there.
+ * Invariants: a change is visible before `change` resolves. Listeners are notified once of the changed keys, after a
+ * whole entry has been applied.
  */
 import type { RegistryResult } from '../core/protocol.js';
 
-/** What is kept under names of its own. */
+/** The kinds of record. Each has its own key space. */
 export type RecordKind =
-  /** By name: accounts. */
+  /** User accounts, by name. */
   | 'user'
-  /** By id: access tokens, join tokens, sessions. */
+  /** Access tokens, join tokens and sessions, by id. */
   | 'token'
-  /** By fingerprint: whose certificates count. */
+  /** Certificate authorities, by fingerprint. */
   | 'authority'
-  /** By UUID: masters and agents that have, or had, a certificate. */
+  /** Masters and agents that have or had a certificate, by UUID. */
   | 'node'
-  /** By AgentID: the node that registered it. */
+  /** The node that registered each agent, by agent id. */
   | 'agent-owner'
-  /** By FrameworkID: the old scheduler driver that is connected for it. */
+  /** The connected legacy driver of each framework, by framework id. */
   | 'driver'
-  /** By id: this cluster, and those that it was restored from. */
+  /** The ids of this cluster and of those that it was restored from. */
   | 'cluster';
 
 export interface RecordKey {
@@ -28,27 +29,30 @@ export interface RecordKey {
   readonly id: string;
 }
 
-/** `value` undefined: there is none, or there shall be none. */
+/** A record's key and value. An undefined `value` means that the record is absent or is to be deleted. */
 export interface RecordValue extends RecordKey {
   readonly value: Uint8Array | undefined;
 }
 
 export interface RecordBook {
-  /** There never were any here: this master has not read its registry yet. A secured cluster has some from its first moment. */
+  /**
+   * True until the first record is loaded. A secured cluster always has records, so there it means that the registry
+   * has not been read.
+   */
   readonly isUnread: boolean;
   get(kind: RecordKind, id: string): Uint8Array | undefined;
-  /** As it is now; it changes with the book. */
+  /** Returns a live view of all records of a kind. */
   all(kind: RecordKind): ReadonlyMap<string, Uint8Array>;
-  /** Returns a function that ends it. */
+  /** Subscribes to changes. Returns a function that unsubscribes. */
   onChange(listener: (changed: readonly RecordKey[]) => void): () => void;
   /**
-   * All of it or nothing: refused if one of `expected` is not as it says. Leaders only; rejects as `Registry.propose` does. Refused as well as long
-   * as some master runs a version without records.
+   * Applies `changes` atomically if every record in `expected` has the given value. Also fails while any master runs a
+   * version without records. Leader only; rejects like `Registry.propose`.
    */
   change(changes: readonly RecordValue[], expected?: readonly RecordValue[]): Promise<RegistryResult>;
 }
 
-/** What a `RecordBook` has in memory. */
+/** The in-memory copy of the records behind a `RecordBook`. */
 export class RecordShelf implements Pick<RecordBook, 'isUnread' | 'get' | 'all' | 'onChange'> {
   readonly #kinds = new Map<string, Map<string, Uint8Array>>();
   readonly #listeners = new Set<(changed: readonly RecordKey[]) => void>();
@@ -71,7 +75,7 @@ export class RecordShelf implements Pick<RecordBook, 'isUnread' | 'get' | 'all' 
     return () => this.#listeners.delete(listener);
   }
 
-  /** `isAll`: others are no more. */
+  /** Stores records and notifies the listeners. With `isAll`, all other records are deleted. */
   put(records: readonly RecordValue[], isAll = false): void {
     if (records.length > 0) this.#hasRead = true;
     const changed = isAll ? this.#without(records) : [];

@@ -1,17 +1,17 @@
-/** What a change of records means, wherever they are kept. */
+/** Applies record changes, independently of the storage backend. */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
 import { areSame } from './record-book.js';
 import { OK, refuse } from './registry-result.js';
 
-/** Kinds are texts here: a member keeps those of later versions as well. */
+/** Storage for records. Kinds are plain strings, because a member also stores those of later versions. */
 export interface RecordTable {
   get(kind: string, id: string): Uint8Array | undefined;
-  /** undefined deletes it. */
+  /** Writes a record, or deletes it if `value` is undefined. */
   put(kind: string, id: string, value: Uint8Array | undefined): void;
 }
 
-/** All of it or nothing. */
+/** Applies all changes if the preconditions hold, and none otherwise. */
 export function changeRecords(
   table: RecordTable,
   { changes = [], expected = [] }: registry.ChangeRecords,

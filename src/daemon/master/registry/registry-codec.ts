@@ -1,6 +1,6 @@
 /**
- * Bytes of the registry: entries of the log, the answers to them, and the whole state on its way to a new leader. Formats have
- * versions; entries of a newer one are refused, never skipped. See mesoctl/registry.proto.
+ * Encodes and decodes log entries, their results, and the full state passed to a new leader. The formats are versioned,
+ * and a newer entry is rejected, never skipped. See mesoctl/registry.proto.
  */
 import { MesoError } from '../../../base/error.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
@@ -13,16 +13,20 @@ import { withMinimumCapabilities } from './minimum-capabilities.js';
 import { OK } from './registry-result.js';
 import { type AgentTexts, columnsOf, StoredAgents } from './stored-agents.js';
 
-/** Format of `Entry.version`. */
+/** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
-/** The newest kind of operation that this build can apply; see `FEATURES`. */
+/** The highest operation feature level that this build can apply; see `FEATURES`. */
 export const REGISTRY_FEATURES = 4;
-/** Operations of one entry; with what its largest operations hold it stays far below the 4 MiB that the log takes. */
+/**
+ * Maximum number of operations per entry. Even with large operations, an entry stays far below the log's 4 MiB limit.
+ */
 export const MAX_ENTRY_OPERATIONS = 4_096;
-/** An entry is closed when its operations hold this much. Bytes. */
+/** Size of operations at which a new entry is started. */
 const MAX_ENTRY_BYTES = 1024 * 1024;
 
-/** What a member must be able to apply before a leader proposes an operation; kinds that are not here are of level 1. */
+/**
+ * The feature level that every member must support before an operation is proposed. Unlisted operations have level 1.
+ */
 const FEATURES: Partial<Record<keyof registry.Operation, number>> = {
   drain_agent: 2,
   mark_agent_drained: 2,
@@ -52,7 +56,7 @@ export interface Lot {
   readonly encoded: Uint8Array[];
 }
 
-/** In lots of which each makes one entry, in order. */
+/** Splits operations, in order, into batches that each fit into one entry. */
 export function splitOperations(operations: readonly registry.Operation[]): readonly Lot[] {
   const lots: Lot[] = [];
   let lot: Lot | undefined;
@@ -71,7 +75,7 @@ export function splitOperations(operations: readonly registry.Operation[]): read
   return lots;
 }
 
-/** `stampedAtUnixMs`: the leader's clock. */
+/** Encodes a batch as a log entry, stamped with the leader's clock. */
 export function encodeEntry({ encoded }: Lot, stampedAtUnixMs: number): Uint8Array {
   return encodeProtobuf(registry.EncodedEntry, {
     version: ENTRY_VERSION,
@@ -90,7 +94,7 @@ export function encodeResults(results: readonly RegistryResult[]): Uint8Array {
   });
 }
 
-/** Of this build's own state machine: anything that cannot be read is a bug. */
+/** Decodes results from this process's state machine. A decoding failure is a bug. */
 export function decodeResults(bytes: Uint8Array): readonly RegistryResult[] {
   const decoded = decodeProtobuf(registry.Results, bytes);
   if (isRejection(decoded)) throw new MesoError('INTERNAL', `an answer of the registry: ${decoded.message}`);

@@ -1,4 +1,4 @@
-/** Where a registry lies below the work directory of its master. */
+/** Paths of the registry within a master's work directory. */
 import { join } from 'node:path';
 
 export function registryDirectory(workDir: string): string {

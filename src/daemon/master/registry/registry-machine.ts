@@ -1,13 +1,12 @@
 /**
- * The registry's state machine: what each operation of the log means for the tables. Deterministic, a function of the
- * tables and the operation alone, so that every member and every replay comes to the same state; the tables are a
- * parameter, so that memory and SQLite share these rules. Those of maintenance, records and the store are in files of their own.
- * See docs/protocol.md#registry.
+ * Defines the effect of each log operation on the registry's tables. The result depends only on the tables and the
+ * operation, so every member and replay reaches the same state. The tables are an interface, so memory and SQLite share
+ * these rules. Maintenance, records and the store have their own files. See docs/protocol.md#registry.
  *
- * Whether an agent is offered and drains is kept by its id: through unreachable and back, until it is removed, gone or pruned.
+ * Deactivation and drain state is keyed by agent id. It survives unreachability, until the agent is removed, gone or
+ * pruned.
  *
- * A refused operation changes nothing. An operation that this build does not know is an error of the caller
- * (`applyOperation` asserts): it must never be skipped.
+ * A rejected operation changes nothing. An unknown operation must never be skipped, so `applyOperation` throws.
  */
 import { AssertionError } from '../../../base/assert.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
@@ -19,7 +18,9 @@ import { OK, refuse } from './registry-result.js';
 import type { RegistryTables } from './registry-tables.js';
 import { endLease, takeLease, writeStore } from './store-operations.js';
 
-/** Removed frameworks that are remembered, so that their agents learn of it; bounded, oldest forgotten first. */
+/**
+ * Maximum number of removed frameworks to retain, so that their agents can be notified. The oldest are evicted first.
+ */
 export const MAX_TOMBSTONES = 10_000;
 
 const KINDS: ReadonlySet<string> = new Set<keyof registry.Operation>([
@@ -50,7 +51,7 @@ const KINDS: ReadonlySet<string> = new Set<keyof registry.Operation>([
   'end_lease',
 ]);
 
-/** What a newer version wrote looks like an operation of no kind at all. */
+/** Returns false for an operation from a newer version, which decodes with no known field. */
 export function isKnownOperation(operation: registry.Operation): boolean {
   return Object.keys(operation).some((kind) => KINDS.has(kind));
 }
@@ -112,7 +113,7 @@ function markUnreachable(tables: RegistryTables, mark: registry.MarkAgentUnreach
   return OK;
 }
 
-/** Also admits an agent that nothing is known of: it was pruned while it was away. */
+/** Also admits an unknown agent, which may have been pruned while it was unreachable. */
 function markReachable(tables: RegistryTables, { agent_info: info }: registry.MarkAgentReachable): RegistryResult {
   const id = info.id?.value ?? '';
   if (id === '') return refuse('An agent without an id cannot be admitted');
@@ -122,7 +123,7 @@ function markReachable(tables: RegistryTables, { agent_info: info }: registry.Ma
   return OK;
 }
 
-/** Marking it again keeps the first time. */
+/** Marks an agent as gone. Repeating it keeps the original timestamp. */
 function markGone(tables: RegistryTables, mark: registry.MarkAgentGone): RegistryResult {
   const id = mark.agent_id.value;
   if (tables.has('gone', id)) return OK;
@@ -141,7 +142,7 @@ function removeAgent(tables: RegistryTables, { agent_id: { value: id } }: regist
   return OK;
 }
 
-/** An agent that is back by now keeps what an operator wanted of it. */
+/** Deletes unreachable and gone agents. One that has re-registered in the meantime keeps its deactivation. */
 function prune(tables: RegistryTables, ids: registry.Prune): RegistryResult {
   for (const { value: id } of ids.unreachable ?? []) {
     if (!tables.has('unreachable', id)) continue;
@@ -163,7 +164,7 @@ function markDrained(tables: RegistryTables, { agent_id: { value: id } }: regist
   return OK;
 }
 
-/** One that drains goes on with it. */
+/** Deactivates an agent. A drain in progress continues. */
 function deactivateAgent(
   tables: RegistryTables,
   { agent_id: { value: id } }: registry.DeactivateAgent,
@@ -212,7 +213,7 @@ function disconnectFramework(tables: RegistryTables, change: registry.Disconnect
   return OK;
 }
 
-/** Also for one that was never registered: its agents may know it. */
+/** Writes a tombstone even for an unregistered framework, because agents may still run it. */
 function removeFramework(tables: RegistryTables, change: registry.RemoveFramework): RegistryResult {
   const id = change.framework_id.value;
   tables.delete('frameworks', id);
@@ -238,7 +239,7 @@ function updateQuota(tables: RegistryTables, { quota_configs: configs = [] }: re
   return OK;
 }
 
-/** Of guarantees and limits. */
+/** Returns all guarantee and limit amounts. */
 function quantitiesOf({ guarantees = {}, limits = {} }: quota.QuotaConfig): readonly number[] {
   return [...Object.values(guarantees), ...Object.values(limits)].map(({ value }) => value);
 }

@@ -1,4 +1,4 @@
-/** How operations of the registry end. */
+/** Results of registry operations, and their conversion to API rejections. */
 import { MesoError, messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { RegistryResult } from '../core/protocol.js';
@@ -11,7 +11,7 @@ export function refuse(message: string): Refusal {
   return { ok: false, message };
 }
 
-/** For whoever asked. */
+/** Converts a failed operation to a `forbidden` or `conflict` rejection for the client. */
 export function rejectionOf({ isForbidden, message }: Refusal): Rejection {
   return reject(isForbidden === true ? 'forbidden' : 'conflict', message);
 }

@@ -1,9 +1,8 @@
 /**
- * The registry's database format: tables, its version and the steps from older ones. Rows carry
- * checksums (row-checksums.ts).
+ * The registry's database schema and migrations. Rows carry checksums (row-checksums.ts).
  *
- * A format that was released never changes: a change is a new step in `MIGRATIONS` and a fixture of the old format. The statements are as
- * they were written first, blanks included: masters compare them before one takes a snapshot from another.
+ * A released format never changes: add a step to `MIGRATIONS` and a fixture of the old format instead. Do not reformat
+ * the SQL, not even its whitespace, because masters compare it before accepting each other's snapshots.
  */
 import type { Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
@@ -54,7 +53,7 @@ const CREATE = `
   ) STRICT;
 `;
 
-/** When something happened to an agent or a framework, in the order in which it did. */
+/** Creates a table of timestamps by agent or framework id, ordered by a write sequence. */
 function createTimes(database: Database, table: string): void {
   database.exec(`
     CREATE TABLE ${table} (
@@ -67,7 +66,7 @@ function createTimes(database: Database, table: string): void {
   `);
 }
 
-/** Formats 1 and 2 were never released. A new file has all tables by then; one of theirs lacks the last. */
+/** Rejects the unreleased formats 1 and 2. They lack the `quotas` table, which a new file has by this step. */
 function refuseUnreleased(database: Database, file: string): void {
   const isNew = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'quotas'").get() !== undefined;
   if (isNew) return;
@@ -81,7 +80,7 @@ function refuseUnreleased(database: Database, file: string): void {
   );
 }
 
-/** Small documents of any kind (record-book.ts), and the store (store-operations.ts). */
+/** Creates the tables for records (record-book.ts) and the store (store-operations.ts). */
 function createDocuments(database: Database): void {
   database.exec(`
     CREATE TABLE records (
@@ -133,5 +132,8 @@ export const MIGRATIONS: readonly Migration[] = [
   refuseUnreleased,
   Object.assign(createDocuments, { isOnDemand: true }),
 ];
-/** Taken with the first record or write to the store: a registry without any is one of format 3, for masters of the first release too. */
+/**
+ * The format adopted on the first record or store write. Until then the registry stays at format 3, which the first
+ * release can read.
+ */
 export const FORMAT_WITH_DOCUMENTS = MIGRATIONS.length;

@@ -1,4 +1,4 @@
-/** Snapshots of the registry as files: read and verified, and made into the work directory of a new cluster. */
+/** Reads and verifies registry snapshot files, and restores one into the work directory of a new cluster. */
 import { readdirSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
@@ -13,7 +13,7 @@ import { verifySnapshot } from './verify-snapshot.js';
 
 export interface RestoreTarget {
   readonly workDir: string;
-  /** Of the only member of the new cluster. */
+  /** The name of the new cluster's only member. */
   readonly name: string;
   /** HOST:PORT of its Raft port. */
   readonly raftAddress: string;
@@ -21,15 +21,18 @@ export interface RestoreTarget {
 
 export interface RegistrySnapshot {
   readonly info: SnapshotFileInfo;
-  /** Of a cluster that asks who comes: nobody else has records. */
+  /** Whether the snapshot is from a secured cluster, inferred from the presence of records. */
   readonly isSecured: boolean;
-  /** Services have scheduled in it. */
+  /** Whether the built-in scheduler for apps and jobs has stored data in the cluster. */
   readonly hasServices: boolean;
   /** Makes the registry of a new cluster. Throws REFUSED, WORK_DIR_CORRUPT, NOT_ALLOWED or DISK. */
   restore(target: RestoreTarget): Restored;
 }
 
-/** As `verifySnapshot`, and it can be restored. `migrations`: of the database in it. Throws WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK. */
+/**
+ * Verifies a snapshot and returns a handle for restoring it. `migrations` defines the supported formats. Throws
+ * WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK.
+ */
 export function readSnapshot(file: string, migrations: readonly Migration[] = MIGRATIONS): RegistrySnapshot {
   const info = verifySnapshot(file);
   if (info.format > migrations.length)
@@ -43,7 +46,7 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
   return { info, isSecured, hasServices, restore: (target) => restore(file, info, target, migrations) };
 }
 
-/** Of a sound snapshot: it is a database that nobody writes. */
+/** Returns whether a query has rows. A verified snapshot is a plain database with no writer. */
 function hasRows(file: string, rows: string): boolean {
   const database = new Sqlite(file, { readonly: true });
   try {
@@ -53,7 +56,7 @@ function hasRows(file: string, rows: string): boolean {
   }
 }
 
-/** Throws REFUSED where there is a registry, or the beginning of one. */
+/** Throws REFUSED if the work directory contains a registry, even a partial one. */
 export function checkNoRegistry(workDir: string): void {
   const directory = registryDirectory(workDir);
   if (entriesOf(directory).length === 0) return;
@@ -81,7 +84,7 @@ function restore(
     address: raftAddress,
     newId: randomUuid,
   });
-  // What the user agreed to, not what the file became meanwhile.
+  // Ensure that the file is still the snapshot that the user confirmed.
   if (restored.index === info.index && restored.dropped.clusterId === info.clusterId) return restored;
   throw new MesoError('REFUSED', `${file} changed while it was read`, {
     suggestions: [`remove ${registryDirectory(workDir)} and try again`],

@@ -68,7 +68,7 @@ export class RegistryStateMachine implements StateMachine {
     return this.encodeNotice();
   }
 
-  /** Records: every master's main thread has them. */
+  /** Encodes all records, which every master's main thread holds in memory. */
   encodeShared(): Uint8Array {
     return this.#tables.records.encodeAll();
   }
@@ -77,7 +77,7 @@ export class RegistryStateMachine implements StateMachine {
     return this.#tables.records.takeChanged();
   }
 
-  /** Of the store, and the format: nothing else is asked for in parts. */
+  /** Answers queries about the store and the format version. All other state is read as a whole. */
   query(data: Uint8Array): Uint8Array {
     const question = decodeProtobuf(registry.StoreQuestion, data);
     if (isRejection(question)) throw new MesoError('INTERNAL', `a question to the registry: ${question.message}`);
@@ -101,12 +101,12 @@ export class RegistryStateMachine implements StateMachine {
     this.#readRest();
   }
 
-  /** Everything it holds. */
+  /** Reads and decodes the whole registry state. */
   readState(): RegistryState {
     return withMinimumCapabilities({ agents: this.#readInfos('agents', mesos.AgentInfo), ...this.#readRest() });
   }
 
-  /** All but agents, of which there are many. */
+  /** Reads everything except the agents, which are numerous and handled separately. */
   #readRest(): Omit<RegistryState, 'agents' | 'minimumCapabilities'> {
     return {
       frameworks: this.#readFrameworks(),

@@ -1,4 +1,4 @@
-/** Where the registry's state lives, as its operations see it: every method is a plain read or write of one row. */
+/** The storage interface on which registry operations run. Its methods are plain row reads and writes. */
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as quota from '../../../wire/gen/quota.js';
@@ -8,7 +8,7 @@ import type { StoreTables } from './store-operations.js';
 
 /** Tables of times by id. */
 export type TimeTable = 'unreachable' | 'gone' | 'tombstones';
-/** By id; machines by `machineKey`, quotas by role. */
+/** Table names. Rows are keyed by id, except machines (`machineKey`) and quotas (role). */
 export type RegistryTable = 'agents' | 'frameworks' | 'deactivated' | 'machines' | 'quotas' | TimeTable;
 
 export interface RegistryTables {
@@ -20,13 +20,13 @@ export interface RegistryTables {
   putTime(table: TimeTable, id: string, time: mesos.TimeInfo): void;
   deactivation(agentId: string): Deactivation | undefined;
   putDeactivation(agentId: string, deactivation: Deactivation): void;
-  /** Connected from here on: takes `disconnectedAt` away. */
+  /** Stores a framework as connected, clearing `disconnectedAt`. */
   putFramework(id: string, info: mesos.FrameworkInfo): void;
   putDisconnectedAt(frameworkId: string, time: mesos.TimeInfo): void;
   putMaster(info: mesos.MasterInfo): void;
   putWeight(role: string, weight: number): void;
   putQuota(role: string, config: quota.QuotaConfig): void;
-  /** All of them, by `machineKey`. */
+  /** Returns all machines by `machineKey`. */
   machines(): ReadonlyMap<string, mesos.MachineInfo>;
   putMachine(key: string, info: mesos.MachineInfo): void;
   schedule(): maintenance.Schedule | undefined;

@@ -1,6 +1,6 @@
 /**
- * The durable registry as the master shell sees it: a replicated log and who leads it. Every change is durable on a quorum
- * before `propose` resolves; results come in the order of the proposals.
+ * The shell's interface to the durable registry and its leadership. Every change is durable on a quorum before
+ * `propose` resolves, and results are delivered in proposal order.
  */
 import { MesoError } from '../../../base/error.js';
 import type { MembersPicture } from '../../../raft/node/protocol.js';
@@ -10,7 +10,7 @@ import type { RegistryResult, RegistryState } from '../core/protocol.js';
 import type { RecordBook } from './record-book.js';
 
 export type RegistryLeadership =
-  /** Nobody leads, or the leader's address is not known yet. */
+  /** There is no leader, or its address is not known yet. */
   | { readonly kind: 'none' }
   | {
       readonly kind: 'following';
@@ -23,41 +23,49 @@ export type RegistryLeadership =
   | {
       readonly kind: 'leading';
       readonly term: number;
-      /** Of the whole cluster, made once. */
+      /** The cluster's id, generated once at bootstrap. */
       readonly clusterId: string;
       readonly registry: RegistryState;
     };
 
 export interface Registry {
-  /** Known on every master, from before it serves; see record-book.ts. */
+  /** The records, which every master loads before it serves; see record-book.ts. */
   readonly records: RecordBook;
   /**
-   * Group commit: concurrent proposals share an entry of the log. Rejects with NOT_LEADER (it did not happen) or
-   * OUTCOME_UNKNOWN (leadership ended in between) when this master leads no more, with anything else when it cannot go on.
+   * Commits operations. Concurrent proposals share a log entry. After a loss of leadership, rejects with NOT_LEADER
+   * (not applied) or OUTCOME_UNKNOWN (possibly applied). Any other error is fatal.
    */
   propose(operations: readonly registry.Operation[]): Promise<readonly RegistryResult[]>;
-  /** As `propose`, on a way of their own: the core's changes do not wait for them, nor end this master if they cannot be written. */
+  /**
+   * Like `propose`, on a separate queue: the core's changes do not wait for store writes, and a failure is not fatal.
+   */
   proposeToStore(operations: readonly registry.Operation[]): Promise<readonly RegistryResult[]>;
-  /** What this master has applied; behind a read barrier that is all there is. Rejects with TIMEOUT, or when this master ends. */
+  /**
+   * Queries the locally applied store, which is linearizable after a read barrier. Rejects with TIMEOUT, or at
+   * shutdown.
+   */
   askStore(question: registry.StoreQuestion): Promise<registry.StoreAnswer>;
   /**
-   * Resolves when everything that any leader had acknowledged before the call is in the results told so far: what is read
-   * after it is linearizable. Rejects with NOT_LEADER or TIMEOUT.
+   * Resolves once this master has applied every write acknowledged before the call, which makes later reads
+   * linearizable. Rejects with NOT_LEADER or TIMEOUT.
    */
   readBarrier(): Promise<void>;
-  /** Of this master's database, with all that it has applied. Rejects as `askStore`. */
+  /** Returns the local database's format version and whether the store has data. Rejects like `askStore`. */
   readFormat(): Promise<{ readonly format: number; readonly hasStore: boolean }>;
   members(): Promise<MembersPicture>;
-  /** HOST:PORT of its Raft port. Resolves when it votes; rejects with NOT_LEADER, BAD_INPUT, REFUSED or TIMEOUT. */
+  /**
+   * Adds the master with the Raft HOST:PORT `address`, and resolves once it is a voter. Rejects with NOT_LEADER,
+   * BAD_INPUT, REFUSED or TIMEOUT.
+   */
   addMember(name: string, address: string): Promise<void>;
   removeMember(name: string): Promise<void>;
   transferLeadership(name: string): Promise<void>;
-  /** To a new file on this machine; the index and size of what was written. */
+  /** Writes a snapshot to a new local file, and returns its log index and size. */
   saveSnapshot(path: string): Promise<{ readonly index: number; readonly sizeBytes: number }>;
   close(): Promise<void>;
 }
 
-/** Whether `propose` or a read failed only because this master leads no more; it has not failed as a process then. */
+/** Returns whether a proposal or read failed only because leadership was lost, which is not fatal. */
 export function isLossOfOffice(error: unknown): boolean {
   return error instanceof MesoError && (error.code === 'NOT_LEADER' || error.code === 'OUTCOME_UNKNOWN');
 }

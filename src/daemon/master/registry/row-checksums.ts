@@ -4,12 +4,12 @@
  */
 import { crc32 } from 'node:zlib';
 
-/** Of `unreachable`, `gone` and `tombstones`. `at`: nanoseconds. */
+/** Checksum of a row in `unreachable`, `gone` or `tombstones`. `at` is in nanoseconds. */
 export function timeCrc(id: string, at: bigint, sequence: bigint): number {
   return crc32(`${id}@${at}#${sequence}`);
 }
 
-/** Of `frameworks.disconnected_at`. */
+/** Checksum of `frameworks.disconnected_at`. */
 export function disconnectedCrc(frameworkId: string, at: bigint): number {
   return crc32(`${frameworkId}@${at}`);
 }
@@ -18,22 +18,22 @@ export function weightCrc(role: string, weight: number): number {
   return crc32(`${role}=${weight}`);
 }
 
-/** Of `records`. zlib takes some empty buffers for none, and then forgets what was before them. */
+/** Checksum of a row in `records`. An empty value is skipped, because zlib resets the CRC for some empty buffers. */
 export function recordCrc(kind: string, id: string, value: Uint8Array): number {
   return keyedCrc(`${kind}/${id}`, value.length === 0 ? null : value);
 }
 
-/** Of `store_entries`. */
+/** Checksum of a row in `store_entries`. */
 export function entryCrc(namespace: string, key: string, revision: number, value: Uint8Array): number {
   return keyedCrc(`${namespace}/${key}#${revision}`, value.length === 0 ? null : value);
 }
 
-/** Of `store_namespaces` and `store_revision`: all that is in the row. */
+/** Checksum over all columns of a row in `store_namespaces` or `store_revision`. */
 export function factsCrc(...facts: readonly (string | number)[]): number {
   return crc32(facts.join('/'));
 }
 
-/** Of every row that holds a message beside its key. */
+/** Checksum of a row that consists of a key and an encoded message. */
 export function keyedCrc(key: string, message: Uint8Array | null): number {
   const ofKey = crc32(`${key}=`);
   return message === null ? ofKey : crc32(message, ofKey);

@@ -1,6 +1,6 @@
 /**
- * Records in SQLite, and what of them changed since somebody was told. Their table is made with the first of them: what holds none stays readable for
- * masters that know none.
+ * Stores records in SQLite and tracks the changes not yet sent to the main thread. The table is created with the first
+ * record, so a registry without records stays readable by older masters.
  */
 import type { Database } from 'better-sqlite3';
 import { corrupt } from '../../../raft/sqlite/log-error.js';
@@ -41,7 +41,7 @@ export class SqliteRecords implements RecordTable {
     this.#changed.set(`${kind}/${id}`, { kind, id, value });
   }
 
-  /** By kind and id, each verified. */
+  /** Returns all records sorted by kind and id, verifying their checksums. */
   all(): readonly registry.StoredRecord[] {
     return (this.#statements?.all.all() ?? []).map((row) => this.#verified(row));
   }

@@ -21,7 +21,7 @@ interface EntryRow {
   readonly value: Buffer;
 }
 
-/** Its rowid first; then as above. */
+/** A raw row: the rowid, followed by the columns of `EntryRow`. */
 type NumberedRow = readonly [number, string, string, number, number, Buffer];
 
 interface NamespaceRow extends StoredNamespace {
@@ -37,7 +37,7 @@ interface LeaseRow {
 }
 
 const NO_TOTALS = { namespaces: 0, bytes: 0, leases: 0 };
-/** Of an answer: some more than the largest value. */
+/** Target size of a result page, somewhat above the largest value. */
 const PAGE_BYTES = 1024 * 1024;
 const MAX_PAGE_ENTRIES = 1000;
 
@@ -117,7 +117,7 @@ export class SqliteStore implements StoreTables {
     });
   }
 
-  /** One page of what is asked for. */
+  /** Returns one page of the requested entries. */
   read(question: store.Read): store.Entries {
     const { keys_only: keysOnly = false, limit = MAX_PAGE_ENTRIES } = question;
     const entries: store.Entry[] = [];
@@ -128,7 +128,7 @@ export class SqliteStore implements StoreTables {
       if (more) break;
       const { key, revision, value } = this.#verified(row);
       entries.push(keysOnly ? { key, revision } : { key, value, revision });
-      // Those that are left out were read all the same.
+      // Count values even with `keys_only`, because they were still read.
       bytes += key.length + value.length;
     }
     return { entries, more, revision: this.revision() };
@@ -142,7 +142,7 @@ export class SqliteStore implements StoreTables {
     this.revision();
   }
 
-  /** Several at once: one by one that takes half as long again, and there may be hundreds of thousands. */
+  /** Verifies all entries in batches. Row by row takes 50% longer, and there may be hundreds of thousands. */
   #checkEntries(): void {
     let last: number | undefined = 0;
     while (last !== undefined) {
@@ -153,7 +153,7 @@ export class SqliteStore implements StoreTables {
     }
   }
 
-  /** In the order of their keys. */
+  /** Yields the requested rows in key order. */
   *#rowsOf({ after = '', keys = [], namespace, prefix = '' }: store.Read): Generator<EntryRow> {
     const statements = this.#statements;
     if (statements === undefined) return;
@@ -203,7 +203,9 @@ export class SqliteStore implements StoreTables {
   }
 }
 
-/** Rows that an iteration is in the middle of must not be written: nothing here writes while it reads. */
+/**
+ * Prepares the store's statements. Rows must not be written during an open iteration, and this module never does so.
+ */
 function prepare(database: Database) {
   return {
     find: database.prepare<[string, string], { revision: number; bytes: number }>(

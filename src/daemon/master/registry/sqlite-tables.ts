@@ -33,7 +33,7 @@ interface TimeStatements {
   readonly put: Statement;
 }
 
-/** A row with a message beside its key. */
+/** A row with a key and an encoded message. */
 interface KeyedRow {
   readonly id: string;
   readonly message: Buffer | null;
@@ -50,7 +50,10 @@ export class SqliteRegistryTables implements RegistryTables {
   readonly #delete: ReadonlyMap<string, Statement>;
   readonly #times: ReadonlyMap<string, TimeStatements>;
   readonly #statements = new Map<string, Statement>();
-  /** undefined: not read yet. A transaction that fails ends the member, so it never holds what the table does not. */
+  /**
+   * Cache of the `agents` table, undefined until first read. It cannot diverge, because a failed transaction stops the
+   * member.
+   */
   #agents: Map<string, string> | undefined;
 
   constructor(options: StateMachineOptions) {
@@ -75,12 +78,15 @@ export class SqliteRegistryTables implements RegistryTables {
     if (table === 'agents') this.#agents?.delete(id);
   }
 
-  /** In the order of their rows. Every master has them ready: to read 100,000 rows would hold a new leader up for a second. */
+  /**
+   * The encoded agents in row order. Every master caches them, because reading 100,000 rows would delay a new leader by
+   * a second.
+   */
   get agents(): AgentTexts {
     return this.#agents ?? this.readAgents();
   }
 
-  /** From the table; each is verified. */
+  /** Loads the agents from the table into the cache, verifying their checksums. */
   readAgents(): AgentTexts {
     const agents = new Map<string, string>();
     for (const { id, message } of this.#keyed('SELECT id, info AS message, crc FROM agents ORDER BY rowid', 'agents'))
@@ -100,7 +106,7 @@ export class SqliteRegistryTables implements RegistryTables {
     this.#agents?.set(id, textOf(bytes));
   }
 
-  /** `sequence` is the order of the last writes: times may be equal or go back, clocks being what they are. */
+  /** Writes a timestamp. `sequence` records the write order, because clocks can stall or go backwards. */
   putTime(table: TimeTable, id: string, { nanoseconds }: mesos.TimeInfo): void {
     const at = BigInt(nanoseconds);
     const statements = this.#times.get(table);
@@ -224,7 +230,7 @@ export class SqliteRegistryTables implements RegistryTables {
     );
   }
 
-  /** Each is verified. */
+  /** Runs a query and verifies each row's checksum. */
   #keyed(sql: string, table: string, ...values: readonly string[]): readonly KeyedRow[] {
     const rows = this.#prepared(sql).all(...values) as readonly KeyedRow[];
     for (const { id, message, crc } of rows)

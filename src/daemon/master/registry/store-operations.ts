@@ -1,9 +1,9 @@
 /**
- * The store: documents of frameworks and their leases, in namespaces; what changes of them mean, wherever they are kept. All of a change or nothing.
- * Whoever writes to a namespace first owns it, as long as it holds anything.
+ * Atomic operations on the frameworks' key-value store and leases, independent of the storage backend. The first
+ * principal to write to a namespace owns it until it is empty.
  *
- * Invariants: revisions and tokens come from one counter that never goes back; `keys`, `bytes` and `leases` of a namespace are what is there. Bounds
- * come with each operation, so that every member judges by those of the leader.
+ * Invariants: revisions and lease tokens come from one monotonic counter. A namespace's `keys`, `bytes` and `leases`
+ * match its contents. Each operation carries the leader's limits, so that all members reach the same result.
  */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
@@ -11,29 +11,29 @@ import type { RegistryResult } from '../core/protocol.js';
 import { OK, type Refusal, refuse } from './registry-result.js';
 
 export interface StoredNamespace {
-  /** A principal; empty: whoever it was said nothing of themselves. */
+  /** The owning principal. Empty if the writer was anonymous. */
   readonly owner: string;
   readonly keys: number;
-  /** Of keys and values. */
+  /** Total size of the keys and values. */
   readonly bytes: number;
   readonly leases: number;
 }
 
 export interface StoreTables {
-  /** The last one given out; 0: none yet. */
+  /** Returns the latest revision, or 0 before the first write. */
   revision(): number;
   putRevision(revision: number): void;
   namespace(name: string): StoredNamespace | undefined;
-  /** undefined deletes it. */
+  /** Writes a namespace's metadata, or deletes it if undefined. */
   putNamespace(name: string, namespace: StoredNamespace | undefined): void;
-  /** Of all namespaces. */
+  /** Returns the totals across all namespaces. */
   totals(): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
-  /** Without reading its value. */
+  /** Returns an entry's revision and size without reading its value. */
   find(namespace: string, key: string): { readonly revision: number; readonly bytes: number } | undefined;
-  /** undefined deletes it. */
+  /** Writes an entry, or deletes it if `value` is undefined. */
   put(namespace: string, key: string, value: Uint8Array | undefined, revision: number): void;
   lease(namespace: string, name: string): store.Lease | undefined;
-  /** undefined deletes it. */
+  /** Writes a lease, or deletes it if undefined. */
   putLease(namespace: string, name: string, lease: store.Lease | undefined): void;
 }
 
@@ -62,7 +62,7 @@ export function writeStore(tables: StoreTables, operation: registry.WriteStore):
   return { ok: true, revision };
 }
 
-/** The revision is the token. */
+/** Acquires a lease. The resulting revision is its fencing token. */
 export function takeLease(tables: StoreTables, operation: registry.TakeLease): RegistryResult {
   const { holder, instead_of: insteadOf, limits, name, namespace, ttl_ms, value, writer } = operation;
   const before = owned(tables, namespace, writer);
@@ -88,17 +88,20 @@ export function endLease(tables: StoreTables, { lease, writer }: registry.EndLea
   return OK;
 }
 
-/** Whether a namespace is somebody's to read and write. `owner` undefined: there is none of that name. */
+/** Returns whether the caller may read and write a namespace. `owner` is undefined if the namespace does not exist. */
 export function mayUse(owner: string | undefined, { may_all: mayAll, principal = '' }: registry.StoreWriter): boolean {
   return mayAll === true || owner === undefined || owner === '' || owner === principal;
 }
 
-/** What a key and its value count for. */
+/** Returns an entry's size as counted against the limits. */
 export function sizeOf(key: string, value: Uint8Array): number {
   return Buffer.byteLength(key) + value.length;
 }
 
-/** As it is, or as it would begin; undefined: it belongs to somebody else. From an open cluster there may be some that are nobody's yet. */
+/**
+ * Returns the existing or initial namespace, or undefined if another principal owns it. An ownerless one from an open
+ * cluster is claimed.
+ */
 function owned(tables: StoreTables, name: string, writer: registry.StoreWriter): StoredNamespace | undefined {
   const { may_all: mayAll = false, principal = '' } = writer;
   const found = tables.namespace(name);
@@ -121,7 +124,7 @@ function isHeld(tables: StoreTables, { name, namespace, token }: registry.LeaseK
   return tables.lease(namespace, name)?.token === token;
 }
 
-/** Only what grows is held against a bound: there is always a way back. */
+/** Returns an error message if the change exceeds a limit. Only growth is checked, so freeing space always works. */
 function whatIsFull(
   tables: StoreTables,
   name: string,
@@ -154,7 +157,7 @@ function nextRevision(tables: StoreTables): number {
   return revision;
 }
 
-/** One that holds nothing is nobody's. */
+/** Updates a namespace. An empty one is deleted and loses its owner. */
 function putNamespace(tables: StoreTables, name: string, namespace: StoredNamespace): void {
   tables.putNamespace(name, namespace.keys + namespace.leases === 0 ? undefined : namespace);
 }

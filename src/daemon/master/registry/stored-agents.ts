@@ -1,6 +1,6 @@
 /**
- * Admitted agents on their way from the log's thread to a new leader. Nothing is done with one but to index its id: an AgentInfo stays the bytes that
- * are stored until somebody asks for it, most often the agent itself, by coming back.
+ * Transfers the admitted agents from the log worker to a new leader. Only their ids are indexed. Each AgentInfo is
+ * decoded on first access, usually when the agent re-registers.
  */
 import { present } from '../../../base/assert.js';
 import { MesoError } from '../../../base/error.js';
@@ -12,10 +12,10 @@ import * as mesos from '../../../wire/gen/mesos.js';
 
 type Columns = Pick<registry.State, 'agent_ids' | 'agent_sizes' | 'agents'>;
 
-/** A piece is made as one text, and the length of those is bounded. */
+/** Agents per chunk. A chunk is built as one string, and string length is limited. */
 export const AGENTS_PER_PIECE = 4_096;
 
-/** Of each agent the stored AgentInfo, a byte to a character: a Buffer for each would take twice the memory. */
+/** Each agent's encoded AgentInfo as a latin1 string. A Buffer per agent would take twice the memory. */
 export type AgentTexts = ReadonlyMap<string, string>;
 
 export function textOf(bytes: Uint8Array): string {
@@ -33,9 +33,11 @@ export function columnsOf(agents: AgentTexts): Columns {
 export class StoredAgents extends MapView<mesos.AgentInfo> {
   readonly #pieces: readonly Uint8Array[];
   readonly #sizes: readonly number[];
-  /** Within its piece. */
+  /** Each agent's byte offset within its chunk. */
   readonly #starts: Uint32Array;
-  /** Its number, until it is decoded. Then it stays one object: documents know by that what they have written. */
+  /**
+   * Each agent's index, replaced by its AgentInfo once decoded. The response cache relies on that object's identity.
+   */
   readonly #agents = new Map<string, number | mesos.AgentInfo>();
 
   constructor({ agent_ids: ids = [], agent_sizes: sizes = [], agents: pieces = [] }: Columns) {

@@ -1,10 +1,14 @@
 /**
- * Leases as the leader of one term gives them. Who has one is in the registry; until when is known here alone, by when it was taken or renewed.
+ * Grants and renews leases during one leadership term. The registry stores the holder, but the expiry exists only in
+ * this leader's memory.
  *
- * Invariants: no two believe at the same time that they have one. A holder counts from the moment it sent its call, we from when it was answered. A
- * renewal counts only behind a read barrier: whoever was deposed prolongs nothing. Of a lease that nobody asked for in this term it is not known until
- * when it is good, so its time begins with the term. Changes of one lease are made in turn. What an earlier term was asked is not decided in a later one,
- * where others may have renewed what it takes for over.
+ * Invariants:
+ * - Two clients never both consider themselves the holder. A client measures the TTL from sending its call, and the
+ *   leader from responding.
+ * - A renewal passes a read barrier, so a deposed leader cannot extend a lease.
+ * - A lease not yet seen in this term has an unknown expiry, so its TTL starts with the term.
+ * - Changes to one lease are serialized.
+ * - A request is decided in the term in which it arrived, because a later term may have seen other renewals.
  */
 import { present } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
@@ -26,37 +30,37 @@ export interface LeaseDeskOptions {
 }
 
 interface Known {
-  /** Its time counts from here: taken, renewed, or the last moment at which that may have happened. Monotonic ms. */
+  /** Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed. */
   readonly sinceMs: number;
-  /** The newest; 0: nobody has it. undefined: it has to be looked up. */
+  /** The current token. 0 if the lease is free, and undefined if it must be read from the registry. */
   readonly token?: number | undefined;
-  /** Who had it last, and who asked: that one may renew it without a look at the disk. */
+  /** The cached lease and the principal that requested it, which can renew it without a disk read. */
   readonly held?: { readonly lease: store.Lease; readonly principal: string | undefined } | undefined;
 }
 
-/** Of the masters themselves. */
+/** The identity for the master's own writes. */
 const OWN: registry.StoreWriter = { may_all: true };
 
 export class LeaseDesk {
   readonly #options: LeaseDeskOptions;
   readonly #turns = new Turns();
   readonly #electedMs: number;
-  /** By namespace and name: those that somebody asked for in this term. */
+  /** The leases requested during this term, by namespace and name. */
   readonly #known = new Map<string, Known>();
   #isClosed = false;
 
-  /** Made when this master leads. */
+  /** Create an instance when this master becomes the leader. */
   constructor(options: LeaseDeskOptions) {
     this.#options = options;
     this.#electedMs = this.#nowMs;
   }
 
-  /** The term is over. */
+  /** Fails pending and future requests, because the term has ended. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** Taken or renewed. */
+  /** Acquires a lease, or renews it if the request has a token. */
   take(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
     return this.#inTurn(take, async () => {
       await this.#options.registry.readBarrier();
@@ -73,13 +77,13 @@ export class LeaseDesk {
     return this.#inTurn(lease, () => this.#end(lease, writer));
   }
 
-  /** Who has it; undefined: nobody, or not any more. */
+  /** Returns the lease, or undefined if it is free or expired. */
   async find(get: store.GetLease): Promise<store.Lease | undefined> {
     const { lease } = await this.#options.registry.askStore({ lease: get });
     return lease === undefined || this.#isOver(get, lease) ? undefined : lease;
   }
 
-  /** Whether that is still its token; at once, where it is known. */
+  /** Returns whether the token is still the lease's current one. Synchronous if the token is cached. */
   isCurrent(lease: LeaseKey): boolean | Promise<boolean | Rejection> {
     const token = this.#known.get(idOf(lease))?.token;
     if (token !== undefined) return token === lease.token;
@@ -92,14 +96,16 @@ export class LeaseDesk {
     });
   }
 
-  /** Those whose time is over would be told to whoever asks, and count. Called now and then. */
+  /**
+   * Deletes expired leases, which followers would still report and which count against the limit. Called periodically.
+   */
   async endOld(): Promise<void> {
-    // No lease lasts as long as that: it makes no difference any more.
+    // Drop cache entries that are older than any possible TTL.
     for (const [id, { sinceMs }] of this.#known) if (this.#nowMs - sinceMs >= MAX_TTL_MS) this.#known.delete(id);
     const { leases = [] } = await this.#options.registry.askStore({ all_leases: true });
     for (const { lease, ttl_ms } of leases) {
       const key = { ...lease, token: Number(lease.token) };
-      // Again in its turn: it may have been renewed.
+      // Check again in the lease's queue, because it may have been renewed.
       if (this.#isOver(key, { ttl_ms }))
         await this.#inTurn(key, async () => (this.#isOver(key, { ttl_ms }) ? this.#end(key, OWN) : undefined));
     }
@@ -141,7 +147,7 @@ export class LeaseDesk {
     return undefined;
   }
 
-  /** As it is in the registry; undefined: nobody has it. */
+  /** Reads a lease from the registry and checks namespace access. Resolves to undefined if it is free. */
   async #look(
     { name, namespace }: store.GetLease,
     writer: registry.StoreWriter,
@@ -151,7 +157,7 @@ export class LeaseDesk {
     return mayUse(owner, writer) ? lease : rejectionOf(refuseOthers(namespace));
   }
 
-  /** If this throws, it may have happened, now or in a while. */
+  /** Proposes a lease operation. If this throws, the operation may still take effect, so the TTL is restarted. */
   async #propose(key: store.GetLease, operation: registry.Operation): Promise<RegistryResult> {
     this.#checkOffice();
     try {

@@ -1,10 +1,10 @@
-/** Bounds of the store (docs/extension-api.md#the-store). Those of a single call are in wire/validation/store-call.ts. */
+/** Limits of the store (docs/extension-api.md#the-store). Per-call limits are in wire/validation/store-call.ts. */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
 
 const MIB = 1024 * 1024;
 
-/** `totalBytes`: of all namespaces, `--store-limit`. */
+/** Returns the store's limits. `totalBytes` is `--store-limit`, which covers all namespaces. */
 export function storeLimits(totalBytes: number): registry.StoreLimits {
   return {
     namespace_bytes: Math.min(totalBytes, 128 * MIB),
@@ -39,10 +39,10 @@ export function capacityOf(
   return { bytes: Math.max(0, bytes), keys: limits.namespace_keys };
 }
 
-/** Of one namespace. The log keeps 64 MiB, so a master that was away for 15 s needs no snapshot. */
+/** Write rate limit per namespace. The log retains 64 MiB, so a master that was offline for 15 s needs no snapshot. */
 export const WRITE_RATE = { writesPerSecond: 1_000, bytesPerSecond: 4 * MIB, burstSeconds: 4 };
-/** What a change costs besides its key and value: a row and its place in an index. Bytes. */
+/** Overhead charged per change for its row and index entry. */
 export const CHANGE_BYTES = 256;
-/** Under way at once; more are told to come again. */
+/** Maximum number of concurrent reads. Further reads get a retryable error. */
 export const MAX_READS = 256;
 export const MAX_WATCHES = 256;

@@ -1,8 +1,8 @@
 /**
- * The store as this master serves it: reads and writes go to the registry, and what lives as long as one leadership, leases and watches, begins with each
- * term anew. Nothing of what is stored stays here.
+ * Serves the key-value store. Reads and writes go to the registry, and no values are cached here. Lease timers and
+ * watches are recreated for each term.
  *
- * Whoever calls has made sure that this master leads, but for `holderOf`, which any master answers.
+ * Callers must check that this master leads, except for `holderOf`, which works on any master.
  */
 import { present } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
@@ -31,7 +31,7 @@ interface Term {
   readonly watches: StoreWatches;
 }
 
-/** How often leases are looked through for those whose holders are gone. Ms. */
+/** Interval between sweeps for expired leases, in ms. */
 const SWEEP_MS = 60_000;
 
 export class StoreDesk {
@@ -45,18 +45,18 @@ export class StoreDesk {
     this.#options = options;
   }
 
-  /** This master leads, or not any more. What was given in an earlier term ends. */
+  /** Closes the previous term's watches and lease manager, and creates new ones if this master leads. */
   onLeadership(isLeading: boolean): void {
     this.#term?.watches.endAll();
     this.#term?.leases.close();
     clearInterval(this.#sweep);
     this.#term = isLeading ? { leases: new LeaseDesk(this.#options), watches: new StoreWatches() } : undefined;
     const leases = this.#term?.leases;
-    // What fails is tried again a minute later.
+    // A failed sweep is retried at the next interval.
     if (leases !== undefined) this.#sweep = setInterval(() => void leases.endOld().catch(() => undefined), SWEEP_MS);
   }
 
-  /** One page of all that was written by now. Rejects as a read barrier does. */
+  /** Reads one page, linearizably. Rejects if the read barrier fails. */
   async read(read: store.Read, writer: registry.StoreWriter): Promise<store.Entries | Rejection> {
     if (this.#reads >= MAX_READS) return reject('too-many', `${MAX_READS} others are reading: ask again`);
     this.#reads += 1;
@@ -89,7 +89,7 @@ export class StoreDesk {
     };
     const term = this.#term;
     const told = registry.proposeToStore([{ write_store: operation }]).catch((error: unknown) => {
-      // Whoever watches could miss it.
+      // The write may still take effect unnoticed, so make all watchers resynchronize.
       term?.watches.endAll();
       throw error;
     });
@@ -109,7 +109,7 @@ export class StoreDesk {
     if (isRejection(first)) return first;
     const read = async (after: string | undefined) => {
       const page = await this.#page({ namespace, prefix, after }, writer);
-      // It changed hands meanwhile.
+      // The namespace changed owner during the snapshot.
       if (isRejection(page)) throw new MesoError('NOT_ALLOWED', page.message);
       return page;
     };
@@ -117,7 +117,7 @@ export class StoreDesk {
     return undefined;
   }
 
-  /** Taken, or renewed. */
+  /** Acquires or renews a lease. */
   takeLease(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
     return this.#leading.leases.take(take, writer);
   }
@@ -126,13 +126,16 @@ export class StoreDesk {
     return this.#leading.leases.release(release, writer);
   }
 
-  /** Only the leader knows who has lost it by now; others name whoever had it last, for about a minute. */
+  /**
+   * Returns the current lease. Only the leader knows expiry times, so a follower may report an expired holder for about
+   * a minute.
+   */
   async holderOf(get: store.GetLease): Promise<store.Lease | undefined> {
     if (this.#term !== undefined) return this.#term.leases.find(get);
     return (await this.#options.registry.askStore({ lease: get })).lease;
   }
 
-  /** Whether nobody has taken that lease since; at once, where it is known. */
+  /** Returns whether the token is still the lease's current one. Synchronous if the token is cached. */
   isCurrentLease(lease: LeaseKey): boolean | Promise<boolean | Rejection> {
     return this.#leading.leases.isCurrent(lease);
   }

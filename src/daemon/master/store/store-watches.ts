@@ -1,6 +1,7 @@
 /**
- * Streams of who watches a part of the store, in one term: what is there, then each change. They begin anew with another leader, so nothing is kept for
- * those who went away. A reader that is slow gets the rest of its picture when it has caught up; one that leaves 16 MiB unread is cut.
+ * The store's watch streams in one term: each sends a snapshot and then every change. Watches restart with a new
+ * leader, so no state is retained for disconnected clients. The snapshot pauses for a slow reader, and a reader with 16
+ * MiB unread is disconnected.
  */
 import type { Exchange } from '../../../http/exchange.js';
 import { OPERATOR_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-writer.js';
@@ -15,11 +16,11 @@ export interface WatchRequest {
   readonly exchange: Exchange;
   readonly format: MessageFormat;
   readonly watch: store.Watch;
-  /** The next page of the picture. */
+  /** Reads the next page of the snapshot. */
   read(after: string | undefined): Promise<store.Entries>;
 }
 
-/** The master writes at least once a second: a reader misses it soon. */
+/** Heartbeat interval, short enough for a client to detect a lost master quickly. */
 const HEARTBEAT_MS = 1_000;
 
 export class StoreWatches {
@@ -34,17 +35,17 @@ export class StoreWatches {
     watch.begin();
   }
 
-  /** What one write made of the keys that it changed. */
+  /** Publishes the entries that one write changed. */
   tell(namespace: string, entries: readonly store.Entry[]): void {
     for (const watch of [...this.#open]) watch.tell(namespace, entries);
   }
 
-  /** As `EventStreams.cutOthers`. */
+  /** Closes the watches of callers that are no longer valid, with the same exemption for tickets as `EventStreams`. */
   cutOthers(counts: (reader: Caller) => boolean): void {
     for (const watch of [...this.#open]) if (watch.caller.proof !== 'ticket' && !counts(watch.caller)) watch.cut();
   }
 
-  /** Those who watch begin anew, with another picture. */
+  /** Closes all watches. Clients reconnect and get a fresh snapshot. */
   endAll(): void {
     for (const watch of [...this.#open]) watch.end();
   }
@@ -96,7 +97,7 @@ class Watch {
     if (this.#writer === undefined) this.#close();
     else
       this.#sendPicture().catch(() => {
-        // Another leads, or this master ends: whoever watches asks again.
+        // Leadership was lost or the master is stopping. The client will reconnect.
         this.cut();
       });
   }
@@ -140,7 +141,7 @@ class Watch {
     this.#writer?.write(this.#encode({ type: 'SNAPSHOT_END' }));
   }
 
-  /** The writer's own limits end the wait for a reader that takes nothing. */
+  /** Waits until the reader's backlog has drained. The stream's stall limit provides the deadline. */
   #caughtUp(): Promise<void> {
     if (!this.#isSlow || this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 /**
- * How fast each namespace may be written: so many writes and bytes a second, some seconds of them in advance. Others, and the registry of the cluster
- * itself, share the log with them.
+ * Token-bucket rate limiter for each namespace's writes and bytes per second. It protects the log, which all namespaces
+ * share with the cluster's registry.
  */
 import { CHANGE_BYTES, WRITE_RATE } from './limits.js';
 
@@ -14,13 +14,13 @@ const FULL = {
   writes: WRITE_RATE.writesPerSecond * WRITE_RATE.burstSeconds,
   bytes: WRITE_RATE.bytesPerSecond * WRITE_RATE.burstSeconds,
 };
-/** Namespaces that are remembered; who has not written for `burstSeconds` is as good as new. */
+/** Number of buckets at which idle ones are evicted. A bucket that was idle for `burstSeconds` is full anyway. */
 const MAX_KNOWN = 1_000;
 
 export class WriteRates {
   readonly #known = new Map<string, Allowance>();
 
-  /** Whether a write of `changes` changes and `bytes` bytes may be made now; it counts then. */
+  /** Returns whether a write is within the rate limit, and charges it if so. */
   admits(
     namespace: string,
     { bytes, changes }: { readonly bytes: number; readonly changes: number },

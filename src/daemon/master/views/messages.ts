@@ -1,28 +1,30 @@
-/** Between a master and its thread of views. */
+/** Messages between the master's main thread and the web UI worker thread. */
 import type { AgentPlace } from '../../../client/agent-place.js';
 import type { Shown } from '../../../client/renewed-access.js';
 import type { Address } from '../../../net/address.js';
 
-/** What the thread is started with. */
+/** The worker's startup settings. */
 export interface ViewsSettings {
-  /** The master itself: it knows the way to the leader. */
+  /** The local master's address. It redirects the worker to the leader. */
   readonly master: Address;
-  /** As tabs are told. */
+  /** The master address displayed to browser clients. */
   readonly servedBy: string;
   readonly version: string;
-  /** PEM, of a secured cluster: tickets are asked for then, its own and those of tabs. */
+  /**
+   * PEM CA certificates of a secured cluster. If set, the worker requests tickets for itself and for browser clients.
+   */
   readonly authorities?: readonly string[] | undefined;
 }
 
-/** The thread itself, where no tab asks. */
+/** The client id for requests that the worker makes on its own behalf. */
 export const NO_TAB = 0;
 
 export type ToViews =
-  /** `sight`: as of `TabAccess`; '': the whole cluster. */
+  /** A browser client connected. `sight` is its visibility key from `TabAccess`, and '' means the whole cluster. */
   | { readonly kind: 'open'; readonly tab: number; readonly sight: string }
   | { readonly kind: 'close'; readonly tab: number }
   | { readonly kind: 'text'; readonly tab: number; readonly text: string }
-  /** The text of this number has left. */
+  /** The `text` message with this number has been written to the socket. */
   | { readonly kind: 'sent'; readonly number: number }
   /** The answer to `ticket` with the same number. */
   | { readonly kind: 'ticket'; readonly number: number; readonly ticket: Shown | { readonly error: string } }
@@ -37,13 +39,13 @@ export type ToViews =
 
 export type FromViews =
   | { readonly kind: 'text'; readonly tab: number; readonly text: string; readonly number: number }
-  /** Answered by `ticket`: what to show masters in the name of whoever has this tab open, or asked `locate` by this number. */
+  /** Requests a ticket for the user of the browser client, or of the `locate` request, with the id `tab`. */
   | { readonly kind: 'ticket'; readonly number: number; readonly tab: number }
-  /** The tab is closed for a fault of ours. */
+  /** The browser client must be disconnected because of an internal error. */
   | { readonly kind: 'fault'; readonly tab: number; readonly message: string; readonly stack: string | undefined }
   | { readonly kind: 'place'; readonly number: number; readonly place: FilePlace | { readonly error: string } };
 
-/** Of a file in the sandbox of a task. */
+/** The agent and path of a file in a task's sandbox. */
 export interface FilePlace {
   readonly agent: AgentPlace;
   readonly path: string;

@@ -1,6 +1,6 @@
 /**
- * `GET /ui/download?task=KEY&path=PATH`: a file of a task's sandbox, from its agent through this master. As long as it was when the download
- * began: a log that grows has no end. What tasks write is never shown as a page.
+ * `GET /ui/download?task=KEY&path=PATH`: proxies a sandbox file from its agent. It sends the length that the file had
+ * at the start, so that a growing log terminates. The file is always an attachment and is never rendered as a page.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
@@ -19,7 +19,7 @@ import type { ViewsThread } from './views-thread.js';
 
 const LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, endDeadlineMs: SCHEDULER_STREAM_LIMITS.stallMs };
 
-/** `accessTo`: by what the agent of that id is asked. */
+/** Streams the requested file. `accessTo` returns the credentials for an agent. */
 export async function sendSandboxFile(
   exchange: Exchange,
   views: Pick<ViewsThread, 'locate'>,
@@ -60,7 +60,7 @@ interface Download {
   readonly name: string;
 }
 
-/** Resolves when the reader has all of it or is gone. */
+/** Streams the file and resolves when the client has received it or has disconnected. */
 async function sendAll(exchange: Exchange, download: Download): Promise<void> {
   const { first, name } = download;
   const reader = new Reader();
@@ -76,7 +76,7 @@ async function sendAll(exchange: Exchange, download: Download): Promise<void> {
     observer: reader,
   });
   if (writer === undefined) return;
-  // Of a file that cannot be read to its end the reader hears by the connection, which is cut.
+  // The headers are already sent, so a read error is signalled by aborting the connection.
   const isWhole = await copy(download, writer, reader).catch(() => false);
   if (!reader.isGone) isWhole ? writer.end() : writer.destroy();
   await reader.closed;
@@ -96,7 +96,7 @@ async function copy({ client, first, place }: Download, writer: StreamWriter, re
   return true;
 }
 
-/** Whoever downloads, at their own pace. */
+/** Tracks the downloading client's back-pressure and disconnection. */
 class Reader implements StreamObserver {
   readonly #closed = deferred<void>();
   #ready = deferred<void>();

@@ -1,16 +1,16 @@
-/** What the web UI needs where somebody has to say who they are. */
+/** Authentication and authorization for the web UI in a secured cluster. */
 import type { Shown } from '../../../client/renewed-access.js';
 import type { Caller } from '../../../security/caller.js';
 
 export interface TabAccess {
-  /** PEM: whose nodes are those of the cluster. */
+  /** The cluster's CA certificates, in PEM. */
   readonly authorities: readonly string[];
-  /** What shows that `caller` asks, to masters, or to the agent of that id. */
+  /** Issues a ticket for `caller`, valid at the masters or, with `agentId`, at that agent. */
   ticketFor(caller: Caller, agentId?: string): Promise<Shown>;
-  /** Equal for those who see the same; '': the whole cluster. */
+  /** Returns a key that is equal for callers with the same visibility. '' means the whole cluster. */
   sightOf(caller: Caller): string;
-  /** Their account, and what they came by, are as they were. */
+  /** Returns whether the caller's account and credential are still valid and unchanged. */
   stillCounts(caller: Caller): boolean;
-  /** Calls back when the answer may be another. */
+  /** Calls `listener` when accounts or tokens change. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
 }

@@ -7,11 +7,11 @@ import type { Caller } from '../../../security/caller.js';
 import { SOCKET_PATH } from '../../../views/web/protocol.js';
 import { TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
 
-/** What a tab says is short; the largest is a maintenance schedule of a large cluster. */
+/** Size limit of a client message. The largest expected one is the maintenance schedule of a large cluster. */
 const MOST_MESSAGE_BYTES = 1024 * 1024;
-/** A tab that does not answer by the next one is gone: its laptop sleeps. */
+/** Ping interval. A client that has not responded by the next ping, such as a sleeping laptop, is disconnected. */
 const PING_MS = 20_000;
-/** Of the WebSocket protocol: come back, to this master or another. */
+/** The WebSocket close code that asks the client to reconnect, to this master or another. */
 const GOING_AWAY = 1001;
 
 export class TabSockets {

@@ -1,4 +1,7 @@
-/** Tabs without a WebSocket: the same messages, by one long answer and by calls (`STREAM_PATH` of the protocol). */
+/**
+ * Fallback transport for browsers without a WebSocket: the same messages over one streaming response and POST requests
+ * (`STREAM_PATH`).
+ */
 import { isRejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { Exchange } from '../../../http/exchange.js';
@@ -6,13 +9,13 @@ import { OPERATOR_STREAM_LIMITS, type StreamLimits } from '../../../http/stream-
 import { TAB_HEADER } from '../../../views/web/protocol.js';
 import { type TabLine, TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
 
-/** Each message is waited for, so that the next says what is true then. */
+/** Each message must drain before the next is built, so that the next has current data. */
 const LIMITS: StreamLimits = { ...OPERATOR_STREAM_LIMITS, backlogBytes: 1 };
 const MOST_BODY_BYTES = 1024 * 1024;
 
 export class TabStreams {
   readonly #views: ViewsThread;
-  /** By the key that only the tab knows. */
+  /** Client ids by a secret key that only the client knows. */
   readonly #tabs = new Map<string, number>();
 
   constructor(views: ViewsThread) {
@@ -32,7 +35,7 @@ export class TabStreams {
     const leaving: (() => void)[] = [];
     const writer = exchange.openStream({
       contentType: 'application/x-ndjson',
-      // Proxies may neither keep it nor wait for its end.
+      // Proxies must neither cache nor buffer the response.
       headers: { 'Cache-Control': 'no-store' },
       limits: LIMITS,
       observer: {

@@ -1,6 +1,7 @@
 /**
- * The thread of views, as the master sees it: there while tabs are, and a while longer, so that a reload finds the picture ready. If it fails,
- * all tabs lose their connection and come back to a new one. Only texts pass through here.
+ * Manages the web UI worker thread and relays serialized messages to and from it. The worker runs while browsers are
+ * connected and for a while afterwards, so that a reload finds the model ready. If it fails, all browsers are
+ * disconnected and reconnect to a new worker.
  */
 import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../../../base/error.js';
@@ -12,16 +13,16 @@ import { type FilePlace, type FromViews, NO_TAB, type ToViews, type ViewsSetting
 import type { TabAccess } from './tab-access.js';
 
 export interface TabLine {
-  /** `onSent`: when it has left. */
+  /** Sends a message to the browser, and calls `onSent` once it is written. */
   send(text: string, onSent: () => void): void;
-  /** The thread is gone. */
+  /** Closes the connection to the browser. */
   end(): void;
 }
 
 export interface ViewsThreadOptions {
   readonly settings: Omit<ViewsSettings, 'authorities'>;
   readonly logger: Logger;
-  /** undefined: the cluster is open. */
+  /** Undefined in an open cluster. */
   readonly access?: TabAccess | undefined;
 }
 
@@ -35,7 +36,7 @@ interface Search {
   readonly resolve: (place: FilePlace | { readonly error: string }) => void;
 }
 
-/** The thread sees all there is, and changes nothing. */
+/** The worker's own identity, with read-only access to the whole cluster. */
 const THREAD: Caller = { proof: 'certificate', principal: 'mesoctl-web-ui', level: 'view' };
 
 const IDLE_MS = 5 * 60_000;
@@ -45,7 +46,7 @@ export const TOO_MANY_TABS = `${MOST_TABS} pages of this master are open: close 
 export class ViewsThread {
   readonly #options: ViewsThreadOptions;
   readonly #tabs = new Map<number, OpenTab>();
-  /** Files that are looked for, by the number of the question. */
+  /** Pending `locate` requests, by request number. */
   readonly #searches = new Map<number, Search>();
   #stopReviews: () => void = () => undefined;
   #worker: Worker | undefined;
@@ -63,7 +64,7 @@ export class ViewsThread {
     return this.#tabs.size >= MOST_TABS;
   }
 
-  /** Returns the number that the tab goes by from then on. */
+  /** Registers a browser connection and returns its client id. */
   open(line: TabLine, caller: Caller): number {
     const tab = ++this.#lastNumber;
     this.#tabs.set(tab, { line, caller });
@@ -71,7 +72,7 @@ export class ViewsThread {
     return tab;
   }
 
-  /** Where a file of a task's sandbox is, or why nobody knows. */
+  /** Resolves the agent and path of a sandbox file, or an error message. */
   locate(caller: Caller, task: string, path: string): Promise<FilePlace | { readonly error: string }> {
     const number = ++this.#lastNumber;
     return new Promise((resolve) => {
@@ -80,7 +81,7 @@ export class ViewsThread {
     });
   }
 
-  /** Somebody is about to come: the picture of the cluster may take a while. */
+  /** Starts the worker ahead of an expected connection, because loading the cluster state takes time. */
   wake(): void {
     this.#worker ??= this.#start();
     this.#awaitTabs();
@@ -105,11 +106,11 @@ export class ViewsThread {
     return this.#options.access?.sightOf(caller) ?? '';
   }
 
-  /** Whoever was deleted, changed or logged out has to come anew. */
+  /** Disconnects clients whose account was deleted or changed, or who have logged out. */
   #review(access: TabAccess): void {
     for (const [tab, { line, caller }] of [...this.#tabs]) {
       if (access.stillCounts(caller)) continue;
-      // At once: a browser may take its time to close, and say more until then.
+      // Unregister immediately, because a browser can keep sending until its connection has closed.
       this.closeTab(tab);
       line.end();
     }
@@ -169,7 +170,7 @@ export class ViewsThread {
     this.#awaitTabs();
   }
 
-  /** Ends when none is there for long. */
+  /** Schedules the worker's shutdown if no client is connected. */
   #awaitTabs(): void {
     clearTimeout(this.#idle);
     if (this.#tabs.size === 0) this.#idle = setTimeout(() => this.#end(), IDLE_MS).unref();

@@ -1,4 +1,7 @@
-/** The thread in which a master keeps the picture of the cluster for browser tabs: a model fed by the leader, and what each tab has of it. */
+/**
+ * The web UI worker thread. It maintains a cluster model fed by the leader, and tracks what each browser client has
+ * received.
+ */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../../base/assert.js';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -17,15 +20,15 @@ import { SharedViews } from '../../../views/tabs/shared-views.js';
 import { TabDesk, TURN_MS } from '../../../views/tabs/tab-desk.js';
 import { type FromViews, NO_TAB, type ToViews, type ViewsSettings } from './messages.js';
 
-/** An election takes less. */
+/** How long requests wait for a leader. An election takes less. */
 const LEADER_TIMEOUT_MS = 3_000;
 
 assert(parentPort !== null, 'this is a worker thread');
 const port = parentPort;
 const { authorities, master, servedBy, version } = workerData as ViewsSettings;
-/** No number of anybody. */
+/** An id that matches no client. */
 const GONE = -1;
-/** Questions for tickets that wait, by their numbers. */
+/** Pending ticket requests, by request number. */
 const tickets = new Map<number, (ticket: Ticket) => void>();
 let lastTicket = 0;
 
@@ -46,7 +49,7 @@ async function askForTicket(tab: number): Promise<Shown> {
   return ticket;
 }
 
-/** In the name of whoever `askFor` says when something is asked. */
+/** Creates an API client that authenticates as the browser client whose id `askFor` returns at the time. */
 function askingFor(askFor: () => number | undefined): Asking {
   const access = authorities && new RenewedAccess(authorities, () => askForTicket(askFor() ?? GONE));
   return { access, client: new OperatorClient({ masters: [master], leaderTimeoutMs: LEADER_TIMEOUT_MS, access }) };
@@ -54,7 +57,7 @@ function askingFor(askFor: () => number | undefined): Asking {
 
 const clock = { unixMs: () => systemClock.now().unixMs, pause };
 
-/** A picture of what the leader shows to whoever asks by `client`, kept until `end`. */
+/** Maintains a model of the cluster as visible to `client`, until `end` is called. */
 function openWorld({ access, client }: Asking): PartWorld {
   const model = createClusterModel();
   const over = new AbortController();
@@ -64,10 +67,10 @@ function openWorld({ access, client }: Asking): PartWorld {
     clock,
     random: systemRandom,
     onChange: () => undefined,
-    // A master that refuses its own thread, or a tab that is being closed, thinks better of it.
+    // Keep retrying: a rejection of the worker itself, or of a client that is closing, is temporary.
     endsWhenRefused: false,
   });
-  // Ends with the thread at the latest; what it throws is a fault, and ends the thread.
+  // Runs until aborted or until the thread exits. An exception is a bug and terminates the thread.
   void feed.run(over.signal);
   return {
     world: {
@@ -91,12 +94,12 @@ function openWorld({ access, client }: Asking): PartWorld {
 const whole = openWorld(askingFor(() => NO_TAB));
 const parts = new PartWorlds((askFor) => openWorld(askingFor(askFor)));
 
-/** Texts that have not left yet, by their numbers. */
+/** Messages not yet written to their socket, by message number. */
 const leaving = new Map<number, { readonly tab: number; readonly onSent: () => void }>();
 let lastNumber = 0;
 
 const desk = new TabDesk({
-  // Who asks makes a difference only where somebody has to say who they are.
+  // Per-client credentials are needed only in a secured cluster.
   worldOf(tab) {
     const { world } = parts.of(tab) ?? whole;
     if (authorities === undefined) return world;

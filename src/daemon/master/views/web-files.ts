@@ -1,6 +1,6 @@
 /**
- * The web UI's files, as the build made them: pages at any path below /ui/, everything else by its name. Hashed names are kept by browsers for
- * ever, pages are asked for each time. What a page may load is said with it (Content-Security-Policy): of this master only.
+ * Serves the built web UI: files by name, and the HTML page for any other path under /ui/. Hashed assets are cached
+ * forever, and pages are always revalidated. The Content-Security-Policy lets pages load only from this master.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { Router } from '../../../http/router.js';
 
 export const UI_PATH = '/ui';
-/** From dist/daemon/master/views and from src/daemon/master/views alike. */
+/** The web UI's build output. The relative path works from both src/ and dist/. */
 const BUILT = fileURLToPath(new URL('../../../../dist/web/', import.meta.url));
 const PAGE = 'index.html';
 const TERMINAL = 'terminal.html';
@@ -27,7 +27,7 @@ const TYPES: Readonly<Record<string, string>> = {
   woff2: 'font/woff2',
   json: 'application/json',
 };
-/** As the build packs files, the best first. */
+/** Precompressed encodings and their file suffixes, in order of preference. */
 const PACKINGS = [
   ['br', '.br'],
   ['gzip', '.gz'],
@@ -42,14 +42,14 @@ const TERMINAL_POLICY = `${COMMON_POLICY}; style-src 'self' 'unsafe-inline'; fra
 interface WebFile {
   readonly type: string;
   readonly tag: string;
-  /** By encoding; '' as it is. */
+  /** File contents by content encoding. '' is uncompressed. */
   readonly bodies: ReadonlyMap<string, Buffer>;
 }
 
 export interface WebFilesOptions {
-  /** Default: where the build puts them. */
+  /** The directory of the files. Defaults to the build output. */
   readonly directory?: string | undefined;
-  /** A browser opens a page: its socket will follow. */
+  /** Called when a browser loads a page, shortly before it opens its WebSocket. */
   readonly onPage: () => void;
 }
 
@@ -64,7 +64,7 @@ export class WebFiles {
   }
 
   addRoutes(router: Router): void {
-    // Nothing of the cluster is in them: the page asks for that, and signs in if it must.
+    // The static files are public because they contain no cluster data. The page signs in when it requests that.
     router.add('/', { methods: ['GET'], access: OPEN, handle: (exchange) => exchange.redirect(`${UI_PATH}/`) });
     router.add(UI_PATH, { methods: ['GET'], access: OPEN, handle: (exchange) => this.#serve(exchange) });
   }
@@ -75,14 +75,14 @@ export class WebFiles {
     const isFile = asked.startsWith('assets/') || files.has(asked);
     const name = isFile ? asked : pageOf(asked);
     const file = files.get(name);
-    // Not for programs that look whether somebody answers.
+    // Check Accept, so that health checks do not start the worker.
     if (name.endsWith('.html') && exchange.header('accept')?.includes('text/html') === true) this.#onPage();
     if (file !== undefined) send(exchange, file, { ...headersOf(name), ETag: file.tag });
     else if (isFile) exchange.reject(reject('not-found', `There is no file ${name}`));
     else exchange.reject(reject('not-found', 'This mesoctl was built without its web UI: npm run build'));
   }
 
-  /** They are small, and read once. */
+  /** Loads all files into memory on first use. They are small. */
   #load(): ReadonlyMap<string, WebFile> {
     if (this.#files !== undefined && this.#files.size > 0) return this.#files;
     this.#files = readFiles(this.#directory);
@@ -90,7 +90,7 @@ export class WebFiles {
   }
 }
 
-/** The document for a path that is no file. */
+/** Returns the HTML page for a path that names no file. */
 function pageOf(path: string): string {
   return path === 'terminal' ? TERMINAL : PAGE;
 }

@@ -20,7 +20,8 @@ export function addWebUi(
 ): WebUi {
   const views = new ViewsThread(options);
   const sockets = new TabSockets(views);
-  // Without accounts there is nothing by which the leader could be asked in somebody's name.
+  // Without accounts the worker cannot query the leader as a specific user, so the user must be allowed to see
+  // everything.
   const pages = options.access === undefined ? WHOLE_CLUSTER : OWN_PART;
   new WebFiles({ onPage: () => views.wake() }).addRoutes(router);
   const streams = new TabStreams(views);

@@ -1,6 +1,7 @@
 /**
- * One leadership in ZooKeeper: keeps a session, and the leader's nodes in it, until it is ended. It never goes by what it has written, only by
- * what it reads: so a lost answer, a lost session and a deleted node are all the same to it. Never fails; what is wrong is reported.
+ * Announces one leadership term in ZooKeeper by maintaining a session and the leader's znodes until `end`. It
+ * reconciles from what it reads, never from what it wrote, so a lost response, an expired session and a deleted znode
+ * are all handled alike. It never throws; problems go to `report`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../base/error.js';
@@ -14,9 +15,9 @@ import { judge, type Leader, type Verdict } from './nodes.js';
 import { authenticate, Refusal, type Session } from './requests.js';
 
 export interface Standing {
-  /** Readers find this leader, as far as it knows. */
+  /** Whether ZooKeeper clients find this leader, as far as it knows. */
   readonly isAnnounced: boolean;
-  /** For people: what is wrong, and what to do. */
+  /** A human-readable problem and its fix. */
   readonly problem?: string | undefined;
 }
 
@@ -24,27 +25,33 @@ export interface AnnouncementOptions {
   readonly url: ZooKeeperUrl;
   readonly sessionTimeoutMs: number;
   readonly leader: Leader;
-  /** Called again and again, also with the same, and never after `end`. */
+  /** Reports the status. Called repeatedly, even without a change, but never after `end`. */
   report(standing: Standing): void;
 }
 
-/** Between two looks at the path, and two connections: whoever deletes or closes without end keeps nobody busy. Ms. */
+/**
+ * Minimum delay between checks and between connections, in ms. It prevents a busy loop under constant deletions or
+ * disconnections.
+ */
 const LEAST_PAUSE_MS = 100;
-/** When no server answered; doubles from the least. Ms. */
+/** Maximum of the exponential backoff while no server responds, in ms. */
 const LONGEST_PAUSE_MS = 2_000;
-/** No watch tells of rights that were mended. Ms. */
+/** Polling interval in ms. Polling is needed because no watch fires when ACLs are fixed. */
 const LOOK_AGAIN_MS = 5_000;
-/** A server often dies together with the leader before: at first it is not waited for long. Doubles with each round. Ms. */
+/**
+ * Initial connect timeout in ms, doubled each round. It is short because a server often dies together with the previous
+ * leader.
+ */
 const FIRST_PATIENCE_MS = 1_000;
 
 export class Announcement {
   readonly #options: AnnouncementOptions;
   readonly #ended = new AbortController();
-  /** The one that was tried longest ago first. */
+  /** The servers, least recently tried first. */
   #servers: readonly Address[];
   #connection: Connection | undefined;
   #session: Session | undefined;
-  /** Aborted when what was read last may be true no more. */
+  /** Aborted when the last read may be stale. */
   #news = new AbortController();
   #isAnnounced = false;
 
@@ -54,7 +61,10 @@ export class Announcement {
     void this.#run();
   }
 
-  /** At once. The nodes go with the session: nothing is deleted by name, so nothing of a successor can be. */
+  /**
+   * Stops immediately and closes the session, which removes its znodes. Nothing is deleted by name, so a successor's
+   * are safe.
+   */
   end(): void {
     this.#ended.abort();
     this.#news.abort();
@@ -73,7 +83,7 @@ export class Announcement {
     }
   }
 
-  /** Stays with the first that answers, as long as it does. False: none did. */
+  /** Uses the first server that responds until the connection is lost. Returns false if none responded. */
   async #tryServers(round: number): Promise<boolean> {
     const failures: string[] = [];
     for (const server of this.#servers) {
@@ -95,12 +105,12 @@ export class Announcement {
       if (!this.#isEnded) connection.drop(new Error('another connection takes its place'));
       if (wasReached) return true;
     }
-    // The first round was impatient.
+    // The first round uses a short timeout, so do not report its failure.
     if (round > 0) this.#fail(`no server takes this master: ${failures.join('; ')}`);
     return false;
   }
 
-  /** undefined: the session has expired. */
+  /** Opens or resumes the session and authenticates. Resolves to undefined if the session has expired. */
   async #enter(connection: Connection, patienceMs: number): Promise<Session | undefined> {
     const { sessionTimeoutMs, url } = this.#options;
     this.#session = await connection.greet(sessionTimeoutMs, this.#session, Math.min(patienceMs, sessionTimeoutMs));
@@ -109,7 +119,7 @@ export class Announcement {
     return this.#session;
   }
 
-  /** Rejects when the connection is lost. */
+  /** Keeps the znodes up to date. Rejects when the connection is lost. */
   async #keep(path: LeaderPath, session: Session): Promise<void> {
     while (!this.#isEnded) {
       this.#news = new AbortController();
@@ -127,7 +137,7 @@ export class Announcement {
   async #look(path: LeaderPath, session: Session): Promise<void> {
     const { leader } = this.#options;
     const reading = await path.read();
-    // ZooKeeper tells of a change before it shows it: without news, all that was read is of one moment.
+    // ZooKeeper delivers a watch event before any read shows the change, so without an event the reads are consistent.
     if (this.#news.signal.aborted) return;
     const verdict = judge(reading, leader, session.id);
     if (verdict.kind !== 'write') return this.#report(standingOf(verdict, this.#options.url));
@@ -167,12 +177,12 @@ function standingOf(verdict: Exclude<Verdict, { readonly kind: 'write' }>, { sho
   }
 }
 
-/** Where a name has several addresses, Node has an error for each, and no message of its own. */
+/** Formats a connection error. For a host with several addresses, Node throws an AggregateError without a message. */
 function reasonOf(error: unknown): string {
   return error instanceof AggregateError ? error.errors.map(messageOf).join(', ') : messageOf(error);
 }
 
-/** Less, if `signal` aborts. */
+/** Sleeps for `ms`, or until `signal` aborts. */
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(ms, undefined, { signal }).catch(() => undefined);
 }

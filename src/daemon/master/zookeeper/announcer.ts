@@ -1,4 +1,7 @@
-/** `--zk` of a master: an announcement for each of its leaderships, and what operators are told of them. Nobody ever waits for it. */
+/**
+ * Implements `--zk`: runs an announcement for each leadership term, and reports its status in the log and metrics. It
+ * never blocks the master.
+ */
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { MasterInfo } from '../../../wire/gen/mesos.js';
@@ -20,7 +23,7 @@ export class Announcer {
   readonly #options: AnnouncerOptions;
   #announcement: Announcement | undefined;
   #isAnnounced = false;
-  /** What the log said last in this leadership is that it is announced. */
+  /** Whether the last status logged in this term was "announced". */
   #isToldAnnounced = false;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
@@ -29,7 +32,7 @@ export class Announcer {
     this.#options = options;
   }
 
-  /** `masterInfo`: of this master's term. */
+  /** Withdraws any announcement, and announces `masterInfo` if this master now leads. */
   onLeadership(leadership: RegistryLeadership, masterInfo: MasterInfo): void {
     this.#withdraw();
     if (leadership.kind !== 'leading' || this.#isClosed) return;
@@ -38,7 +41,7 @@ export class Announcer {
     this.#announcement = new Announcement({ url, sessionTimeoutMs, leader, report: (now) => this.#tell(now) });
   }
 
-  /** Only a leader has something to say. */
+  /** Exports the announcement gauge, on the leader only. */
   expose(into: Exposition): void {
     if (this.#announcement === undefined) return;
     const help = '1: those who ask ZooKeeper (--zk) find this leader, as far as it knows.';

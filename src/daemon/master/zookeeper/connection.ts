@@ -1,6 +1,6 @@
 /**
- * One connection to one server of ZooKeeper. Every request has a deadline, and pings are requests: a server that is frozen or cut off loses the
- * connection in time for another one to take the session up. A lost connection is never used again.
+ * A connection to one ZooKeeper server. Every request, including pings, has a deadline, so a frozen or partitioned
+ * server is dropped in time to resume the session on another. A lost connection is never reused.
  */
 import type { Socket } from 'node:net';
 import { MesoError } from '../../../base/error.js';
@@ -21,7 +21,9 @@ import {
   type Session,
 } from './requests.js';
 
-/** Shares of the session's timeout. Together they are the two thirds after which ZooKeeper's own clients go to another server. */
+/**
+ * Fractions of the session timeout. They add up to the two thirds after which ZooKeeper's own clients switch servers.
+ */
 const PING_AFTER = 1 / 6;
 const ANSWER_WITHIN = 1 / 2;
 const MAX_XID = 2 ** 31 - 1;
@@ -30,7 +32,7 @@ export class Connection {
   readonly #socket: Socket;
   readonly #packets = new PacketReader();
   readonly #onNews: () => void;
-  /** By xid. */
+  /** Pending requests by xid. */
   readonly #waiting = new Map<number, Deferred<JuteReader>>();
   #greeting: Deferred<JuteReader> | undefined;
   #session: Session | undefined;
@@ -38,7 +40,7 @@ export class Connection {
   #pingTimer: NodeJS.Timeout | undefined;
   #lostBy: Error | undefined;
 
-  /** `onNews`: a watch has fired, or the connection is lost. */
+  /** `onNews` is called when a watch fires or the connection is lost. */
   constructor(server: Address, onNews: () => void) {
     this.#onNews = onNews;
     this.#socket = dial(server)
@@ -47,7 +49,7 @@ export class Connection {
       .on('close', () => this.drop(new MesoError('CONNECTION_LOST', 'it has closed the connection')));
   }
 
-  /** Takes `session` up again, or begins one. undefined: it has expired, and the connection is of no use. */
+  /** Resumes `session` or creates one. Resolves to undefined if it has expired, which makes the connection unusable. */
   async greet(timeoutMs: number, session: Session | undefined, deadlineMs: number): Promise<Session | undefined> {
     this.#greeting = deferred();
     this.#session = readSession(await this.#send(connectPacket(timeoutMs, session), this.#greeting, deadlineMs));
@@ -55,7 +57,10 @@ export class Connection {
     return this.#session;
   }
 
-  /** After `greet`. Rejects with a Refusal; anything else means that the connection is lost, and nobody knows whether it was done. */
+  /**
+   * Sends a request after `greet`. Rejects with `Refusal` for a ZooKeeper error. Any other error means a lost
+   * connection and an unknown outcome.
+   */
   async ask<Answer>(request: Request<Answer>): Promise<Answer> {
     this.#lastXid = (this.#lastXid % MAX_XID) + 1;
     const xid = request.xid ?? this.#lastXid;
@@ -64,7 +69,7 @@ export class Connection {
     return request.read(await this.#send(requestPacket(xid, request), answer, this.#shareOfTimeout(ANSWER_WITHIN)));
   }
 
-  /** Ends the session, if the server is there to hear it. Nobody waits for that, nor does the process. */
+  /** Closes the session on a best-effort basis, without blocking the caller or process exit. */
   leave(): void {
     const drop = () => this.drop(new MesoError('CONNECTION_LOST', 'the session was ended'));
     clearTimeout(this.#pingTimer);
@@ -73,7 +78,7 @@ export class Connection {
     else this.ask(CLOSE_SESSION).then(drop, drop);
   }
 
-  /** The session stays. */
+  /** Closes the connection but leaves the session open. */
   drop(why: Error): void {
     if (this.#lostBy !== undefined) return;
     this.#lostBy = why;

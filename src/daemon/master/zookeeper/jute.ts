@@ -1,4 +1,4 @@
-/** Jute, the encoding of ZooKeeper: fields one after the other, numbers big-endian, a length before whatever has one. Pure. */
+/** Jute, ZooKeeper's wire encoding: consecutive fields, big-endian numbers and length-prefixed data. Pure. */
 import { MesoError } from '../../../base/error.js';
 
 export function int(value: number): Buffer {
@@ -17,7 +17,7 @@ export function bool(value: boolean): Buffer {
   return Buffer.of(value ? 1 : 0);
 }
 
-/** A buffer, a text, or a whole packet. */
+/** Prefixes a buffer, string or packet with its length. */
 export function sized(content: Uint8Array | string): Buffer {
   const bytes = Buffer.from(content);
   return record(int(bytes.length), bytes);
@@ -31,7 +31,7 @@ export function record(...fields: readonly Uint8Array[]): Buffer {
   return Buffer.concat(fields);
 }
 
-/** Throws PROTOCOL where the bytes end too soon. */
+/** Reads Jute fields. Throws PROTOCOL on truncated input. */
 export class JuteReader {
   #rest: Buffer;
 
@@ -78,7 +78,7 @@ export class JuteReader {
   }
 }
 
-/** ZooKeeper's own limit (jute.maxbuffer) is 1 MiB, unless somebody has raised it. */
+/** Maximum packet size. ZooKeeper's own limit (jute.maxbuffer) is 1 MiB by default. */
 const MAX_PACKET_BYTES = 4 * 1024 * 1024;
 
 /** Cuts a stream into its packets. Throws PROTOCOL. */

@@ -1,15 +1,15 @@
-/** The path of `--zk` over one connection: reads all of it, and replaces what is there by the nodes of a leader. */
+/** Reads the `--zk` path over one connection, and replaces its children with a leader's znodes. */
 import { posix } from 'node:path';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
 import type { Connection } from './connection.js';
 import { type Contender, contendersAmong, type Found, type Leader, markOf, nodesOf } from './nodes.js';
 import { type Acl, create, getChildren, getData, Refusal, remove, setData, transaction } from './requests.js';
 
-/** A cluster has two: where there are more than these, some of these are somebody else's. */
+/** Maximum number of children to read. A cluster has two, so this is enough to detect foreign ones. */
 const MAX_CONTENDERS = 16;
 
 export interface Reading extends Found {
-  /** Of the mark. */
+  /** The znode version of the path, whose data is the marker. */
   readonly version: number;
 }
 
@@ -24,10 +24,13 @@ export class LeaderPath {
     this.#acl = credentials === undefined ? 'open' : 'creator-writes';
   }
 
-  /** Makes the path if it is missing, and leaves a watch on all that it reads. NONODE: something went meanwhile. */
+  /**
+   * Reads the path and its children with watches, creating the path if needed. Rejects with NONODE after a concurrent
+   * deletion.
+   */
   async read(): Promise<Reading> {
     const readMark = () => this.#connection.ask(getData(this.#path));
-    // The mark first: `write` holds only if nobody has written since.
+    // Read the marker first, so that the version check in `write` also covers the reads below.
     const { data: mark, version } = await readMark().catch(async (error: unknown) => {
       if (!Refusal.is(error, 'NONODE')) throw error;
       await this.#make(this.#path);
@@ -37,7 +40,10 @@ export class LeaderPath {
     return { mark, version, contenders: await Promise.all(names.map((name) => this.#readContender(name))) };
   }
 
-  /** BADVERSION or NONODE: the path is not as it was read, and nothing was changed. */
+  /**
+   * Atomically sets the marker and replaces the znodes. BADVERSION or NONODE means that the path changed and nothing
+   * was written.
+   */
   async write(leader: Leader, { version }: Reading, stale: readonly string[]): Promise<void> {
     const below = (name: string) => `${this.#path}/${name}`;
     await this.#connection.ask(
@@ -58,7 +64,10 @@ export class LeaderPath {
     }
   }
 
-  /** From the end: to create what exists is refused for the rights on its parent, before it is found to exist. */
+  /**
+   * Creates the path, trying the leaf first. Creating an existing ancestor could fail on its parent's ACL instead of
+   * with NODEEXISTS.
+   */
   async #make(path: string, mayLackParent = true): Promise<void> {
     try {
       await this.#connection.ask(create(path, Buffer.alloc(0), this.#acl, 'persistent'));

@@ -1,4 +1,4 @@
-/** What a leader writes below the path, and what it makes of the nodes that it finds there. Pure. */
+/** Defines the znodes that a leader writes, and decides what to do about those that it finds. Pure. */
 import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import { MasterInfo } from '../../../wire/gen/mesos.js';
@@ -11,10 +11,10 @@ export interface Leader {
   readonly masterInfo: MasterInfo;
 }
 
-/** A child with a number. */
+/** A sequential child znode, which is a candidate in the Mesos leader election. */
 export interface Contender {
   readonly name: string;
-  /** Empty where it may not be read. */
+  /** Empty if the ACL denies reading it. */
   readonly data: Buffer;
   readonly owner: bigint;
 }
@@ -22,24 +22,24 @@ export interface Contender {
 export interface Found {
   /** The data of the path itself. */
   readonly mark: Buffer;
-  /** The lowest number first. */
+  /** The children, by ascending sequence number. */
   readonly contenders: readonly Contender[];
 }
 
 export type Verdict =
-  /** `rival` is a master of somebody else, with a higher number: it leads when these nodes go. */
+  /** This leader is announced. `rival` is a foreign master with a higher sequence number, which would lead next. */
   | { readonly kind: 'announced'; readonly rival?: string | undefined }
   | { readonly kind: 'foreign'; readonly rival: string }
-  /** A later leader of this cluster is announced: this one is deposed, and does not know yet. */
+  /** A later leader of this cluster is announced, so this one has been deposed without knowing it. */
   | { readonly kind: 'superseded'; readonly term: number }
   | { readonly kind: 'write'; readonly stale: readonly string[] };
 
 const BINARY = 'info_';
 const JSON_FORM = 'json.info_';
-/** Whatever the label: libmesos takes the lowest of all. The counter is a signed int. */
+/** Matches the signed sequence number under any label, because libmesos picks the lowest of all. */
 const NUMBER = /(?:^|_)(-?\d+)$/;
 
-/** The binary form first: libmesos before 0.23 ends if the lowest has a label that it does not know. */
+/** Returns the leader's znodes, the binary one first: libmesos before 0.23 exits if the lowest has an unknown label. */
 export function nodesOf({ masterInfo }: Leader): readonly { readonly label: string; readonly data: Buffer }[] {
   return [
     { label: BINARY, data: Buffer.from(encodeProtobuf(MasterInfo, masterInfo)) },
@@ -47,12 +47,12 @@ export function nodesOf({ masterInfo }: Leader): readonly { readonly label: stri
   ];
 }
 
-/** Says of which cluster and term the nodes with that master id are. */
+/** Builds the marker, which ties the znodes with this master id to a cluster and term. */
 export function markOf({ clusterId, term, masterInfo }: Leader): Buffer {
   return Buffer.from(JSON.stringify({ cluster_id: clusterId, term, master_id: masterInfo.id }));
 }
 
-/** Those that have a number, the lowest first. */
+/** Returns the children that have a sequence number, in ascending order. */
 export function contendersAmong(children: readonly string[]): readonly string[] {
   const numberOf = (name: string) => Number(NUMBER.exec(name)?.[1]);
   return children.filter((name) => NUMBER.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
@@ -75,7 +75,7 @@ export function judge({ mark, contenders }: Found, leader: Leader, sessionId: bi
   return { kind: 'write', stale: contenders.map(({ name }) => name) };
 }
 
-/** undefined: it is no mark, or one of another cluster. */
+/** Parses the marker. Returns undefined if it is invalid or belongs to another cluster. */
 function readMark(data: Buffer, clusterId: string): { readonly term: number; readonly masterId: string } | undefined {
   const mark = (parseJsonText(data.toString()) ?? {}) as Readonly<Record<string, unknown>>;
   const { cluster_id: cluster, term, master_id: masterId } = mark;
@@ -88,7 +88,7 @@ function infoOf({ name, data }: Contender): MasterInfo | undefined {
   return isRejection(info) ? undefined : info;
 }
 
-/** For people. */
+/** Describes a znode's owner for log messages. */
 function describe(node: Contender): string {
   const info = infoOf(node);
   if (info === undefined) return `whoever made its node ${node.name}`;

@@ -1,12 +1,14 @@
-/** What ZooKeeper is asked here, and how its answers are read: zookeeper.jute and ZooDefs.java of its source, since 3.4. Pure. */
+/**
+ * Encodes ZooKeeper requests and decodes their responses, following zookeeper.jute and ZooDefs.java since 3.4. Pure.
+ */
 import { bool, int, type JuteReader, long, record, sized, vector } from './jute.js';
 
 export interface Request<Answer> {
   readonly type: number;
-  /** Of those that have always the same one. */
+  /** The fixed xid, for request types that have one. */
   readonly xid?: number;
   readonly body: Buffer;
-  /** May throw a Refusal. */
+  /** Decodes the response. May throw `Refusal`. */
   read(answer: JuteReader): Answer;
 }
 
@@ -23,10 +25,10 @@ const TYPE = {
   closeSession: -11,
 } as const;
 
-/** Of a packet that answers nothing: a watch has fired. */
+/** The xid of a watch notification. */
 export const NOTIFICATION_XID = -1;
 
-/** KeeperException.Code, as far as these requests can meet it. */
+/** The values of KeeperException.Code that these requests can return. */
 const CODES = {
   [-8]: 'BADARGUMENTS',
   [-101]: 'NONODE',
@@ -44,7 +46,7 @@ const CODES = {
 
 type RefusalName = (typeof CODES)[keyof typeof CODES];
 
-/** ZooKeeper has answered, and says no. */
+/** An error code returned by the ZooKeeper server. */
 export class Refusal extends Error {
   readonly #name: RefusalName | undefined;
 
@@ -62,13 +64,13 @@ export class Refusal extends Error {
 export interface Session {
   readonly id: bigint;
   readonly password: Buffer;
-  /** What the server has granted. */
+  /** The session timeout that the server granted. */
   readonly timeoutMs: number;
 }
 
 /**
- * The first packet of a connection: takes `session` up again, or asks for a new one. It names no last transaction seen: a server that is behind that,
- * as one that has lost its disk is for good, would close the connection without a word.
+ * Builds a connection's first packet, which resumes `session` or requests a new one. It sends no last seen zxid: a
+ * server that is behind it would silently close the connection, and one that lost its disk would do so forever.
  */
 export function connectPacket(timeoutMs: number, session: Session | undefined): Buffer {
   const [protocolVersion, lastZxidSeen, isReadOnly] = [int(0), long(0n), bool(false)];
@@ -76,7 +78,7 @@ export function connectPacket(timeoutMs: number, session: Session | undefined): 
   return sized(record(protocolVersion, lastZxidSeen, int(Math.round(timeoutMs)), known, isReadOnly));
 }
 
-/** undefined: the session has expired. */
+/** Decodes the connect response. Returns undefined if the session has expired. */
 export function readSession(answer: JuteReader): Session | undefined {
   const _protocolVersion = answer.int();
   const session = { timeoutMs: answer.int(), id: answer.long(), password: answer.bytes() };
@@ -91,10 +93,10 @@ const nothing = () => undefined;
 
 export const PING: Request<void> = { type: TYPE.ping, xid: -2, body: record(), read: nothing };
 
-/** Its ephemeral nodes go with it. */
+/** Closes the session, which deletes its ephemeral znodes. */
 export const CLOSE_SESSION: Request<void> = { type: TYPE.closeSession, body: record(), read: nothing };
 
-/** Holds for one connection. Any password is taken: a wrong one shows only in what is refused. */
+/** Adds digest credentials to the connection. Any password is accepted; a wrong one only makes later requests fail. */
 export function authenticate(credentials: string): Request<void> {
   return { type: TYPE.auth, xid: -4, body: record(int(0), sized('digest'), sized(credentials)), read: nothing };
 }
@@ -103,11 +105,14 @@ export interface NodeContent {
   readonly data: Buffer;
   /** Counts the changes of the data. */
   readonly version: number;
-  /** The session that it goes with; 0: it is persistent. */
+  /** The session that owns an ephemeral znode, or 0 for a persistent one. */
   readonly owner: bigint;
 }
 
-/** Of a Stat: two transactions and two times; the versions of children and ACL; two lengths and a transaction. */
+/**
+ * Reads version and owner from a Stat. It skips two zxids and two times, the child and ACL versions, and two lengths
+ * and a zxid.
+ */
 function readStat(answer: JuteReader): Omit<NodeContent, 'data'> {
   answer.skip(32);
   const version = answer.int();
@@ -117,13 +122,13 @@ function readStat(answer: JuteReader): Omit<NodeContent, 'data'> {
   return { version, owner };
 }
 
-/** Leaves a watch: the next change is told, once. */
+/** Reads a znode and sets a one-shot watch. */
 export function getData(path: string): Request<NodeContent> {
   const read = (answer: JuteReader) => ({ data: answer.bytes(), ...readStat(answer) });
   return { type: TYPE.getData, body: record(sized(path), bool(true)), read };
 }
 
-/** Leaves a watch, too. */
+/** Lists a znode's children and sets a one-shot watch. */
 export function getChildren(path: string): Request<readonly string[]> {
   return { type: TYPE.getChildren, body: record(sized(path), bool(true)), read: (answer) => answer.texts() };
 }
@@ -154,7 +159,7 @@ export function remove(path: string): Request<void> {
   return { type: TYPE.delete, body: record(sized(path), anyVersion), read: nothing };
 }
 
-/** All of them or none, and no reader sees what is in between. */
+/** Combines changes into one atomic multi request. */
 export function transaction(changes: readonly Request<unknown>[]): Request<void> {
   const header = (type: number, isEnd: boolean) => record(int(type), bool(isEnd), int(-1));
   const parts = changes.map(({ type, body }) => record(header(type, false), body));
@@ -164,7 +169,7 @@ export function transaction(changes: readonly Request<unknown>[]): Request<void>
     read: (answer) => {
       for (const change of changes) {
         const [type, _isEnd, code] = [answer.int(), answer.bool(), answer.int()];
-        // Of a transaction that failed every result is an error: 0 before the one that it failed at.
+        // In a failed transaction every result is an error, with code 0 for those before the failing operation.
         if (code !== 0) throw new Refusal(code);
         if (type === TYPE.error) answer.int();
         else change.read(answer);
