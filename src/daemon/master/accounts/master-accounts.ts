@@ -58,7 +58,7 @@ export class MasterAccounts implements Accounts {
     this.#joins = new JoinDesk(options.records, options.clock);
   }
 
-  /* ---------------------------------------------------------------- who somebody is */
+  /* ---------------------------------------------------------------- authentication */
 
   checkToken(text: string, nowMs: number): Caller | Rejection {
     const shown = readAccessToken(text);

@@ -83,7 +83,7 @@ export function operationsOf({ agents }: MasterView): readonly mesos.Operation[]
   return operations;
 }
 
-/** Of resources only the scalars that every cluster has, summed up. */
+/** Describes a role. Its resources are the sums of the standard scalars only. */
 export function describeRole({ name, weight, frameworkIds, allocated, offered }: RoleReport): mesos.Role {
   return {
     name,
