@@ -14,7 +14,10 @@ export function stopBeforeStart(app: App, census: Census, decision: Decision): D
   if (isSingleInstance(app.spec)) return limitToOneTask(app, census, decision);
   const launch = decision.launch.map(({ version, count }) => {
     const restarting = countRestarting(census.of(version));
-    return { version, count: count - restarting };
+    // A held rollout refills to its earlier instance count. `withdrawEarlyLaunches` would undo each launch above the current one.
+    const isLimited = restarting > 0 && version === app.lastConfigChangeAt;
+    const allowed = isLimited ? Math.min(count, app.spec.instances - countLive(census.of(version))) : count;
+    return { version, count: allowed - restarting };
   });
   return {
     launch: launch.filter(({ count }) => count > 0),

@@ -25,6 +25,18 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'lose', agent: 'n1', thenSeconds: 60 },
     ],
   },
+  'does not launch and withdraw endlessly while a scale-down is blocked and an instance restarts': {
+    policy: { ...TWO_PER_RACK, placement: 'unique', stopSeconds: 70, waitsForUnreachable: false },
+    instances: 2,
+    checks: 'http',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'scale', app: 'a', instances: 6, force: false, thenSeconds: 1 },
+      { do: 'kill-task', app: 'a', thenSeconds: 20 },
+      { do: 'deploy', app: 'c', program: 'sick', force: true, thenSeconds: 0 },
+      { do: 'roll-back-group', changesAgo: 2, force: true, thenSeconds: 0 },
+    ],
+  },
   'restores MAX_PER when a replaced instance returns and the app has no surplus': {
     policy: { ...TWO_PER_RACK, minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5, stopSeconds: 70 },
     instances: 3,
