@@ -18,6 +18,14 @@ function siteOf(harness: Harness): MasterSite {
 
 // Master::ReadOnlyHandler::stateSummary models `frameworks.registered`, and nothing of those that are completed.
 describe('/state-summary', () => {
+  it('keeps non-ASCII characters in framework names', () => {
+    const harness = new Harness();
+    harness.scheduler({ name: 'größe-測定' }).subscribe();
+    harness.settle();
+    const summary = JSON.parse(writeNow((draft) => writeSummary(siteOf(harness), draft)).toString());
+    expect(summary.frameworks).toMatchObject([{ name: 'größe-測定' }]);
+  });
+
   it('counts tasks of registered frameworks only, and names no other', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const agent = harness.agent();

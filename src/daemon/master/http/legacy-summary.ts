@@ -2,7 +2,7 @@
  * `GET /state-summary`: agents and frameworks with task counts by state. Completed frameworks are excluded, even from
  * the agents' counts, so that every framework id in the document resolves. See docs/protocol.md#older-endpoints.
  */
-import { BodyPart, bytesAsText } from '../../../http/body-parts.js';
+import { BodyPart } from '../../../http/body-parts.js';
 import { stringifyLegacy } from '../../http/legacy-json.js';
 import type { PageView } from '../core/model/paged.js';
 import type { FrameworkView, TaskView } from '../core/model/view.js';
@@ -28,7 +28,7 @@ const ENDS = BodyPart.of('}');
 
 const FRAMEWORK_HEADS: FactForm<FrameworkView, string> = {
   prepare: (framework) => framework.sums(),
-  write: (framework) => withoutEnds(bytesAsText(`,${stringifyLegacy(describeFrameworkSummary(framework))}`)),
+  write: (framework) => withoutEnds(`,${stringifyLegacy(describeFrameworkSummary(framework))}`),
 };
 
 export function* writeSummary(site: MasterSite, draft: Draft): Writing {
