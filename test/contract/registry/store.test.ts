@@ -35,6 +35,18 @@ const write = (key: string): registry.Operation => ({
   write_store: { ...about, changes: [{ key, value: Buffer.from(key) }] },
 });
 
+test.each([
+  ['driver', false],
+  ['authority', true],
+])('a snapshot with a record of kind %s is from a secured cluster: %s', async (kind, isSecured) => {
+  const registry = open(temporary());
+  await registry.lead();
+  await registry.propose([{ change_records: { changes: [{ kind, id: 'a', value: Buffer.from('a') }] } }]);
+  const file = join(temporary(), 'saved');
+  await registry.saveSnapshot(file);
+  expect(readSnapshot(file).isSecured).toBe(isSecured);
+});
+
 test('after a snapshot is restored elsewhere there are the same keys, and revisions go on', async () => {
   const first = open(temporary());
   await first.lead();

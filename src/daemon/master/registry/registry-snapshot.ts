@@ -21,7 +21,7 @@ export interface RestoreTarget {
 
 export interface RegistrySnapshot {
   readonly info: SnapshotFileInfo;
-  /** Whether the snapshot is from a secured cluster, inferred from the presence of records. */
+  /** Whether the snapshot is from a secured cluster. An open cluster stores only the records of drivers. */
   readonly isSecured: boolean;
   /** Whether the built-in scheduler for apps and jobs has stored data in the cluster. */
   readonly hasServices: boolean;
@@ -41,7 +41,7 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
       suggestions: ['restore it with that version'],
     });
   const has = (rows: string) => info.format >= FORMAT_WITH_DOCUMENTS && hasRows(file, rows);
-  const isSecured = has('records');
+  const isSecured = has("records WHERE kind != 'driver'");
   const hasServices = has(`store_entries WHERE namespace = '${SERVICES_NAMESPACE}'`);
   return { info, isSecured, hasServices, restore: (target) => restore(file, info, target, migrations) };
 }
