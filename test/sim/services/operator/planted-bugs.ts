@@ -175,7 +175,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'a replacement starts next to the killed task',
     changes: [
-      { file: 'stop-before-start.ts', from: 'count - restarting', to: 'count' },
+      { file: 'stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
       { file: 'stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
     ],
     invariant: 'stop before start',
