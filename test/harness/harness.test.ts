@@ -15,7 +15,7 @@ describe('the harness', () => {
     const dir = scratch();
     vi.stubEnv('TMPDIR', dir);
     const change = { file: 'base/clock.ts', from: 'no such text', to: '' };
-    expect(() => plantIn(['base'], change)).toThrow('clock.ts does not hold once');
+    expect(() => plantIn(change)).toThrow('clock.ts must contain this text exactly once');
     vi.unstubAllEnvs();
     expect(readdirSync(dir)).toEqual([]);
     await sweep(dir);

@@ -166,7 +166,7 @@ export async function plant(change: NonNullable<PlantedBug['change']>): Promise<
   remove(): void;
 }> {
   const file = join('raft/core', change.file);
-  const { load, remove } = plantIn(['base', 'base/text', 'raft/core', 'raft/core/bootstrap'], { ...change, file });
+  const { load, remove } = plantIn({ ...change, file });
   const core = (await load('raft/core/raft-core.js')) as { readonly createRaftCore: typeof createRaftCore };
   const bootstrap = (await load('raft/core/bootstrap/bootstrap.js')) as {
     readonly createBootstrap: typeof createBootstrap;

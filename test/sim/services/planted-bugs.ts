@@ -8,20 +8,6 @@ export interface PlantedBug {
   readonly changes: readonly SourceChange[];
 }
 
-/** The core, and what it imports. */
-const FOLDERS = [
-  'base',
-  'base/text',
-  'client',
-  'wire',
-  'wire/validation',
-  'offers/resources',
-  'services/core',
-  'services/jobs',
-  'services/placement',
-  'services/spec',
-];
-
 export const bug = (name: string, file: string, from: string, to: string): PlantedBug => ({
   name,
   changes: [{ file, from, to }],
@@ -82,7 +68,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
 
 /** The core with that bug; `remove` deletes what was written for it. */
 export async function plant({ changes }: PlantedBug): Promise<PlantedSources & { readonly Core: typeof ServicesCore }> {
-  const sources = plantIn(FOLDERS, ...changes.map((it) => ({ ...it, file: `services/core/${it.file}` })));
+  const sources = plantIn(...changes.map((it) => ({ ...it, file: `services/core/${it.file}` })));
   const { ServicesCore: Core } = (await sources.load('services/core/services-core.js')) as {
     readonly ServicesCore: typeof ServicesCore;
   };
