@@ -1,4 +1,4 @@
-/** In which order apps are listed, and which of them a text names: the same for lists, pages and whoever answers them. Pure. */
+/** Sort order and text filter for app lists, shared by the CLI, the web UI and the server. Pure. */
 import type { AppReport } from '../http/reports.js';
 
 export const APP_RANKS: Readonly<Record<AppReport['state'], number>> = {
@@ -24,7 +24,7 @@ export function compareApps(a: Listed, b: Listed): number {
   return rankOfApp(a) - rankOfApp(b) || (a.id < b.id ? -1 : Number(a.id !== b.id));
 }
 
-/** `shop waiting`: each word is a part of the id or of the state. */
+/** Returns a predicate that matches an app if every word of `text` occurs in its id or state. */
 export function appFilter(text: string): (app: Listed) => boolean {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
   return ({ id, state }) => words.every((word) => `${id} ${state}`.toLowerCase().includes(word));

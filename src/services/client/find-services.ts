@@ -1,4 +1,4 @@
-/** Where the process is that keeps apps running: the value of the lease by which it is chosen. */
+/** Finds the active services scheduler. Its address is the value of the `scheduler` lease. */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { pause } from '../../client/back-off.js';
@@ -9,7 +9,7 @@ import { SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
 const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
 const LOOK_AGAIN_MS = 200;
 
-/** undefined: none runs. */
+/** Returns the scheduler's address, or undefined if no scheduler is running. */
 export async function lookForServices(
   client: Pick<OperatorClient, 'callExtension'>,
   signal: AbortSignal,
@@ -19,7 +19,7 @@ export async function lookForServices(
   return addresses === undefined || isRejection(addresses) ? undefined : addresses[0];
 }
 
-/** Throws NO_LEADER where none runs. `patienceMs`: for one that is about to begin, as beside a master that has just started. */
+/** Returns the scheduler's address, waiting up to `patienceMs` for one to start. Throws NO_LEADER if there is none. */
 export async function findServices(
   client: Pick<OperatorClient, 'callExtension'>,
   signal: AbortSignal,

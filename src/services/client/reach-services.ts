@@ -1,16 +1,16 @@
-/** A client of whoever runs apps now, for views: to them a cluster without services is no error. */
+/** Creates a client of the active scheduler for the UIs, which do not treat a missing scheduler as an error. */
 import type { Access } from '../../client/access.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { lookForServices } from './find-services.js';
 import { ServicesClient } from './services-client.js';
 
 export interface ServicesWay {
-  /** Of the masters, who know where that is. */
+  /** Client of the masters, used to look up the scheduler's address. */
   readonly client: Pick<OperatorClient, 'callExtension'>;
   readonly access: Access | undefined;
 }
 
-/** undefined: nothing runs apps in this cluster. */
+/** Returns a client of the active scheduler, or undefined if the cluster has none. */
 export async function reachServices(
   { access, client }: ServicesWay,
   signal: AbortSignal,

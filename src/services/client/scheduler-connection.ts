@@ -21,7 +21,10 @@ export interface SchedulerConnectionOptions {
   readonly access?: Access | undefined;
   /** The reason for the changes, which is kept in the histories of the apps. */
   readonly message?: string | undefined;
-  /** Asks the masters who schedules now. Called after a failure, and periodically while an answer is late. */
+  /**
+   * Asks the masters for the active scheduler's address. Called after a failure, and periodically while a response is
+   * overdue.
+   */
   readonly lookAgain?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
   /** Retry while no scheduler can be reached. A change with an unknown outcome is retried in any case. */
   readonly waitsForTakeover?: boolean | undefined;
@@ -40,7 +43,10 @@ const MAX_BYTES = 256 * 2 ** 20;
 const TAKEOVER_MS = 25_000;
 /** While an answer is late, the masters are asked this often whether another process has taken over. */
 const LOOK_AGAIN_MS = 2_000;
-/** A stream of events sends a keep-alive every 5 to 6 s. After the first silence the masters are asked, and after the second the stream is closed. */
+/**
+ * The event stream sends a keep-alive every 5 to 6 s. After `LATE_STREAM_MS` of silence the client checks for a
+ * takeover, and after `DEAD_STREAM_MS` it closes the stream.
+ */
 const LATE_STREAM_MS = 6_000;
 const DEAD_STREAM_MS = 20_000;
 const TAKEN_OVER = 'another process has taken over';
@@ -167,7 +173,10 @@ export class SchedulerConnection {
     }
   }
 
-  /** Asking first also keeps a change from being sent to a scheduler that is already gone. */
+  /**
+   * Checks whether the scheduler honours idempotency keys. This also avoids sending a change to a scheduler that is
+   * already gone.
+   */
   async #probe(signal: AbortSignal): Promise<boolean> {
     if (this.#honoursKeys !== undefined) return this.#honoursKeys;
     const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY]: randomUuid() } };
@@ -214,7 +223,10 @@ export class SchedulerConnection {
       : new MesoError('NO_LEADER', `services do not answer at ${address}: ${reason}`, { cause: error });
   }
 
-  /** A successor has another address, and the old one may never answer again. */
+  /**
+   * Returns the scheduler's address. It is looked up again after a failure, because another process may have taken
+   * over.
+   */
   async #currentAddress(signal: AbortSignal): Promise<Address> {
     // The masters may be electing a leader: the request fails once more, and the next one asks again.
     const found = this.#isLost ? await this.#options.lookAgain?.(signal).catch(() => undefined) : undefined;
@@ -224,7 +236,10 @@ export class SchedulerConnection {
     return found;
   }
 
-  /** A scheduler that is cut off may accept a connection and then stay silent. */
+  /**
+   * Aborts the request once another scheduler has taken over. A partitioned scheduler may accept a connection and never
+   * respond.
+   */
   async #abandonOnTakeover(address: Address, abandon: AbortController): Promise<void> {
     const { signal } = abandon;
     if (this.#options.lookAgain === undefined) return;
@@ -250,7 +265,7 @@ export class SchedulerConnection {
         ...(isChange(request) && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
         ...headers,
       },
-      // Bytes: with a text Node would encode the headers as it does the text.
+      // Pass a Buffer: with a string body, Node would apply the body's encoding to the headers too.
       body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
       connectTimeoutMs: CONNECT_MS,
       responseTimeoutMs: ANSWER_MS,

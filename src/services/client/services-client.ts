@@ -1,6 +1,6 @@
 /**
- * Asks the process that keeps apps running: Marathon's API for changes, our own for what is shown. Whatever it has against a request becomes an error that
- * says what to do.
+ * HTTP client of the services scheduler. It uses Marathon's API for changes and `/mesoctl/v1` for reports. Error
+ * responses become errors with a suggested fix.
  */
 import { MesoError } from '../../base/error.js';
 import type { AppHistory, AppReport, FirstApps, JobReport, ProblemsReport } from '../http/reports.js';
@@ -14,16 +14,16 @@ export interface Deployed {
   readonly version: string;
 }
 
-/** What happens to apps, as the stream of events tells it: `type` is Marathon's name or ours. */
+/** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
 export interface ServicesEvent {
   readonly type: string;
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** What one may do to a change that is under way. */
+/** An operator action on a rollout in progress. */
 export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
 
-/** What one may do to the schedules of a job. */
+/** An operator action on all schedules of a job. */
 export type ScheduleStep = 'suspend' | 'resume';
 
 export interface ChangeAppOptions {
@@ -34,7 +34,7 @@ export interface ChangeAppOptions {
   readonly keepInstances?: boolean | undefined;
 }
 
-/** An event is a line; none of them is longer. */
+/** Maximum length of one event in the stream. */
 const MAX_EVENT_CHARS = 2 ** 24;
 
 export class ServicesClient {
@@ -53,13 +53,13 @@ export class ServicesClient {
     return apps;
   }
 
-  /** As many as a screen has room for. */
+  /** Returns the first `first` apps that match the filter `text`, such as one screenful. */
   async firstApps(first: number, text: string, signal: AbortSignal): Promise<FirstApps> {
     const query = new URLSearchParams({ first: String(first), text });
     return (await this.#ask({ path: `/mesoctl/v1/apps?${query}` }, signal)) as FirstApps;
   }
 
-  /** undefined: there is none. */
+  /** Returns undefined if the app does not exist. */
   async app(id: string, signal: AbortSignal): Promise<AppReport | undefined> {
     return (await this.#askForOne(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
   }
@@ -78,7 +78,7 @@ export class ServicesClient {
     return (await this.#ask({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
   }
 
-  /** All of them, or nothing happens. */
+  /** Creates or replaces all `apps` atomically, in one deployment. */
   putApps(apps: readonly object[], force: boolean, signal: AbortSignal): Promise<Deployed> {
     return this.#change({ path: `/v2/apps?partialUpdate=false&force=${force}`, method: 'PUT', json: apps }, signal);
   }
@@ -102,17 +102,17 @@ export class ServicesClient {
     await this.#check(`/mesoctl/v1/dry-run/jobs/${encodeURIComponent(id)}`, job, signal);
   }
 
-  /** That have something to say to their apps, and all others that are there. */
+  /** Returns the settings of all groups, including groups that have only defaults. */
   async groups(signal: AbortSignal): Promise<readonly GroupNote[]> {
     return notesIn((await this.#ask({ path: '/v2/groups' }, signal)) as GroupJson);
   }
 
-  /** What `note` does not name stays, apps above all. */
+  /** Updates a group. Anything that `note` omits, including the group's apps, is unchanged. */
   putGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<Deployed> {
     return this.#change({ path: `/v2/groups${pathOf(id)}?force=${force}`, method: 'PUT', json: note }, signal);
   }
 
-  /** REFUSED where its name is taken. */
+  /** Creates an app and returns the deployment id. Rejects with REFUSED if the app id is in use. */
   async createApp(app: object, signal: AbortSignal): Promise<string> {
     const { deployments = [] } = (await this.#ask({ path: '/v2/apps', json: app }, signal)) as {
       readonly deployments?: readonly { readonly id: string }[];
@@ -136,29 +136,31 @@ export class ServicesClient {
     return this.#change({ path: `/v2/apps${pathOf(id)}/restart?force=${force}`, json: {} }, signal);
   }
 
-  /** REFUSED where nothing is under way that it fits. */
+  /**
+   * Promotes, pauses, resumes or aborts a rollout. Rejects with REFUSED if the app has no rollout in a suitable state.
+   */
   steerRollout(id: string, action: RolloutStep, signal: AbortSignal): Promise<Partial<Deployed>> {
     return this.#change({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
   }
 
-  /** Of which the tasks are; undefined: it has not subscribed yet. */
+  /** Returns the scheduler's framework id, or undefined if it has not subscribed yet. */
   async frameworkId(signal: AbortSignal): Promise<string | undefined> {
     const { frameworkId } = (await this.#ask({ path: '/v2/info' }, signal)) as { readonly frameworkId?: string };
     return frameworkId;
   }
 
-  /** Whom apps and jobs run as that name no user. */
+  /** Returns the Unix user for apps and jobs that specify none. */
   async defaultUser(signal: AbortSignal): Promise<string> {
     const info = await this.#ask({ path: '/v2/info' }, signal);
     return (info as { readonly marathon_config: { readonly mesos_user: string } }).marathon_config.mesos_user;
   }
 
-  /** Whatever else is under way with it. */
+  /** Deletes the app, cancelling any deployment that locks it. */
   deleteApp(id: string, signal: AbortSignal): Promise<Deployed> {
     return this.#change({ path: `/v2/apps${pathOf(id)}?force=true`, method: 'DELETE' }, signal);
   }
 
-  /** Ends the instance, and deletes its persistent volumes. */
+  /** Kills the instance and deletes its persistent volumes. */
   async wipe(id: string, instanceId: string, signal: AbortSignal): Promise<void> {
     const path = `/v2/apps${pathOf(id)}/tasks/${encodeURIComponent(instanceId)}?wipe=true`;
     await this.#ask({ path, method: 'DELETE' }, signal);
@@ -169,44 +171,49 @@ export class ServicesClient {
     return jobs;
   }
 
-  /** undefined: there is none. */
+  /** Returns undefined if the job does not exist. */
   async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
     return (await this.#askForOne(pathOfJob(id), signal)) as JobReport | undefined;
   }
 
-  /** Creates it, or changes it to what `job` says. */
+  /** Creates or replaces a job. */
   async putJob(id: string, job: object, signal: AbortSignal): Promise<JobReport> {
     return (await this.#ask({ path: pathOfJob(id), method: 'PUT', json: job }, signal)) as JobReport;
   }
 
-  /** Once, now. */
+  /** Starts one run of the job immediately. */
   async runJob(id: string, how: object, signal: AbortSignal): Promise<Run> {
     return (await this.#ask({ path: `${pathOfJob(id)}/runs`, json: how }, signal)) as Run;
   }
 
-  /** Resolves when the run is being ended, or is over already. */
+  /** Resolves once the run is stopping or has already finished. */
   async stopRun(id: string, runId: string, signal: AbortSignal): Promise<void> {
     const path = `/v1/jobs/${encodeURIComponent(id)}/runs/${encodeURIComponent(runId)}/actions/stop`;
     await this.#ask({ path, json: {} }, signal);
   }
 
-  /** A new run, with the command and variables that this one was given. REFUSED while it is not over. */
+  /** Starts a new run with the command and environment of `runId`. Rejects with REFUSED while that run is active. */
   async retryRun(id: string, runId: string, signal: AbortSignal, how: object = {}): Promise<Run> {
     const path = `${pathOfJob(id)}/runs/${encodeURIComponent(runId)}/retry`;
     return (await this.#ask({ path, json: how }, signal)) as Run;
   }
 
-  /** Turns all its schedules off or on; runs go on. REFUSED where it has none. */
+  /**
+   * Suspends or resumes all schedules of a job; active runs continue. Rejects with REFUSED if the job has no schedule.
+   */
   async switchJob(id: string, step: ScheduleStep, signal: AbortSignal): Promise<JobReport> {
     return (await this.#ask({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal)) as JobReport;
   }
 
-  /** With its runs. */
+  /** Deletes the job and stops its active runs. */
   async deleteJob(id: string, signal: AbortSignal): Promise<void> {
     await this.#ask({ path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' }, signal);
   }
 
-  /** From now on, until `signal`, or until the stream breaks, which is no error: whoever listens looks again and asks for another one. */
+  /**
+   * Yields events until `signal` aborts or the connection is lost. A lost connection is not an error: the caller
+   * reloads its state and subscribes again.
+   */
   async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
     const response = await this.#connection.openEvents(signal);
     onOpen();
@@ -227,7 +234,7 @@ export class ServicesClient {
         }
       }
     } catch {
-      // It broke.
+      // The connection was lost; the caller reconnects.
     } finally {
       signal.removeEventListener('abort', stop);
       response.body.destroy();
@@ -243,7 +250,7 @@ export class ServicesClient {
     await this.#askForOne(path, signal, { method: 'PUT', json });
   }
 
-  /** undefined: there is none. */
+  /** Sends a request, and returns undefined for a 404 response. */
   async #askForOne(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
     try {
       return await this.#ask({ ...more, path }, signal);
@@ -267,7 +274,10 @@ function notesIn({ dependencies, enforceRole = false, groups, id }: GroupJson): 
   return [{ id, dependencies, enforceRole }, ...groups.flatMap(notesIn)];
 }
 
-/** Ids have letters that need no escape; what is none comes back as unknown. */
+/**
+ * Converts an app id to a URL path. Valid ids need no escaping; invalid ones are escaped so that they yield "not
+ * found".
+ */
 function pathOf(id: string): string {
   return id.split('/').map(encodeURIComponent).join('/');
 }

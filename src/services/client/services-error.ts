@@ -1,4 +1,4 @@
-/** What services have against a request, as an error of the command line. */
+/** Converts error responses of the services API into CLI errors. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { type HttpResponse, readBody } from '../../client/http-request.js';
 import { formatAddress } from '../../net/address.js';
@@ -23,7 +23,7 @@ const CODES: Readonly<Record<number, MesoErrorCode>> = {
 /** The words in which earlier releases report an unknown outcome, with status 502 or 503. */
 const UNKNOWN_IN_EARLIER_RELEASES = /look at what became of the change|a change may have been made or not/;
 
-/** Where the answer does not say which app. */
+/** Placeholder for the app name, which a 409 response does not include. */
 const UNNAMED = 'one of these apps';
 
 interface Refused {
@@ -77,7 +77,7 @@ function refusedOf(text: string): Refused {
   }
 }
 
-/** `/constraints(0): MAX_PER needs a whole number` */
+/** Formats validation errors as lines such as `/constraints(0): MAX_PER needs a whole number`. */
 function faultsOf(details: unknown): string[] {
   if (!Array.isArray(details)) return [];
   return details.map(({ errors, path }: { path?: unknown; errors?: unknown }) => {
@@ -86,12 +86,12 @@ function faultsOf(details: unknown): string[] {
   });
 }
 
-/** Rethrows it with the name of the only app that was to change. `suggestions` replace the general ones. */
+/** Rethrows `error`, adding the app's name if it is a deployment-lock error. `suggestions` replace the generic ones. */
 export function refuseLocked(error: unknown, name: string, suggestions?: readonly string[]): never {
   throw error instanceof MesoError ? nameLocked(error, name, suggestions) : error;
 }
 
-/** Where it says that an app is being changed: which. */
+/** Adds the app's name to a deployment-lock error. Returns other errors unchanged. */
 export function nameLocked(error: MesoError, name: string, suggestions = error.suggestions): MesoError {
   if (!error.message.startsWith(UNNAMED)) return error;
   const { cause, code, details, message } = error;

@@ -1,6 +1,7 @@
 /**
- * Repeats what a master drops while an agent is disconnected. A new leader knows an agent's tasks only after the agent has re-registered. Until then
- * it drops KILLs for them and leaves them out of reconciliation, and afterwards it does not report them by itself.
+ * Resends the calls that a master drops while an agent is disconnected. A new leader knows an agent's tasks only after
+ * the agent has re-registered. Until then it drops KILLs for them and omits them from reconciliation, and afterwards it
+ * reports them only on request.
  */
 import type { Context } from './context.js';
 import type { ServicesEvent } from './protocol.js';

@@ -1,5 +1,6 @@
 /**
- * All about one app. Its maps are changed in place, the records in them are replaced; every change shows in `revision`.
+ * In-memory state of one app. Its maps are mutable, but the records in them are immutable. Every change increments
+ * `revision`.
  */
 import type { TimerHandle } from '../../base/timers.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -16,7 +17,7 @@ export class AppBook {
   readonly delays = new Delays();
   readonly offers = new OfferCounts();
   readonly progress = new ProgressClock();
-  /** Agents that could not make its volumes a moment ago. */
+  /** Ids of agents that recently failed to create this app's volumes and are temporarily avoided. */
   readonly shunned = new Set<string>();
   /** By instance: the monotonic time at which this process saw its task running. The grace period of its checks begins then. */
   readonly runningSinceMs = new Map<string, number>();
@@ -25,17 +26,17 @@ export class AppBook {
   app: App;
   /** The definition from which the running timers of its instances were set. */
   timerSettings: AppSpec;
-  /** Newest first, without today's. */
+  /** Previous versions of the app, newest first. */
   older: readonly App[] = [];
   rollout: Rollout | undefined;
   lastFailure: TaskFailure | undefined;
-  /** Newest first. */
+  /** Recently terminated tasks, newest first. */
   endedTasks: readonly EndedTask[] = [];
-  /** Tasks that were lost through no fault of theirs, and for which nobody waits yet. */
+  /** Number of tasks lost to external causes for which no replacement is queued yet. */
   losses = 0;
-  /** How often an instance of it began to wait. */
+  /** Number of times that an instance has entered the `waiting` phase. */
   waits = 0;
-  /** When its rollout has to be looked at though nothing happens. */
+  /** Timer that re-evaluates the rollout even if no event arrives. */
   look: TimerHandle | undefined;
   revision = 1;
 
@@ -44,7 +45,7 @@ export class AppBook {
     this.timerSettings = app.spec;
   }
 
-  /** As it was when `version`, a `lastConfigChangeAt`, was what tasks were started with; the last of them. */
+  /** Returns the newest app version whose `lastConfigChangeAt` equals `version`. */
   appOf(version: string): App | undefined {
     if (this.app.lastConfigChangeAt === version) return this.app;
     return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === version);

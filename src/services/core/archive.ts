@@ -20,7 +20,10 @@ export function isGap({ group, versions }: ArchiveEntry): boolean {
   return group === undefined && versions.length === 0;
 }
 
-/** `history`: newest first, including the current version. `until`: the version of the request that deletes the app. */
+/**
+ * Archives a deleted app. `history` is newest first and includes the current version. `until` is the version of the
+ * delete request.
+ */
 export function archiveApp(context: Context, history: readonly App[], until: string): void {
   const [last, ...older] = history;
   if (last === undefined) return;
@@ -30,7 +33,7 @@ export function archiveApp(context: Context, history: readonly App[], until: str
   put(context, `${last.spec.id}@app-${until}`, { id: last.spec.id, until, versions });
 }
 
-/** `until`: the version of the request that replaces or deletes these settings. */
+/** Archives a group's settings. `until` is the version of the request that replaces or deletes them. */
 export function archiveGroup(context: Context, group: Group, until: string): void {
   put(context, `${group.id}@group-${until}`, { id: group.id, until, versions: [], group });
 }

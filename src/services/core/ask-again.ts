@@ -1,11 +1,11 @@
-/** When the master is asked again how tasks are of which it has said nothing: soon at first, then once a minute. */
+/** Backoff schedule for repeating task reconciliation that the master has not answered. */
 const FIRST_MS: readonly number[] = [5_000, 10_000, 20_000];
 const THEN_EVERY_MS = 60_000;
 
-/** From here on all rounds are equal. */
+/** The first round that uses the maximum delay. */
 export const SLOW_ROUND = FIRST_MS.length;
 
-/** `round`: from 0. */
+/** Returns the delay before a reconciliation retry. `round` is zero-based. */
 export function askAgainMs(round: number): number {
   return FIRST_MS[round] ?? THEN_EVERY_MS;
 }

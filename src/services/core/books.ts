@@ -1,4 +1,4 @@
-/** Everything that the core knows, and what others may read of it. */
+/** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
 import { AppBook } from './app-book.js';
 import type { EndedTask } from './ended-tasks.js';
@@ -24,26 +24,26 @@ export class Books implements ServicesView {
   readonly reservations = new ReservationBook();
   readonly probed = new ProbedTasks();
   readonly agents = new Map<string, AgentFacts & { readonly awaySince?: number | undefined }>();
-  /** Of the master that leads. */
+  /** Fault-domain region of the leading master. */
   region: string | undefined;
-  /** Of the framework. */
+  /** The framework's principal. */
   principal: string | undefined;
-  /** Instances between ACCEPT and RUNNING. */
+  /** Number of instances that are launching (between ACCEPT and TASK_RUNNING). */
   underWay = 0;
-  /** Of the running step. */
+  /** Time of the current core step. */
   monotonicMs = 0;
   unixMs = 0;
   readonly #books = new Map<string, AppBook>();
   #areRolesNew = false;
   readonly #roles = new Map<string, number>();
-  /** By app: the deployment that it belongs to. */
+  /** Maps an app id to the id of the deployment that locks it. */
   readonly #locks = new Map<string, string>();
 
   book(appId: string): AppBook | undefined {
     return this.#books.get(appId);
   }
 
-  /** Makes it known, or changes it. */
+  /** Adds or updates an app. */
   setApp(app: App): AppBook {
     const { id } = app.spec;
     const before = this.apps.get(id);
@@ -78,12 +78,12 @@ export class Books implements ServicesView {
     return this.probed.isCutOff && !this.probed.isConfinedToOneAgent;
   }
 
-  /** Of all apps, jobs and reservations. */
+  /** The roles in use by any app, job or reservation. */
   get roles(): Iterable<string> {
     return this.#roles.keys();
   }
 
-  /** Since the last time somebody asked. */
+  /** Returns whether the set of roles has changed since the previous call. */
   haveRolesChanged(): boolean {
     const have = this.#areRolesNew;
     this.#areRolesNew = false;
@@ -166,7 +166,7 @@ export class Books implements ServicesView {
     return this.#books.get(appId)?.revision ?? 0;
   }
 
-  /** Of an app, a job or a reservation. */
+  /** Adjusts the number of apps, jobs and reservations that use `role`. */
   countRole(role: string, change: 1 | -1): void {
     const before = this.#roles.get(role) ?? 0;
     const count = before + change;

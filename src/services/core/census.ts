@@ -1,30 +1,33 @@
 /**
- * The instances of one app, counted by what they are to its reconciler: by configuration, then by standing. Kept up with each replaced record,
- * so that a decision costs what it changes, however many instances there are.
+ * Indexes the instances of one app by configuration, then by status. The index is updated incrementally, so the cost of
+ * a reconciler decision does not grow with the number of instances.
  */
 import type { Instance } from './model.js';
 
 export type Standing =
   /** No task yet. */
   | 'waiting'
-  /** On its way, or starting. */
+  /** The task is being launched or is starting. */
   | 'coming'
-  /** Runs, and is not ready. */
+  /** The task is running but not ready. */
   | 'up'
   | 'ready'
-  /** Stored by a predecessor; nobody has said yet how it is. It counts as running, and is no reason to end anything. */
+  /**
+   * Loaded after a takeover, with no status update yet. It is assumed to be running, but never justifies killing
+   * another instance.
+   */
   | 'unheard'
   /** Its agent is unreachable. */
   | 'silent'
-  /** Its agent goes into maintenance: it runs until another one does. */
+  /** Its agent is about to enter maintenance. It runs until a replacement is ready. */
   | 'leaving'
-  /** Another one was started for it. */
+  /** Unreachable, and a replacement has been started. */
   | 'replaced'
   | 'stopping';
 
 export type Standings = Readonly<Record<Standing, ReadonlyMap<string, Instance>>>;
 
-/** What counts against the number that is wanted. */
+/** The statuses that count towards the desired number of instances. */
 export const LIVE: readonly Standing[] = ['waiting', 'coming', 'up', 'ready', 'unheard', 'silent'];
 
 export function standingOf(instance: Instance): Standing {
@@ -64,7 +67,7 @@ const NOBODY: Standings = noGroups();
 export class Census {
   readonly #byVersion = new Map<string, Groups>();
 
-  /** `before` and `after` are one instance. */
+  /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
   replace(before: Instance | undefined, after: Instance | undefined): void {
     if (before !== undefined && !isSamePlace(before, after)) this.#remove(before);
     if (after !== undefined) this.#groupsOf(after.version)[standingOf(after)].set(after.id, after);
@@ -74,7 +77,7 @@ export class Census {
     return this.#byVersion.get(version) ?? NOBODY;
   }
 
-  /** Of configurations that instances have. */
+  /** Returns the configuration versions that have at least one instance. */
   versions(): Iterable<string> {
     return this.#byVersion.keys();
   }

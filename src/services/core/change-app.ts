@@ -1,4 +1,4 @@
-/** What a request means for one app: a new one, a new configuration, another number, or its end. */
+/** Applies a request to one app: creates, reconfigures, scales or deletes it. */
 import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
 import { archiveApp } from './archive.js';
@@ -12,7 +12,7 @@ import { hasEnded, setRollout } from './rollouts.js';
 export interface AppOutcome {
   readonly appId: string;
   readonly isNew: boolean;
-  /** undefined: it is changed in place. */
+  /** Undefined if the app is updated in place, without affecting tasks. */
   readonly action?: Exclude<DeploymentAction, 'StartApplication'> | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface WantedApp {
 
 type PlannedApp = Omit<WantedApp, 'by' | 'deploymentId'>;
 
-/** undefined: it is as it should be. */
+/** Applies the change. Returns undefined if the app already matches the request. */
 export function changeApp(context: Context, wanted: WantedApp): AppOutcome | undefined {
   const { appId, spec } = wanted;
   const before = context.books.book(appId);
@@ -125,7 +125,10 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
   return { appId, isNew: false, action };
 }
 
-/** That of tasks which run and are just what is asked for; else a new one. So who goes back gets the tasks that are still there. */
+/**
+ * Returns the configuration version for `spec`. An existing configuration is reused if it matches, so that a rollback
+ * keeps the tasks that still run it.
+ */
 function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: PlannedApp): string {
   const known = [restores ?? book.app.lastConfigChangeAt, book.app.lastConfigChangeAt, ...book.census.versions()];
   const isIt = (candidate: string): boolean => {
@@ -142,7 +145,10 @@ function servingConfigurationOf({ census }: AppBook, target: string): string | u
   return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
 }
 
-/** Canaries need other instances to run next to. The way back to the healthy configuration has none. */
+/**
+ * Whether the rollout has a canary phase. That requires instances of another configuration, and a rollback to the
+ * healthy configuration skips it.
+ */
 function needsCanary({ census }: AppBook, { spec, lastConfigChangeAt }: App, from: string): boolean {
   if ((spec.rollout?.canary ?? 0) === 0 || spec.instances === 0 || lastConfigChangeAt === from) return false;
   return [...census.versions()].some((version) => version !== lastConfigChangeAt);

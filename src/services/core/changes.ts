@@ -1,6 +1,6 @@
 /**
- * Requests that change what is wanted. All of one request is one deployment, or nothing of it happens: whatever can be refused is refused before
- * the first record is touched.
+ * Handles requests that change the desired state. Each request becomes one deployment atomically: all validation
+ * happens before the first record is modified.
  */
 
 import { isRejection } from '../../base/rejection.js';
@@ -25,17 +25,20 @@ export const LOCKED_MESSAGE =
   "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
 
 interface Plan {
-  /** null: to go. */
+  /** Desired spec by app id; null deletes the app. */
   readonly specs: ReadonlyMap<string, AppSpec | null>;
   readonly groups: ReadonlyMap<string, Group | null>;
   readonly depths: ReadonlyMap<string, number>;
   /** A deployment that is already making one of the requested changes. */
   readonly running: Deployment | undefined;
-  /** By app, as they were before the conflicting deployments were cancelled. */
+  /** Rollouts by app id, as they were before the conflicting deployments were cancelled. */
   readonly rollouts: ReadonlyMap<string, Rollout | undefined>;
 }
 
-/** `cancels`: a deployment that ends even if the request changes none of its apps. */
+/**
+ * Applies a change of apps and groups. `cancels` is a deployment to cancel even if the request changes none of its
+ * apps.
+ */
 export function changeApps(context: Context, request: AppsChange, by: ChangeNote, cancels?: string): Answer {
   const answer = tryChange(context, request, by, cancels);
   if (request.isDryRun !== true && (answer.type === 'locked' || answer.type === 'refused'))
@@ -114,7 +117,10 @@ function predictOutcomes(context: Context, { apps }: AppsChange): readonly AppOu
     });
 }
 
-/** Apps and pods share their ids, and neither becomes the other: clients of the one kind would not know its history. */
+/**
+ * Returns an error if the change would turn an app into a pod or vice versa. They share one id space, and clients of
+ * one kind could not read the other's history.
+ */
 function clashOf({ books }: Context, { id, spec }: AppChange): string | undefined {
   const before = books.apps.get(id);
   if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
@@ -173,7 +179,7 @@ function changedGroups({ books }: Context, change: AppsChange): ReadonlyMap<stri
   );
 }
 
-/** Returns what it replaced. */
+/** Applies the group changes and returns the previous settings. */
 function putGroups(
   context: Context,
   groups: ReadonlyMap<string, Group | null>,
@@ -198,7 +204,7 @@ function putGroups(
   return Object.keys(replaced).length > 0 ? replaced : undefined;
 }
 
-/** By app; or what is wrong. */
+/** Returns each app's dependency depth, or an error message. */
 function depthsOf(
   { books }: Context,
   { apps }: AppsChange,
@@ -219,14 +225,14 @@ function depthsOf(
   return depths;
 }
 
-/** What is wanted of each app, whole; or what is wrong, and then nothing is taken. */
+/** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
 function giveServicePorts(
   { books, options }: Context,
   { apps }: AppsChange,
 ): ReadonlyMap<string, AppSpec | null> | string {
   const specs = new Map<string, AppSpec | null>();
   const { servicePorts } = books;
-  // Those of an app that is being deleted are free already.
+  // The ports of an app that is being deleted have already been released.
   const owned = apps.flatMap(({ id }) => books.apps.get(id) ?? []).filter(({ isDeleting }) => !isDeleting);
   for (const { spec } of owned) servicePorts.remove(spec);
   // An app must not draw a port that a later app of the request has or names.

@@ -1,4 +1,4 @@
-/** What Marathon calls the phase of an instance, in its events and answers. */
+/** Maps the phase of an instance to the `condition` in Marathon's events and responses. */
 import type { Instance } from './model.js';
 
 export type Condition =

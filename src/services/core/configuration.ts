@@ -27,7 +27,7 @@ function partOfTasks(spec: AppSpec): Record<string, unknown> {
   return Object.fromEntries(Object.entries(spec).filter(([key]) => !IN_PLACE.has(key)));
 }
 
-/** By content; a key that is undefined is not there. */
+/** Deep equality that treats undefined properties as absent. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

@@ -1,6 +1,7 @@
 /**
- * What the tasks of a pod say, folded into what one task of an app would have said. The instance runs when all its containers do, and has ended
- * when all of them have; one that finishes leaves the others alone, any other end is that of all. Pure.
+ * Aggregates the statuses of a pod's containers into one instance status. The instance is running when all containers
+ * are, and terminal when all are. A container that finishes successfully does not affect the others; any other exit
+ * stops them all. Pure.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
@@ -14,7 +15,7 @@ export function containerFactsOf({ containers }: Instance, name: string): Contai
   return containers?.find((facts) => facts.name === name);
 }
 
-/** With what the task of one container has said. */
+/** Returns the instance with a status update applied to container `name`. */
 export function withStatus(instance: Instance, name: string, status: mesos.TaskStatus, at: number): Instance {
   const before = containerFactsOf(instance, name);
   const facts = {
@@ -38,21 +39,21 @@ export function haveAllSpoken(instance: Instance): boolean {
   return liveContainersOf(instance).every((name) => containerFactsOf(instance, name) !== undefined);
 }
 
-/** A container has ended that takes the others along. */
+/** Whether a container has terminated unsuccessfully, which stops the whole pod. */
 export function isEnding({ ends = [] }: Instance): boolean {
   return ends.some(({ state }) => state !== 'TASK_FINISHED');
 }
 
 /**
- * How the whole is after `last`, which is in `instance` already; undefined: as it was, until the others have spoken. After a takeover, and when an
- * agent returns, they do so one after the other.
+ * Returns the pod's aggregate status. `last` must already be applied to `instance`. Undefined means unchanged until the
+ * other containers report, which they do one at a time after a takeover or an agent's return.
  */
 export function statusOfAll(instance: Instance, last: mesos.TaskStatus): mesos.TaskStatus | undefined {
   const live = liveContainersOf(instance).map((name) => containerFactsOf(instance, name));
   if (live.length === 0) return endOfAll(instance, last);
   if (meaningOf(last) === 'unreachable') return last;
   const meanings = live.map((facts) => facts && meaningOf(facts));
-  // Who is unreachable is given up without a KILL: one that lives must take the whole out of that.
+  // An unreachable instance is dropped without a KILL, so a single live container must make the pod reachable again.
   if (meanings.includes('unreachable') && meaningOf(last) === 'ended') return undefined;
   const { healthy: _, check_status: __, ...common } = last;
   if (meanings.every((meaning) => meaning === 'running')) return { ...common, state: 'TASK_RUNNING' };
@@ -60,7 +61,10 @@ export function statusOfAll(instance: Instance, last: mesos.TaskStatus): mesos.T
   return { ...common, state: live.some((facts) => facts?.state === 'TASK_STAGING') ? 'TASK_STAGING' : 'TASK_STARTING' };
 }
 
-/** That of the container which is to blame: those that it took along may have told of their ends sooner. */
+/**
+ * Returns the terminal status of the container that caused the pod to stop. Containers killed as a consequence may have
+ * reported first.
+ */
 function endOfAll({ ends = [], id, incarnation }: Instance, last: mesos.TaskStatus): mesos.TaskStatus {
   const cause = ends.find(({ state }) => isFailure(state)) ?? ends.find(({ state }) => state !== 'TASK_FINISHED');
   if (cause === undefined) return last;
@@ -69,7 +73,10 @@ function endOfAll({ ends = [], id, incarnation }: Instance, last: mesos.TaskStat
   return { ...last, task_id, state, reason, message: `container ${name}: ${message || state}` };
 }
 
-/** What is new of the health checks, each by its place among those of the pod. A container that has finished has nothing left to fail. */
+/**
+ * Returns the pod's new health check results, each with the index of its check. A finished container is treated as
+ * healthy.
+ */
 export function findingsOf(instance: Instance, { pod }: AppSpec, speaker: string): readonly Finding[] {
   const checked = pod?.containers.filter(({ healthCheck }) => healthCheck !== undefined) ?? [];
   return checked.flatMap(({ name }, check) => {

@@ -1,4 +1,7 @@
-/** What every part of the core works with. One per core; `now` is that of the running step. Parts are functions over this. */
+/**
+ * Shared state and helpers that every function of the core receives. There is one per core; `now` is the time of the
+ * current step.
+ */
 
 import type { Instant } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
@@ -23,9 +26,11 @@ import { Works } from './works.js';
 export interface ServicesCoreOptions {
   readonly random: Random;
   readonly uuid: () => string;
-  /** `matchInSlices` of the placement; each `next` is short. */
+  /** The placement function, `matchInSlices`. Each `next()` does a small amount of work. */
   readonly match: (input: PassInput) => Iterator<undefined, PassResult>;
-  /** Fills in service ports that are 0, those of before first. `taken`: by all other apps. */
+  /**
+   * Assigns the service ports that are 0, preferring those of `previous`. `taken` holds the ports of all other apps.
+   */
   readonly giveServicePorts: (
     spec: AppSpec,
     previous: AppSpec | undefined,
@@ -33,7 +38,7 @@ export interface ServicesCoreOptions {
     random: Random,
   ) => AppSpec | Rejection;
   readonly jobs?: JobsPart | undefined;
-  /** Units of work in one step at most: apps that are looked at, offers that are compared. */
+  /** Maximum units of work per step, such as apps reconciled or offers matched. */
   readonly stepBudget?: number | undefined;
   /** The current size limit of the archive of deleted apps, in bytes of JSON. */
   readonly archiveBytes?: (() => number) | undefined;
@@ -46,18 +51,18 @@ export class Context {
   readonly books = new Books();
   readonly outbox = new Outbox();
   readonly timers = new Timers<() => void>();
-  /** Apps of which something has changed since they were looked at. */
+  /** Ids of apps that have changed since they were last reconciled. */
   readonly changed = new Set<string>();
   readonly kills = new Kills();
   readonly placing = new Placing();
   readonly volumes = new VolumeKeeper();
   readonly restingPorts = new RestingPorts();
-  /** Deployments that may be able to go on. */
+  /** Ids of deployments that may be able to advance. */
   readonly checked = new Set<string>();
   readonly works = new Works();
-  /** Whose maintenance has come near, or was called off. */
+  /** Ids of agents whose maintenance has become imminent or was cancelled. */
   readonly leavingAgents = new Set<string>();
-  /** Until all is loaded: jobs get theirs at once. */
+  /** Job records buffered during loading, because the job scheduler loads them all at once. */
   readonly jobRecords: JobRecord[] = [];
   /** The newest version among the loaded apps that an earlier release stored; '' if there is none. */
   newestLegacyVersion = '';
@@ -66,14 +71,14 @@ export class Context {
   lateReconciliation: TimerHandle | undefined;
   /** Monotonic time of the last SUBSCRIBED. */
   connectedAtMs = 0;
-  /** Instances with tasks of which the master has been asked, and has said nothing since. */
+  /** Ids of instances whose reconciliation the master has not answered yet. */
   readonly unanswered = new Set<string>();
   readonly jobsHost: JobsHost;
-  /** Monotonic; when a warning about the prober may be repeated. */
+  /** Monotonic time until which the warning about mass health check failures is suppressed. */
   silentUntilMs = 0;
-  /** Since the last look at deployments. */
+  /** Rollouts that have ended since deployments were last checked. */
   readonly endedRollouts: Rollout[] = [];
-  /** One timer for each instance that waits for a time. */
+  /** Pending timer by instance id. An instance has at most one. */
   readonly #wakes = new Map<string, TimerHandle>();
   #stepAt: number | undefined;
   #lastVersionMs = 0;
@@ -107,20 +112,20 @@ export class Context {
     return this.timers.arm(this.#now.monotonicMs + Math.max(0, delayMs), run);
   }
 
-  /** A step is wanted then, whatever happens. */
+  /** Schedules a core step at the given time, even if no event arrives. */
   stepAt(monotonicMs: number): void {
     if (this.#stepAt !== undefined && this.#stepAt <= monotonicMs && this.#stepAt > this.#now.monotonicMs) return;
     this.#stepAt = monotonicMs;
     this.timers.arm(monotonicMs, () => {});
   }
 
-  /** At an app, though nothing of it changes. */
+  /** Schedules a reconciliation of the app after `delayMs`, even if it does not change. */
   lookAgain(book: AppBook, delayMs: number): void {
     this.timers.cancel(book.look);
     book.look = this.after(delayMs, () => this.changed.add(book.app.spec.id));
   }
 
-  /** The one thing that an instance waits for; in place of what it waited for before. */
+  /** Sets the instance's timer, replacing any previous one. */
   wake(instanceId: string, delayMs: number, run: () => void): void {
     this.letSleep(instanceId);
     const handle = this.after(delayMs, () => {
@@ -141,13 +146,13 @@ export class Context {
     this.#wakes.delete(instanceId);
   }
 
-  /** Of a change that is made now: later than any before, also where the clock has gone back. */
+  /** Returns a version timestamp for a new change. Versions strictly increase, even if the clock goes backwards. */
   newVersion(): string {
     this.#lastVersionMs = Math.max(Math.floor(this.#now.unixMs), this.#lastVersionMs + 1);
     return new Date(this.#lastVersionMs).toISOString();
   }
 
-  /** Of what was stored. */
+  /** Records a version loaded from the store, so that new versions are later. */
   sawVersion(version: string): void {
     const ms = Date.parse(version);
     if (!Number.isNaN(ms)) this.#lastVersionMs = Math.max(this.#lastVersionMs, ms);

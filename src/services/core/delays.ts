@@ -1,6 +1,6 @@
 /**
- * Back-off of one app: how long it waits after its tasks ended by themselves. One for each configuration, in memory only. Tasks that were
- * started together and fail together lengthen it once. Its time is monotonic: whoever sets the clock neither lengthens nor ends it.
+ * Launch backoff of one app after unexpected task exits, kept in memory for each configuration. Tasks that start and
+ * fail together increase it only once. It uses monotonic time, so clock changes do not affect it.
  */
 import type { Instant } from '../../base/clock.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -9,12 +9,12 @@ type BackOffSpec = Pick<AppSpec, 'backoffSeconds' | 'backoffFactor' | 'maxLaunch
 
 interface Delay {
   readonly ms: number;
-  /** Monotonic ms. */
+  /** End of the backoff, in monotonic ms. */
   readonly until: number;
   readonly failedAt: number;
 }
 
-/** How the tasks of one configuration did. */
+/** Launch outcomes of one configuration's tasks. */
 export interface Attempts {
   readonly failures: number;
   /** Tasks that were killed because a health check failed. */
@@ -28,7 +28,10 @@ export class Delays {
   readonly #delays = new Map<string, Delay>();
   readonly #attempts = new Map<string, Attempts>();
 
-  /** `launchedAt`: of the task that failed, Unix ms. Returns in how many ms the next may start. */
+  /**
+   * Records a task failure and returns the delay before the next launch, in ms. `launchedAt` is the failed task's
+   * launch time in Unix ms.
+   */
   failed(version: string, spec: BackOffSpec, launchedAt: number, { monotonicMs: at, unixMs }: Instant): number {
     const attempts = this.attemptsOf(version);
     this.#attempts.set(version, { ...attempts, failures: attempts.failures + 1 });
@@ -57,7 +60,9 @@ export class Delays {
     return this.#attempts.get(version) ?? NO_ATTEMPTS;
   }
 
-  /** Whole ones, so that it is over when a timer of its length has run; 0: there is none. */
+  /**
+   * Returns the remaining backoff in ms, or 0. It is rounded down, so it is 0 once a timer of that length has fired.
+   */
   leftMs(version: string, monotonicMs: number): number {
     return Math.max(0, Math.floor((this.#delays.get(version)?.until ?? 0) - monotonicMs));
   }

@@ -1,4 +1,4 @@
-/** What waits for offers now, for the pass that places it. */
+/** Builds the input of a placement pass from the instances that are waiting for offers. */
 
 import { hasCounted } from '../placement/counted-constraints.js';
 import type { Demand, WaitingTask } from '../placement/placement.js';
@@ -18,7 +18,7 @@ const DEPARTING: readonly Standing[] = ['leaving', 'stopping'];
 export interface DemandOptions {
   readonly books: Books;
   readonly monotonicMs: number;
-  /** Of those who wait, for each configuration. */
+  /** Maximum number of waiting instances to include per configuration. */
   readonly most: number;
   readonly spreadOver: Demand['spreadOver'];
 }
@@ -42,14 +42,20 @@ export function demandsOf(book: AppBook, { books, monotonicMs, most, spreadOver 
   return hasPersistentVolumes(book.app.spec) ? withOneMaker(demands) : demands;
 }
 
-/** Only the newest makes volumes: in one pass none counts where the others go, and a constraint that is broken so stays broken. */
+/**
+ * Lets only the newest configuration create volumes. Demands in one pass do not see each other's placements, and a
+ * volume that violates a constraint cannot be moved.
+ */
 function withOneMaker(demands: readonly Demand[]): readonly Demand[] {
   const versions = demands.filter(({ waiting }) => waiting.length > 0).map(({ version }) => version);
   const newest = versions.sort().at(-1);
   return demands.map((demand) => (demand.version === newest ? demand : { ...demand, waiting: [] }));
 }
 
-/** All of them: who waits for an agent that is away must not hide the others. */
+/**
+ * Returns the demand fields of an app with persistent volumes. All waiting instances are included, so those bound to a
+ * disconnected agent do not block the rest.
+ */
 function ofResidents(books: Books, book: AppBook, instances: ReadonlyMap<string, Instance>): Partial<Demand> {
   const tasks = waitingOf(instances, instances.size);
   return {
@@ -83,7 +89,7 @@ interface Wanted {
   readonly spec: AppSpec;
 }
 
-/** Each configuration that somebody waits for and that is in no back-off. */
+/** Returns the configurations that have waiting instances and are not in backoff. */
 function wantedOf(book: AppBook, monotonicMs: number): readonly Wanted[] {
   const wanted: Wanted[] = [];
   for (const version of book.census.versions()) {

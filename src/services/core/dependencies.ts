@@ -1,6 +1,6 @@
 /**
- * What has to be ready before an app starts: what it names, and what the groups above it name. A group stands for all apps below it. Ids that
- * nobody has are no dependency.
+ * Resolves the dependencies that must be ready before an app starts: its own and those of its ancestor groups. A group
+ * stands for all apps below it. Unknown ids are ignored.
  */
 import type { AppSpec } from '../spec/app-spec.js';
 import type { Group } from './model.js';
@@ -11,7 +11,7 @@ export interface Tree {
   group(groupId: string): Group | undefined;
 }
 
-/** Looked at by recursion. */
+/** Limits the recursion depth on long dependency chains. */
 const MAX_DEPTH = 1000;
 
 export class Dependencies {
@@ -24,7 +24,7 @@ export class Dependencies {
     this.#tree = tree;
   }
 
-  /** Length of the longest way to an app that needs nobody; or what is wrong. */
+  /** Returns the length of the app's longest dependency chain, or an error message. */
   depthOf(appId: string): number | string {
     const known = this.#depths.get(appId);
     if (known !== undefined) return known;
@@ -62,7 +62,7 @@ export class Dependencies {
   }
 }
 
-/** "/a/b/c": "/a/b", "/a", "/". */
+/** Returns the ancestor groups, nearest first: "/a/b/c" gives "/a/b", "/a", "/". */
 export function groupsAbove(appId: string): readonly string[] {
   const groups: string[] = [];
   for (let end = appId.lastIndexOf('/'); end > 0; end = appId.lastIndexOf('/', end - 1))

@@ -1,8 +1,8 @@
 /**
- * All that one request changes, in Marathon's steps: what is removed stops, then new and changed apps follow, those first that need nobody. The
- * actions of a step run at once; the next one begins when all of them are done.
+ * Runs deployments in Marathon's steps: deleted apps stop first, then new and changed apps follow in dependency order.
+ * The actions of a step run concurrently, and the next step begins when all are done.
  *
- * Invariant: an app belongs to one deployment at most.
+ * Invariant: an app belongs to at most one deployment.
  */
 
 import type { AppOutcome } from './change-app.js';
@@ -49,7 +49,7 @@ function publishStep(context: Context, type: string, deployment: Deployment): vo
   if (step !== undefined) tellDeployment(context, type, deployment, { step });
 }
 
-/** Begins what the present step asks for; goes on at once where that is nothing. */
+/** Starts the actions of the current step, and advances immediately if there is nothing to wait for. */
 function runStep(context: Context, deployment: Deployment): void {
   for (const { app } of deployment.steps[deployment.step] ?? []) {
     const book = context.books.book(app);
@@ -70,7 +70,7 @@ function isStart({ steps, step }: Deployment): boolean {
   return steps[step]?.[0]?.action === 'StartApplication';
 }
 
-/** Whenever an app of it has come to an end. */
+/** Advances, completes or fails a deployment. Called whenever one of its apps finishes its rollout or is removed. */
 export function checkDeployment(context: Context, id: string): void {
   const deployment = context.books.deployments.get(id);
   if (deployment === undefined) return;
@@ -104,7 +104,7 @@ function isDone(context: Context, { id }: Deployment, app: string, action: Deplo
   return book.rollout?.deploymentId !== id;
 }
 
-/** One of its rollouts has not come where it should. What has not begun stays as it is. */
+/** Fails a deployment after one of its rollouts has failed. Rollouts that have not started stay blocked. */
 function failDeployment(context: Context, deployment: Deployment, reason: string): void {
   endDeployment(context, deployment);
   for (const app of deployment.affectedApps) {
@@ -116,7 +116,7 @@ function failDeployment(context: Context, deployment: Deployment, reason: string
   tellDeployment(context, 'deployment_failed', deployment, { reason });
 }
 
-/** Stops where it is; the apps are free for another one. */
+/** Cancels a deployment without rolling back, and unlocks its apps. */
 export function cancelDeployment(context: Context, deployment: Deployment): void {
   endDeployment(context, deployment);
   for (const app of deployment.affectedApps) {
@@ -133,7 +133,7 @@ function endDeployment(context: Context, deployment: Deployment): void {
   context.outbox.remove({ kind: 'deployment', id: deployment.id });
 }
 
-/** Of an app whose last instance has gone. */
+/** Removes a deleted app after its last instance has terminated. */
 export function removeApp(context: Context, appId: string): void {
   const { books, outbox } = context;
   for (const reservation of books.reservations.of(appId)) release(context, reservation);

@@ -15,7 +15,7 @@ export interface EndedTask {
   readonly message?: string | undefined;
   /** The grace period that expired before the agent sent SIGKILL. */
   readonly killedAfterGraceSeconds?: number | undefined;
-  /** Unix ms. */
+  /** Time of termination, in Unix ms. */
   readonly at: number;
 }
 

@@ -14,7 +14,7 @@ export function failedCheckOf({ health, readiness }: Pick<Instance, 'health' | '
   return readiness?.cause === undefined ? undefined : { kind: 'readiness', cause: readiness.cause };
 }
 
-/** `status 404`, or `status 404 (readiness check)`. */
+/** Formats the cause of a failing check, such as `status 404` or `status 404 (readiness check)`. */
 export function failedCheckCauseOf(instance: Pick<Instance, 'health' | 'readiness'>): string | undefined {
   const failed = failedCheckOf(instance);
   return failed?.kind === 'readiness' ? `${failed.cause} (readiness check)` : failed?.cause;

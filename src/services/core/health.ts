@@ -1,6 +1,7 @@
 /**
- * Verdicts on running tasks: good, ready, or to be stopped. Failures do not count before the first success within the grace period, which begins
- * with the first probe, so a takeover kills nobody for what a predecessor knew.
+ * Evaluates check results to decide whether a running task is healthy, is ready, or must be killed. Failures before the
+ * first success are ignored during the grace period. That period begins with the first probe, so it restarts after a
+ * takeover.
  *
  * Every kill for a failed probe first passes the guard against mass kills (`probed-tasks.ts`).
  */
@@ -71,7 +72,7 @@ export function handleHealth(
   const { monotonicMs } = context.now;
   const ageMs = monotonicMs - (book.runningSinceMs.get(instance.id) ?? monotonicMs);
   const isEarly = before.firstSuccessAt === undefined && ageMs < how.gracePeriodSeconds * 1000;
-  // One that a predecessor found good is seen to be bad all the same.
+  // The grace period does not hide the failure of an instance that was healthy before the takeover.
   const outcome = finding.probe && outcomeOf(finding.probe);
   if (outcome !== undefined && !finding.isGood && isEarly && !before.isAlive) {
     if (instance.hasBeenReady === true) context.books.probed.record(instance, outcome);
@@ -124,7 +125,7 @@ function resultAfter(before: HealthResult, { isGood, cause }: Finding, at: numbe
   };
 }
 
-/** As Marathon counts: without the one that was found just now. */
+/** Whether `maxConsecutiveFailures` has been reached. As in Marathon, the current failure is not included. */
 function isBeyond({ maxConsecutiveFailures: most }: HealthCheck, { consecutiveFailures }: HealthResult): boolean {
   return most > 0 && consecutiveFailures >= most;
 }
@@ -173,14 +174,14 @@ export function recordUnhealthyKill(context: Context, book: AppBook, instance: I
     agentId: place?.agentId,
     host: place?.host ?? '',
     state: 'TASK_KILLED',
-    // Clients look for these words of Marathon.
+    // Clients match this Marathon message.
     message: `Task was killed since health check failed. Reason: ${reason}${check === undefined ? '' : ` (${describeCheck(check)})`}`,
     version,
     at: context.now.unixMs,
   };
 }
 
-/** `HTTP check of /health`, `COMMAND check "test -f ok"`. */
+/** Describes a check, such as `HTTP check of /health` or `COMMAND check "test -f ok"`. */
 function describeCheck(check: HealthCheck): string {
   if (check === IMAGE_CHECK) return "the image's HEALTHCHECK";
   const { protocol, path, command } = check;
@@ -197,7 +198,7 @@ function warnOfProber(context: Context): void {
 
 /* ---------------------------------------------------------------- ready */
 
-/** Whether it counts: good by all its checks, for as long as the app asks. */
+/** Updates `isReady`. An instance becomes ready once all its checks have passed for `minHealthySeconds`. */
 export function judge(context: Context, book: AppBook, instance: Instance): void {
   const spec = book.appOf(instance.version)?.spec;
   const isChecked = healthChecksOf(spec, instance.place).length > 0;

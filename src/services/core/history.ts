@@ -1,4 +1,4 @@
-/** Apps as they were: the newest 50 older versions of each, and what its tasks still need to know. */
+/** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
 import type { AppBook } from './app-book.js';
 import type { Context } from './context.js';
 import type { App } from './model.js';
@@ -6,7 +6,10 @@ import { lastHealthyOf } from './releases.js';
 
 export const MAX_OLDER = 50;
 
-/** Makes an app, or puts a new version in the place of today's, which goes into its history. The caller stores the app, with its rollout. */
+/**
+ * Creates an app or replaces its current version, which moves into the history. The caller stores the app with its
+ * rollout.
+ */
 export function putApp(context: Context, app: App): AppBook {
   const { books, outbox } = context;
   const before = books.book(app.spec.id);
@@ -34,7 +37,7 @@ export function storeApp(context: Context, { app, endedTasks, lastFailure, rollo
   context.outbox.put({ kind: 'app', app, rollout, endedTasks, lastFailure });
 }
 
-/** Of each configuration that tasks have, or that a rollout may go back to, the last version stays. */
+/** Trims the history, but keeps the last version of each configuration that has tasks or is a rollback target. */
 function withoutOldest(versions: readonly App[], { census, rollout }: AppBook): readonly App[] {
   const needed = new Set([...census.versions(), rollout?.from, lastHealthyOf(versions)?.lastConfigChangeAt]);
   return versions.filter(({ lastConfigChangeAt }, at) => needed.delete(lastConfigChangeAt) || at < MAX_OLDER);

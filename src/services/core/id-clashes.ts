@@ -10,7 +10,10 @@ import { groupsAbove } from './dependencies.js';
 import type { App, Group } from './model.js';
 import type { AppChange } from './protocol.js';
 
-/** `groups`: those that change; null: to go. Only what is new is judged: a clash that is stored already must not lock its apps. */
+/**
+ * Returns an error if a new app or group id conflicts with another. `groups` holds the changed groups; null means
+ * deleted. Conflicts that are already stored are ignored, so those apps can still be changed.
+ */
 export function findIdClash(
   books: Pick<Books, 'apps' | 'groups'>,
   apps: readonly AppChange[],

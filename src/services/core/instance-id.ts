@@ -1,7 +1,10 @@
-/** Names of instances and tasks, as Marathon makes them: "shop_web.instance-UUID" and "shop_web.instance-UUID._app.2"; in a pod each container has its name in place of "_app". */
+/**
+ * Builds and parses ids in Marathon's format: "shop_web.instance-UUID" for an instance and
+ * "shop_web.instance-UUID._app.2" for a task. Pod tasks use the container name instead of "_app".
+ */
 
 const MARK = '.instance-';
-/** No container can be called so. */
+/** The container segment of an app's task id. It is not a valid container name, so it cannot collide with one. */
 const OF_AN_APP = '_app';
 const TASK = /^(.+\.instance-[^.]+)\.(_app|[a-z0-9-]+)\.(\d+)$/;
 
@@ -20,7 +23,7 @@ export function uuidOf(instanceId: string): string {
 export interface TaskName {
   readonly instanceId: string;
   readonly incarnation: number;
-  /** Of a pod. */
+  /** Container name, for pod tasks only. */
   readonly container?: string | undefined;
 }
 
@@ -28,13 +31,16 @@ export function containerTaskIdOf({ instanceId, incarnation }: TaskName, contain
   return `${instanceId}.${container}.${incarnation}`;
 }
 
-/** Of a pod. One for each incarnation: that of the last one may still be there, with other ports. */
+/**
+ * Returns a pod's executor id. It differs per incarnation, because the previous executor may still be running with
+ * other ports.
+ */
 export function executorIdOf({ instanceId, incarnation }: TaskName): string {
   const at = instanceId.lastIndexOf(MARK);
   return `instance-${instanceId.slice(0, at)}.${instanceId.slice(at + MARK.length)}.${incarnation}`;
 }
 
-/** undefined: no task of an app. */
+/** Returns undefined if `taskId` does not belong to an app or pod. */
 export function parseTaskId(taskId: string): TaskName | undefined {
   const parts = TASK.exec(taskId);
   if (parts === null) return undefined;

@@ -1,9 +1,9 @@
 /**
- * Life of an instance, as far as we decide it: it waits, is placed, is stopped, waits again or is forgotten. What its agent says is in
- * `status-updates.ts`.
+ * Instance transitions that the scheduler initiates: queue, place, stop, requeue and remove. Transitions caused by the
+ * agent are in `status-updates.ts`.
  *
- * Invariants: whoever has a task is in the store before its ACCEPT leaves, and as "stopping" before its KILL; whether it is ready is there, too. An
- * instance leaves the store when its last task has ended.
+ * Invariants: an instance is stored before its ACCEPT is sent, and stored as "stopping" before its KILL. Readiness is
+ * stored too. The record is deleted when the last task has terminated.
  */
 
 import type { AppSpec } from '../spec/app-spec.js';
@@ -20,7 +20,7 @@ import { type Instance, type Place, type Reservation, taskIdOf, taskIdsOf } from
 import { endProbes } from './probes.js';
 import { tell, tellInstance, tellStatus } from './tell.js';
 
-/** Replaces the record; its app will be looked at. */
+/** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: Context, book: AppBook, instance: Instance): Instance {
   const before = book.instances.get(instance.id);
   context.books.underWay += isUnderWay(instance) - isUnderWay(before);
@@ -28,7 +28,7 @@ export function put(context: Context, book: AppBook, instance: Instance): Instan
   if (before === undefined || before.version !== instance.version || standingOf(before) !== standingOf(instance))
     context.changed.add(instance.appId);
   if (before === undefined || conditionOf(before) !== conditionOf(instance)) tellInstance(context, instance);
-  // A successor goes on with what was ready: load balancers would find nobody until all are checked again.
+  // Store readiness. Otherwise load balancers would have no backends after a takeover until all were checked again.
   if (before !== undefined && before.isReady !== instance.isReady) {
     context.outbox.put({ kind: 'instance', instance });
     const { appId, id: instanceId, isReady } = instance;
@@ -37,12 +37,12 @@ export function put(context: Context, book: AppBook, instance: Instance): Instan
   return instance;
 }
 
-/** 1 or 0: between ACCEPT and RUNNING. */
+/** Returns 1 if the instance is launching (between ACCEPT and TASK_RUNNING), otherwise 0. */
 function isUnderWay(instance: Instance | undefined): number {
   return instance?.phase === 'placed' || instance?.phase === 'starting' ? 1 : 0;
 }
 
-/** `home`: it goes on where the last instance with these volumes has ended. */
+/** Queues a new instance. With `home`, it reuses that reservation's instance id and volumes. */
 export function addWaiting(context: Context, book: AppBook, version: string, home?: Reservation): void {
   const { id: appId } = book.app.spec;
   const isReplacement = book.losses > 0 || undefined;
@@ -61,7 +61,7 @@ export function addWaiting(context: Context, book: AppBook, version: string, hom
   });
 }
 
-/** An offer took it: in the store, then on its way. */
+/** Marks an instance as placed on an agent, stores it, and starts its launch timeout. */
 export function placeIn(context: Context, book: AppBook, waiting: Instance, place: Place): void {
   const { id, appId, incarnation, version } = waiting;
   const phaseSince = context.now.unixMs;
@@ -111,7 +111,10 @@ function abandonLaunch(context: Context, book: AppBook, instance: Instance): voi
   stop(context, book, instance, 0);
 }
 
-/** It is to end: out of sight at once, and stopped after `drainMs`. Where nothing can run, or nobody can hear it, it is forgotten. */
+/**
+ * Stops an instance: marks it as not ready immediately and kills it after `drainMs`. A waiting or unreachable instance
+ * is removed without a KILL.
+ */
 export function stop(context: Context, book: AppBook, instance: Instance, drainMs: number): void {
   if (instance.phase === 'stopping') return;
   if (instance.phase === 'waiting' || instance.phase === 'unreachable' || instance.phase === 'replaced') {
@@ -121,7 +124,7 @@ export function stop(context: Context, book: AppBook, instance: Instance, drainM
   endProbes(context, instance);
   const isDraining = drainMs > 0 && instance.phase === 'running';
   const phaseSince = context.now.unixMs;
-  // Many load balancers look at nothing but the results of checks.
+  // Clear the health results, because many load balancers consider nothing else.
   const out = { isReady: false, health: [], isHealthy: undefined } as const;
   const stopping = put(context, book, { ...instance, ...out, phase: 'stopping', phaseSince });
   context.outbox.put({ kind: 'instance', instance: stopping });
@@ -131,7 +134,10 @@ export function stop(context: Context, book: AppBook, instance: Instance, drainM
   else kill(context, book, stopping);
 }
 
-/** Also for one that a predecessor was stopping: who sends it requests may have heard of that from nobody. */
+/**
+ * Kills the instance after `drainMs`. Also used after a takeover, because load balancers may not have learned that it
+ * is stopping.
+ */
 export function killLater(context: Context, book: AppBook, stopping: Instance, drainMs: number): void {
   context.wake(stopping.id, drainMs, () => kill(context, book, stopping));
 }
@@ -142,11 +148,11 @@ export function drainMsOf({ app }: AppBook): number {
 
 export function kill(context: Context, book: AppBook, instance: Instance): void {
   context.letSleep(instance.id);
-  // Of a pod, some may have ended while it drained.
+  // Use the latest record: some containers of a pod may have exited while it drained.
   orderKills(context, book, book.instances.get(instance.id) ?? instance);
 }
 
-/** Containers of a pod have their own grace periods, which their agent knows. */
+/** Queues a KILL for each live task of the instance. For pods, the agent applies each container's own grace period. */
 export function orderKills(context: Context, book: AppBook, instance: Instance): void {
   const { spec } = book.appOf(instance.version) ?? book.app;
   const own = spec.pod === undefined ? graceSecondsOf(spec) : undefined;
@@ -156,7 +162,7 @@ export function orderKills(context: Context, book: AppBook, instance: Instance):
     context.kills.order({ taskId, agentId: instance.place?.agentId, graceSeconds });
 }
 
-/** `condition`: how it ended, in Marathon's words. */
+/** Removes an instance from memory and from the store. `condition` is its final Marathon condition. */
 export function forget(context: Context, book: AppBook, instance: Instance, condition: string): void {
   leaveTask(context, instance);
   context.books.underWay -= isUnderWay(book.instances.get(instance.id));
@@ -166,7 +172,7 @@ export function forget(context: Context, book: AppBook, instance: Instance, cond
   tellInstance(context, instance, condition);
 }
 
-/** Its task is over, the instance goes on: with the next incarnation. */
+/** Requeues an instance with the next incarnation after its task has terminated. */
 export function waitAgain(context: Context, book: AppBook, instance: Instance, notBefore: number | undefined): void {
   const { id, appId, incarnation, version } = instance;
   leaveTask(context, instance);
@@ -186,7 +192,7 @@ export function waitAgain(context: Context, book: AppBook, instance: Instance, n
   context.outbox.put({ kind: 'instance', instance: waiting });
 }
 
-/** The same, after a pause: what has just failed very likely does so again. */
+/** Requeues a failed instance with a launch backoff, because an immediate retry would probably fail too. */
 export function backOff(context: Context, book: AppBook, instance: Instance, spec: AppSpec): void {
   const { unixMs } = context.now;
   const waitMs = book.delays.failed(instance.version, spec, instance.place?.launchedAt ?? unixMs, context.now);

@@ -1,6 +1,6 @@
 /**
- * Where scheduled jobs hook into the core (`../jobs`). They live in the same step: their records are written, their tasks placed and their
- * statuses acknowledged together with those of apps.
+ * Interface between the core and the job scheduler (`../jobs`). Jobs run in the same step as apps, and share their
+ * writes, placement passes and acknowledgements.
  */
 import type { Instant } from '../../base/clock.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -11,7 +11,7 @@ import type { Kill } from './kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
 import type { Reject } from './view.js';
 
-/** What the jobs may ask of the core while they are called. */
+/** Core operations that the job scheduler may use during a call from the core. */
 export interface JobsHost {
   readonly now: Instant;
   /** How long the current connection to the master has lasted; 0 while there is none. */
@@ -19,13 +19,13 @@ export interface JobsHost {
   readonly launchTimeoutMs: number;
   put(record: JobRecord): void;
   remove(name: JobRecordName): void;
-  /** Sent again until a status says that the task has ended; so many at once as the kills of apps allow. */
+  /** Queues a KILL, which is retried until the task terminates. It shares the concurrency limit of app kills. */
   kill(kill: Kill): void;
-  /** Its task has ended, or will never be. */
+  /** Stops retrying the KILL, because the task has terminated or will never launch. */
   killed(taskId: string): void;
-  /** `demands` has changed: a run waits, or none does any more. */
+  /** Notifies the core that the set of runs waiting for offers has changed. */
   demandChanged(): void;
-  /** `change`: 1 for each job that comes to have it, -1 when it has it no more. The framework gets offers of its roles. */
+  /** Adjusts the number of jobs that use `role`. The framework subscribes to every role in use. */
   countRole(role: string, change: 1 | -1): void;
   push(effect: Extract<ServicesEffect, { readonly kind: 'job-answer' | 'tell' | 'log' | 'reconcile' }>): void;
 }
@@ -51,29 +51,29 @@ export function jobsHostOf(context: Context): JobsHost {
 
 export interface JobsPart {
   readonly view: JobsView;
-  /** Before anything else, with all records of jobs and runs. */
+  /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobsHost): void;
   request(event: JobEvent, host: JobsHost): void;
-  /** Whether the task is one of a run, live or not. Statuses of such tasks are not looked at by anybody else. */
+  /** Whether the task belongs to a job run, active or not. Only the job scheduler handles its status updates. */
   owns(taskId: string): boolean;
-  /** Whether its run still waits for an offer: a pass takes its time. */
+  /** Whether the task's run still needs an offer. That can change during a placement pass. */
   isWaiting(taskId: string): boolean;
-  /** Between ACCEPT and RUNNING. */
+  /** Number of job tasks that are launching (between ACCEPT and TASK_RUNNING). */
   readonly underWay: number;
-  /** The core acknowledges it once what it changed is stored. */
+  /** Handles a status update. The core acknowledges it once its effects are stored. */
   status(status: mesos.TaskStatus, host: JobsHost): void;
-  /** An ACCEPT with tasks of runs did not reach the master, or nobody knows. */
+  /** Handles an ACCEPT that failed or whose outcome is unknown. */
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobsHost): void;
-  /** Runs that wait for an offer now. Asked in each pass. */
+  /** Returns the runs that are waiting for an offer. Called in each placement pass. */
   demands(now: Instant): readonly Demand[];
-  /** Their ACCEPT leaves after the records that are put here. */
+  /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobsHost): void;
-  /** Why demands found no room, by their id. */
+  /** Records why offers did not match, by demand id. */
   rejected(rejects: ReadonlyMap<string, readonly Reject[]>): void;
-  /** After a SUBSCRIBE: tasks that somebody has to answer for. */
+  /** Returns the tasks to reconcile after a SUBSCRIBE. */
   tasksToReconcile(): readonly TaskToReconcile[];
-  /** Once in each step, after its events: what has come due. */
+  /** Processes due schedules and timers. Called once per step, after its events. */
   run(host: JobsHost): void;
-  /** Monotonic ms. */
+  /** Returns when `run` next has work, in monotonic ms. */
   nextDeadlineMs(): number | undefined;
 }

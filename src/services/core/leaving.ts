@@ -1,8 +1,10 @@
 /**
- * Agents that go into maintenance. Ten minutes before it begins nothing more is placed there, and what runs there is replaced: the old one goes
- * when its replacement is ready. What is left is stopped just in time to end in order.
+ * Moves instances off agents before maintenance. Ten minutes before the window, placement on the agent stops and its
+ * instances are replaced; each is killed once its replacement is ready. Any that remain are stopped in time for a
+ * graceful shutdown.
  *
- * Windows that had begun before we heard of them stop nobody: such entries stay behind when a machine has long been back.
+ * A window that had already begun when the scheduler learned of it forces no stop, because such entries often outlive
+ * the maintenance.
  */
 
 import { graceSecondsOf } from '../spec/app-traits.js';
@@ -13,10 +15,10 @@ import type { Instance } from './model.js';
 import type { AgentFacts } from './protocol.js';
 
 export const LEAVES_WITHIN_MS = 600_000;
-/** Of agents, where the app names none. */
+/** The agents' default kill grace period, assumed if the app sets none. */
 const USUAL_GRACE_SECONDS = 5;
 const SPARE_MS = 10_000;
-/** Instances that one step looks at. */
+/** Number of instances scanned per step. */
 const UNITS = 1_000;
 
 export function changeAgents(
@@ -44,7 +46,7 @@ function mayHaveBecomeUsable(before: AgentFacts | undefined, after: AgentFacts):
   return before?.unavailableAt !== undefined && before.unavailableAt !== after.unavailableAt;
 }
 
-/** Its next window has become another. */
+/** Schedules the drain of an agent whose next maintenance window has changed. */
 function foresee(context: Context, { id, unavailableAt }: AgentFacts): void {
   const leftMs = unavailableAt === undefined ? 0 : unavailableAt - LEAVES_WITHIN_MS - context.now.unixMs;
   if (leftMs <= 0) markAll(context, id);
@@ -54,7 +56,7 @@ function foresee(context: Context, { id, unavailableAt }: AgentFacts): void {
     });
 }
 
-/** All instances are looked at once, for however many agents that change meanwhile. */
+/** Starts a scan that marks the agent's instances. One scan covers all agents that change in the meantime. */
 function markAll(context: Context, agentId: string): void {
   context.leavingAgents.add(agentId);
   context.works.begin('leaving', mark(context));
@@ -74,7 +76,10 @@ function* mark(context: Context): Generator<void, void> {
   for (const id of agentIds) leavingAgents.delete(id);
 }
 
-/** Also one that was placed while nobody knew. */
+/**
+ * Updates an instance's `leavingAt` and schedules its forced stop. Also covers instances placed before the maintenance
+ * was known.
+ */
 export function markOne(context: Context, book: AppBook, instance: Instance): void {
   const { now, books } = context;
   const at = books.agents.get(instance.place?.agentId ?? '')?.unavailableAt;

@@ -1,8 +1,10 @@
 /**
- * What the services know: apps, their instances, what is being changed. Records of the core; HTTP reads them (`view.ts`), the store keeps the
- * durable ones. All are replaced when they change, never written to, so a reader may keep one and compare by `===`.
+ * Data model of the services core: apps, instances, rollouts and deployments. HTTP handlers read these records
+ * (`view.ts`), and the store persists the durable ones. Records are immutable, so a reader may keep one and compare it
+ * with `===`.
  *
- * Times named `...At` are Unix milliseconds; a version is the time of its change as Marathon writes it: 2026-01-02T10:00:00.000Z.
+ * Times named `...At` are Unix milliseconds. A version is the time of a change in Marathon's format:
+ * 2026-01-02T10:00:00.000Z.
  */
 
 import type { FailureCause } from '../../wire/failure-cause.js';
@@ -12,18 +14,18 @@ import { containerTaskIdOf } from './instance-id.js';
 
 export interface App {
   readonly spec: AppSpec;
-  /** Of the newest accepted change. Later than the one before, also where the clock has gone back. */
+  /** Timestamp of the latest accepted change. It strictly increases, even if the clock goes backwards. */
   readonly version: string;
   /** The version that created the app. Undefined if an earlier release created it. */
   readonly createdAt?: string | undefined;
   readonly lastScalingAt: string;
-  /** Names the configuration of tasks: those that were started with an older one are old. */
+  /** Identifies the task configuration. Tasks started with another value are outdated. */
   readonly lastConfigChangeAt: string;
-  /** Its last instances are ending. */
+  /** True if the app has been deleted and its remaining instances are stopping. */
   readonly isDeleting: boolean;
   /** True until all wanted instances of this configuration have been ready at once. Undefined in versions that an earlier release stored. */
   readonly isUnproven?: boolean | undefined;
-  /** Who changed it, and why; shown in its history. */
+  /** Author and reason of the change, shown in the app's history. */
   readonly by?: ChangeNote | undefined;
 }
 
@@ -32,7 +34,9 @@ export interface ChangeNote {
   readonly message?: string | undefined;
 }
 
-/** What nothing of an app says: order of start, and one role for all below. A group without a record is just the beginning of ids. */
+/**
+ * Settings for all apps below a group: start order and role enforcement. A group without a record is only an id prefix.
+ */
 export interface Group {
   readonly id: string;
   readonly dependencies: readonly string[];
@@ -55,62 +59,65 @@ export interface ArchiveEntry {
 }
 
 export type Phase =
-  /** Counts as demand; has no task. */
+  /** Waiting for an offer; it has no task yet. */
   | 'waiting'
-  /** In the store, on its way to an agent. */
+  /** Assigned to an agent and stored; the launch is in flight. */
   | 'placed'
   | 'starting'
   | 'running'
   | 'unreachable'
-  /** Unreachable for so long that another one was started for it. */
+  /** Unreachable for so long that a replacement has been started. */
   | 'replaced'
   | 'stopping';
 
 export interface Instance {
-  /** "shop_web.instance-UUID". */
+  /** Instance id, such as "shop_web.instance-UUID". */
   readonly id: string;
   readonly appId: string;
-  /** From 1; each task of the instance has the next one. */
+  /** Launch counter. It starts at 1 and increases with each new task of the instance. */
   readonly incarnation: number;
-  /** `lastConfigChangeAt` of the app when its task was made; of a waiting one: for which it waits. */
+  /** The configuration (`lastConfigChangeAt`) that the task runs, or will run if the instance is waiting. */
   readonly version: string;
   readonly phase: Phase;
   readonly phaseSince: number;
-  /** Of the wait that began when its last task ended unasked: it may start then. */
+  /** Earliest relaunch time after an unexpected exit, in Unix ms. */
   readonly notBefore?: number | undefined;
-  /** It waits in place of a task that was lost through no fault of its own: it goes first. */
+  /** True if the instance replaces a task lost to an external cause, which gives it placement priority. */
   readonly isReplacement?: boolean | undefined;
   /** True while it stops because it is no longer wanted. The replacement of any other stopping instance waits for the task to end. */
   readonly isRetired?: boolean | undefined;
   readonly place?: Place | undefined;
-  /** Of a pod: all its tasks as one. */
+  /** Last known task status. For a pod, it is the aggregate of all containers. */
   readonly task?: TaskFacts | undefined;
-  /** Of a pod: those that have been heard of. */
+  /** Pods only: the status of each container that has reported one. */
   readonly containers?: readonly ContainerFacts[] | undefined;
-  /** Of a pod: those that have ended while others have not. Stored, for nobody tells of an end again once it is acknowledged. */
+  /**
+   * Pods only: containers that have terminated while others still run. Stored, because an acknowledged terminal update
+   * is never resent.
+   */
   readonly ends?: readonly ContainerEnd[] | undefined;
-  /** By the checks, in their order. */
+  /** One result per health check, in definition order. */
   readonly health: readonly HealthResult[];
   readonly isHealthy?: boolean | undefined;
-  /** Readiness checks too, where a rollout asks for them. */
+  /** True if the instance passes its health checks, and its readiness check if a rollout requires one. */
   readonly isReady: boolean;
   /** True once its current task has been ready. It is stored, so it survives a takeover. */
   readonly hasBeenReady?: boolean | undefined;
   readonly readiness?: ReadinessResult | undefined;
-  /** Its agent goes into maintenance then. */
+  /** Start of the imminent maintenance of the instance's agent, in Unix ms. */
   readonly leavingAt?: number | undefined;
 }
 
-/** Where an instance is; stored before its task leaves for the agent. */
+/** The agent, ports and volumes assigned to an instance. Stored before its task is launched. */
 export interface Place {
   readonly agentId: string;
   readonly host: string;
-  /** As Marathon shows it; from the agent's domain. */
+  /** Region of the agent's fault domain, as Marathon reports it. */
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
-  /** What the app's constraints look at, by field, as constraints compare it. */
+  /** The agent's normalized value for each field that the app's constraints use. */
   readonly values: Readonly<Record<string, string>>;
-  /** On the agent, in the order of the app's ports; null: that mapping has none there. */
+  /** Host ports in the order of the app's ports; null for a mapping without a host port. */
   readonly ports: readonly (number | null)[];
   readonly launchedAt: number;
   /** True if the task was launched with an HTTP or TCP health check that its agent runs (`check-targets.ts`). */
@@ -119,45 +126,48 @@ export interface Place {
   readonly hasImageCheck?: true | undefined;
   /** The image's VOLUME paths that no volume covers, as the agent has reported them. */
   readonly unbackedVolumes?: readonly string[] | undefined;
-  /** Of a pod: their names. */
+  /** Pods only: the container names. */
   readonly containers?: readonly string[] | undefined;
   /** Persistent volumes: containerPath and id. */
   readonly volumes?: readonly { readonly containerPath: string; readonly id: string }[] | undefined;
 }
 
 export type ReservationState =
-  /** Stored, and nobody knows yet whether its agent has made the volumes. */
+  /** Stored, but the agent has not confirmed that it created the volumes. */
   | 'creating'
   | 'created'
-  /** Its volumes were never made; what was reserved for them is given back. */
+  /** The volumes were never created, and any reserved resources are to be unreserved. */
   | 'failed'
-  /** Its agent is gone. Should the disk come back in another one, it is spare. */
+  /** The agent is gone. If its disk reappears under another agent id, the reservation becomes spare. */
   | 'lost'
-  /** By `wipe`, or with its app: its data is to be deleted. */
+  /** Wiped, or its app was deleted. The volumes are to be destroyed. */
   | 'released';
 
 /**
- * What is reserved on an agent for one instance, with its persistent volumes. A record of its own: it stays when the instance is forgotten, so no
- * end of a task can cost data, and the next instance with that id has it again.
+ * The reserved resources and persistent volumes of one instance. This record outlives the instance, so a task exit
+ * never loses data; the next instance with the same id reuses it.
  */
 export interface Reservation {
   readonly instanceId: string;
   readonly appId: string;
   readonly role: string;
   readonly state: ReservationState;
-  /** Its app was scaled down: it is kept for when it grows again. */
+  /** True if the reservation is unused after a scale-down and retained for a later scale-up. */
   readonly isSpare?: boolean | undefined;
-  /** When it last became spare that way. */
+  /** When a scale-down last made the reservation spare, in Unix ms. */
   readonly usedUntil?: number | undefined;
   readonly createdAt: number;
-  /** Of a pod, whose tasks and executor end one after the other: those of all of them. */
+  /**
+   * Pods only: total reserved CPUs. Shows whether an offer holds the whole reservation, because the tasks and the
+   * executor exit separately.
+   */
   readonly cpus?: number | undefined;
-  /** Both of its last task. */
+  /** Incarnation and placement of the last task that used the reservation. */
   readonly incarnation: number;
   readonly place: Place;
-  /** Why it has failed. */
+  /** Error message of the failed RESERVE or CREATE. */
   readonly reason?: string | undefined;
-  /** One that has failed or is released is forgotten then. */
+  /** When the record of a failed or released reservation expires, in Unix ms. */
   readonly until?: number | undefined;
 }
 
@@ -169,7 +179,7 @@ export interface TaskFacts {
   /** The `addresses` that are reachable only on the task's agent. */
   readonly agentLocalAddresses?: readonly string[] | undefined;
   readonly message?: string | undefined;
-  /** Of the agent's own check. */
+  /** Latest result of the Mesos task check that the agent runs. */
   readonly checkResult?: Readonly<Record<string, unknown>> | undefined;
 }
 
@@ -226,7 +236,7 @@ export type RolloutState =
   | 'returned'
   | 'cancelled';
 
-/** One app on its way from one configuration to another. */
+/** The transition of one app from one configuration to another. */
 export interface Rollout {
   readonly appId: string;
   readonly deploymentId: string;
@@ -236,26 +246,28 @@ export interface Rollout {
   /** How many old instances run while the rollout is blocked or in its canary phase. */
   readonly instancesBefore: number;
   readonly state: RolloutState;
-  /** Its first new instances were found good: the rest may follow. */
+  /** False during the canary phase, and true once the canaries are promoted. Undefined without canaries. */
   readonly isPromoted?: boolean | undefined;
-  /** What `resume` goes back to. */
+  /** The state that `resume` restores. */
   readonly pausedFrom?: 'rolling' | 'awaiting' | undefined;
-  /** A new instance became ready, or it began. */
+  /** When the rollout began or a new instance last became ready, in Unix ms. */
   readonly progressAt: number;
   readonly reason?: string | undefined;
 }
 
 export type DeploymentAction = 'StartApplication' | 'StopApplication' | 'ScaleApplication' | 'RestartApplication';
 
-/** All that one request changes, in Marathon's steps. Ended ones are gone; how they ended is told by events. */
+/**
+ * The changes of one request, in Marathon's steps. A finished deployment is deleted; only events report its outcome.
+ */
 export interface Deployment {
   readonly id: string;
   readonly version: string;
   readonly affectedApps: readonly string[];
   readonly steps: readonly (readonly { readonly action: DeploymentAction; readonly app: string }[])[];
-  /** From 0. */
+  /** Zero-based index of the current step. */
   readonly step: number;
-  /** To go back to: the apps as they were; null: there was none. */
+  /** The apps before the request, by id, for rollback; null if the app did not exist. */
   readonly original: Readonly<Record<string, App | null>>;
   /** The groups whose settings the request changed, by id. Undefined if there are none. */
   readonly originalGroups?: Readonly<Record<string, OriginalGroup>> | undefined;
@@ -269,17 +281,20 @@ export interface OriginalGroup {
 
 type Named = Pick<Instance, 'id' | 'incarnation' | 'place' | 'ends'>;
 
-/** "shop_web.instance-UUID._app.2", as Marathon names tasks. Of a pod that is placed: that of its first container. */
+/**
+ * Returns the task id in Marathon's format, "shop_web.instance-UUID._app.2". For a placed pod, returns that of its
+ * first container.
+ */
 export function taskIdOf({ id, incarnation, place }: Named): string {
   return containerTaskIdOf({ instanceId: id, incarnation }, place?.containers?.[0]);
 }
 
-/** Of a pod: those that have not ended. */
+/** Returns the names of a pod's containers that have not terminated. */
 export function liveContainersOf({ ends = [], place }: Named): readonly string[] {
   return (place?.containers ?? []).filter((name) => !ends.some((end) => end.name === name));
 }
 
-/** All that may still run: one of an app, several of a pod. */
+/** Returns the ids of the tasks that may still be running: one for an app, one per live container for a pod. */
 export function taskIdsOf(instance: Named): readonly string[] {
   if (instance.place?.containers === undefined) return [taskIdOf(instance)];
   const name = { instanceId: instance.id, incarnation: instance.incarnation };

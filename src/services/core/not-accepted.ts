@@ -1,4 +1,4 @@
-/** An ACCEPT that the master refused, or of which nobody knows whether it arrived. */
+/** Handles an ACCEPT that the master rejected or whose outcome is unknown. */
 import type { Context } from './context.js';
 import { parseTaskId } from './instance-id.js';
 import { backOff } from './instances.js';
@@ -20,7 +20,7 @@ export function handleNotAccepted(context: Context, event: NotAccepted): void {
       asked.push({ taskId, agentId: instance.place?.agentId });
       continue;
     }
-    // What refuses it once may do so again: not at once.
+    // Back off, because the master may reject the launch again.
     backOff(context, book, instance, book.app.spec);
   }
   outbox.log('warn', 'the master did not take tasks', { tasks: taskIds.length, outcome, reason });

@@ -1,4 +1,4 @@
-/** What became of the offers that an app was compared with, since this process schedules: for `/v2/queue` and `why app`. */
+/** Offer matching statistics of one app since this process became the scheduler, for `/v2/queue` and `why app`. */
 import type { Reject, UnusedOffer, Wait } from './view.js';
 
 export class OfferCounts {

@@ -1,6 +1,6 @@
 /**
- * What became of RESERVE, CREATE and UNRESERVE. Every update is acknowledged once what it changed is stored: so a CREATE that is not known to have
- * ended, and that its agent does not know, has never arrived.
+ * Handles status updates for RESERVE, CREATE and UNRESERVE. An update is acknowledged only after its effects are
+ * stored. A CREATE that has no stored outcome and is unknown to its agent therefore never arrived.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type OperationStep, parseOperationId } from '../placement/reserved-resources.js';
@@ -10,9 +10,9 @@ import { type Reservation, taskIdOf } from './model.js';
 import { isUnwanted } from './reservation-book.js';
 import { dropReservation, giveUp, lookForOffers, putReservation } from './reservations.js';
 
-/** For what a RESERVE may have left behind. */
+/** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
 const FAILED_MS = 600_000;
-/** An agent that could not make a volume gets no other one of that app for so long. */
+/** How long an app avoids an agent that failed to create one of its volumes. */
 const SHUNNED_MS = 60_000;
 
 const FAILURES: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState>([
@@ -45,7 +45,7 @@ function handleOurs(
     putReservation(context, { ...reservation, state: 'created' });
 }
 
-/** An operator has said that the agent never comes back. Its disk may, in an agent with another id. */
+/** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
 function handleGone(context: Context, reservation: Reservation): void {
   if (isUnwanted(reservation)) dropReservation(context, reservation);
   else if (reservation.state !== 'lost') lose(context, reservation);
@@ -64,7 +64,7 @@ function handleFreeing(context: Context, reservation: Reservation, { message, st
     context.outbox.log('warn', 'a reservation was not freed', { instance: reservation.instanceId, reason: message });
 }
 
-/** While its task is under way the ACCEPT may be, too. An agent that is not here cannot say what it has. */
+/** Handles OPERATION_UNKNOWN. It does not prove failure while the ACCEPT may be in flight or the agent is absent. */
 function handleUnknown(context: Context, reservation: Reservation): void {
   const { books, now } = context;
   const instance = books.instance(reservation.instanceId);
@@ -85,7 +85,7 @@ function handleFailure(context: Context, reservation: Reservation, status: mesos
   giveUp(context, { ...reservation, state: 'failed', reason, until: now.unixMs + FAILED_MS });
 }
 
-/** As after a task that failed: what is refused once may be so again. */
+/** Records a failed volume creation like a task failure, including the launch backoff. */
 function holdBack(context: Context, book: AppBook, reservation: Reservation, message: string): void {
   const { appId, incarnation, instanceId: id, place } = reservation;
   const { agentId, host, launchedAt } = place;

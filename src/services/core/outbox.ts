@@ -1,5 +1,6 @@
 /**
- * What a step asks for, in the order in which it was decided. A record that changes several times in one step is written once, as it was last.
+ * Collects the effects of a step in order. A record that changes several times in one step is written once, with its
+ * final value.
  */
 import type { RecordName, ServicesEffect, StoredRecord } from './protocol.js';
 import { nameOf } from './record-name.js';

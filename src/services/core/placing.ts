@@ -1,8 +1,8 @@
 /**
- * Offers and who takes them. An offer is compared with everybody who waits, once; again only when somebody new does. One that nobody takes is
- * refused.
+ * Holds offers and runs placement passes. Each offer is matched against all waiting instances once, and again only when
+ * new demand appears. Unused offers are declined.
  *
- * Invariant: an offer is accepted or declined once, and never after a new connection.
+ * Invariant: an offer is accepted or declined once, and never after a reconnection.
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -17,21 +17,24 @@ import { reserveFor } from './reservations.js';
 import { RoleDemand, type Wish } from './role-demand.js';
 import { SpreadWaits } from './spread-waits.js';
 
-/** Of a pass, in one step. */
+/** Maximum number of placement slices, and of accepted tasks, per core step. */
 const UNITS_OF_A_STEP = 50;
 const TASKS_OF_A_STEP = 100;
-/** Between ACCEPT and RUNNING. */
+/** Maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
 const MOST_UNDER_WAY = 1_000;
-/** Of what was under way when offers were kept. */
+/** Throttled matching resumes when the launches in flight have dropped to this fraction. */
 const ENOUGH_ROOM = 0.75;
-/** Of those who wait for an app, in one pass: more could not start anyway. */
+/**
+ * Lower limit of the per-app cap on waiting instances in one pass. The cap exists because the launch limit would hold
+ * back the rest anyway.
+ */
 const LEAST_OF_EACH = 10;
 const REFUSE_SECONDS = 120;
-/** An offer that was neither used nor refused is kept for so long, for who comes next. */
+/** How long an offer that was neither accepted nor declined is held for new demand. */
 const KEEP_MS = 5_000;
-/** Of offers that are left over while no new ones may be asked for. */
+/** Maximum number of unused offers held while REVIVE is rate-limited. */
 const MOST_SPARE = 200;
-/** Who waits, among apps. */
+/** Keys under which jobs and volume cleanup register their demand, next to app ids. */
 const JOBS = 'jobs';
 const VOLUMES = 'volumes';
 
@@ -39,34 +42,34 @@ const NOTHING: Wish = { roles: [], key: '' };
 
 interface Held {
   readonly offer: mesos.Offer;
-  /** Monotonic ms. */
+  /** When the offer is declined, in monotonic ms. */
   readonly until: number;
 }
 
 interface Pass {
   readonly work: Iterator<undefined, PassResult>;
   readonly demands: readonly Demand[];
-  /** How many offers. */
+  /** Number of offers in the pass. */
   readonly compared: number;
-  /** When it has come to an end: offers that are still to be accepted. */
+  /** Offers that remain to be accepted. Set once matching has finished. */
   accepting?: readonly (readonly [offerId: string, tasks: readonly PlacedTask[]])[];
-  /** Offers are kept although somebody waits. */
+  /** True if a launch limit left offers undecided although instances are waiting. */
   isHeldBack?: boolean;
 }
 
 export class Placing {
-  /** In the order in which they came. */
+  /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, Held>();
-  /** Of `#held`: not compared yet with everybody who waits. */
+  /** Ids of held offers that have not been matched against the current demand. */
   #fresh = new Set<string>();
   readonly #demand = new RoleDemand();
   readonly #appSpreads = new SpreadWaits();
   readonly #runSpreads = new SpreadWaits();
   #pass: Pass | undefined;
-  /** How much was under way when offers were kept because of that; 0: none were. */
+  /** Number of launches in flight when matching was throttled; 0 if it is not throttled. */
   #keptAt = 0;
   #wishes = 0;
-  /** All offers are to be compared again. */
+  /** True if all held offers must be matched again. */
   #hasNewcomers = false;
 
   offered(context: Context, offers: readonly mesos.Offer[]): void {
@@ -88,7 +91,9 @@ export class Placing {
     this.#demand.restart();
   }
 
-  /** Its instances, or what it is: whoever waits now is compared with all offers. */
+  /**
+   * Updates an app's demand after its instances or definition changed. New demand is matched against all held offers.
+   */
   appChanged(context: Context, appId: string): void {
     const book = context.books.book(appId);
     const wish = book === undefined ? NOTHING : wishOf(book, context.now.monotonicMs);
@@ -109,7 +114,7 @@ export class Placing {
     this.#changed(JOBS, { roles: [...roles], key: String(++this.#wishes) });
   }
 
-  /** `roles`: of reservations that are to be freed, or are looked for. */
+  /** Requests offers for the roles of reservations that must be freed or located. */
   volumesChanged(roles: readonly string[]): void {
     this.#changed(VOLUMES, { roles, key: String(++this.#wishes) });
   }
@@ -118,7 +123,7 @@ export class Placing {
     if (this.#demand.wants(who, wish)) this.#hasNewcomers = true;
   }
 
-  /** One slice of a pass. Returns whether there is more to compare. */
+  /** Runs one slice of a placement pass. Returns whether more work remains. */
   run(context: Context): boolean {
     if (!context.books.framework.isConnected) return false;
     this.#lookForRoom(underWayOf(context));
@@ -133,7 +138,7 @@ export class Placing {
     return false;
   }
 
-  /** Offers are compared again when there is room for many, not for each single task that has started. */
+  /** Resumes throttled matching once many launches have completed, rather than after each one. */
   #lookForRoom(underWay: number): void {
     if (underWay >= MOST_UNDER_WAY) this.#keptAt = underWay;
     if (this.#keptAt === 0 || underWay > this.#keptAt * ENOUGH_ROOM) return;
@@ -181,7 +186,7 @@ export class Placing {
     if (result.placed.length === 0) this.#decline(context, result.unused);
     else {
       this.#spareOrDecline(context, result.unused);
-      // What is left of the offers comes back to the master: some may still fit there.
+      // The remainders of accepted offers return to the master, and waiting instances may still fit them.
       this.#demand.starve(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
@@ -193,7 +198,9 @@ export class Placing {
     }
   }
 
-  /** Meanwhile an offer may have been taken back, and somebody may not be wanted any more. */
+  /**
+   * Accepts the next batch of offers. Skips offers that were rescinded and tasks that were cancelled during the pass.
+   */
   #acceptSome(context: Context, pass: Pass, accepting: NonNullable<Pass['accepting']>): void {
     let tasks = 0;
     let offers = 0;
@@ -242,7 +249,10 @@ export class Placing {
     outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(tasks), taskIds });
   }
 
-  /** Who comes next would wait for the next REVIVE: an update that replaces one instance after the other would take a second for each. */
+  /**
+   * Holds unused offers until the next REVIVE is allowed, and declines the rest. Otherwise a rolling update would wait
+   * a second for each instance.
+   */
   #spareOrDecline(context: Context, offerIds: readonly string[]): void {
     const others: string[] = [];
     let spare = 0;
@@ -280,7 +290,10 @@ export class Placing {
   }
 }
 
-/** One for all tasks of apps and jobs, and one for each instance of a pod; after what makes their volumes. */
+/**
+ * Builds the operations of an ACCEPT: volume operations first, then one LAUNCH for all app and job tasks, and one
+ * LAUNCH_GROUP per pod instance.
+ */
 function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
   const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
   const groups = tasks.flatMap(({ group }) => group ?? []);

@@ -1,10 +1,10 @@
-/** Steps of deployments as Marathon writes them: it has words of their own for pods. */
+/** Serializes deployment steps in Marathon's format, which has separate action names for pods. */
 import type { Deployment } from './model.js';
 import type { ServicesView } from './view.js';
 
 type Step = Deployment['steps'][number];
 
-/** Of an id in a deployment; one that is gone by now was there before it. */
+/** Returns a predicate for whether an id in the deployment is a pod. Deleted ids are looked up in `original`. */
 export function isPodIn({ apps }: Pick<ServicesView, 'apps'>, { original }: Pick<Deployment, 'original'>) {
   return (id: string): boolean => (apps.get(id) ?? original[id])?.spec.pod !== undefined;
 }

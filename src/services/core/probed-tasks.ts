@@ -51,7 +51,7 @@ export class ProbedTasks {
     this.#probed.add(instanceId);
   }
 
-  /** Returns whether it was probed. */
+  /** Stops tracking an instance. Returns whether it was being probed. */
   end(instanceId: string): boolean {
     this.#clearFailure(instanceId);
     for (const set of [this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);

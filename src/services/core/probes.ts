@@ -1,4 +1,7 @@
-/** What the shell asks of a running task, over HTTP or TCP: its health checks, and until it is ready the readiness check. */
+/**
+ * Starts and stops the HTTP and TCP probes that the shell runs against a task: its health checks, and its readiness
+ * check until that passes.
+ */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
 import { agentCheckIndexOf, checkTargetOf, hasSchedulerProtocol } from './check-targets.js';

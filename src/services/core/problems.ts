@@ -57,7 +57,7 @@ export interface ServiceProblem {
   readonly severity: 'bad' | 'waiting';
   /** A predicate that follows the name: `is down: 0 of 1 instance ready`. */
   readonly summary: string;
-  /** `its volumes are on node-3, which is drained or deactivated`. Undefined if the cause is unknown. */
+  /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
   readonly cause?: string | undefined;
   readonly since: number;
 }

@@ -1,7 +1,7 @@
 /**
- * What the services core is told, and what it asks for. The shell (`../shell`) performs the effects of a step in this order: all `persist` in
- * one write of the store, then `afterPersist`, in their order; `now` waits for nothing. A write that is refused ends the term of this process:
- * another one schedules, and nothing that waited for the write is done.
+ * Input events and output effects of the services core. The shell (`../shell`) writes all `persist` effects of a step
+ * in one store write, then performs the `afterPersist` effects in order. `now` effects run immediately. A rejected
+ * write ends this process's term as scheduler, and the effects that waited for it are dropped.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
@@ -24,7 +24,7 @@ import type {
 
 export type StoredRecord =
   | { readonly kind: 'framework'; readonly id: string }
-  /** With its rollout, so that a takeover goes on with it. */
+  /** An app with its rollout, so that the next scheduler can continue the rollout. */
   | {
       readonly kind: 'app';
       readonly app: App;
@@ -32,7 +32,7 @@ export type StoredRecord =
       readonly endedTasks?: readonly EndedTask[] | undefined;
       readonly lastFailure?: TaskFailure | undefined;
     }
-  /** Newest first, without the one of today; at most 50, and those that tasks still have. */
+  /** An app's previous versions, newest first: at most 50, plus those that tasks still use. */
   | {
       readonly kind: 'versions';
       readonly appId: string;
@@ -41,7 +41,7 @@ export type StoredRecord =
       readonly archived?: Omit<ArchiveEntry, 'versions'> | undefined;
     }
   | { readonly kind: 'group'; readonly group: Group }
-  /** Of an instance only what a takeover needs is stored: all but health, readiness and the task's facts. */
+  /** An instance. Health results, readiness results and task status are not stored. */
   | { readonly kind: 'instance'; readonly instance: Instance }
   | { readonly kind: 'reservation'; readonly reservation: Reservation }
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
@@ -55,15 +55,18 @@ export type RecordName =
 /* ---------------------------------------------------------------- events */
 
 export type ServicesEvent =
-  /** First, in one or several parts: those with apps, then those with their versions, before all others. `hasMore`: another one follows. */
+  /**
+   * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.
+   * `hasMore` means that another batch follows.
+   */
   | { readonly kind: 'loaded'; readonly records: readonly StoredRecord[]; readonly hasMore?: boolean | undefined }
-  /** SUBSCRIBED. All offers of before are void. */
+  /** The master sent SUBSCRIBED. All earlier offers are invalid. */
   | {
       readonly kind: 'connected';
       readonly frameworkId: string;
-      /** Of the framework: what it reserves has to name it. */
+      /** The framework's principal, which its reservations must carry. */
       readonly principal?: string | undefined;
-      /** Of the master: apps that name none stay there. */
+      /** The master's region. Apps without a region constraint run only there. */
       readonly region?: string | undefined;
     }
   | { readonly kind: 'disconnected' }
@@ -72,7 +75,7 @@ export type ServicesEvent =
   | { readonly kind: 'inverse-offers'; readonly offers: readonly mesos.InverseOffer[] }
   | { readonly kind: 'status'; readonly status: mesos.TaskStatus }
   | { readonly kind: 'operation'; readonly status: mesos.OperationStatus }
-  /** An ACCEPT did not reach the master (`refused`), or nobody knows whether it did. */
+  /** An ACCEPT was not applied (`refused`), or its outcome is unknown. */
   | {
       readonly kind: 'not-accepted';
       readonly taskIds: readonly string[];
@@ -94,12 +97,12 @@ export interface AgentFacts {
   readonly id: string;
   readonly host: string;
   readonly isDraining: boolean;
-  /** It is not connected with the master. */
+  /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
-  /** Of its next maintenance, Unix ms. */
+  /** Start of the agent's next maintenance window, in Unix ms. */
   readonly unavailableAt?: number | undefined;
   readonly attributes: readonly mesos.Attribute[];
-  /** It has containers of a Docker engine, too. */
+  /** True if the agent can run containers through Docker Engine. */
   readonly hasEngine?: boolean | undefined;
   /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
   readonly lacksDockerSemantics?: boolean | undefined;
@@ -110,7 +113,7 @@ export interface AgentFacts {
 export interface ProbeResult {
   readonly instanceId: string;
   readonly incarnation: number;
-  /** Place in `healthChecks`, or the readiness check. */
+  /** Index into `healthChecks`, or 'readiness'. */
   readonly check: number | 'readiness';
   readonly isGood: boolean;
   readonly cause?: string | undefined;
@@ -122,14 +125,15 @@ export interface ProbeResult {
 /* ---------------------------------------------------------------- requests */
 
 /**
- * `spec`: whole and valid, service ports 0 where any will do; null: the app is to go. `basedOn`: the version that the request was worked out
- * from, null: there was none. Where it is another by now the answer is `stale`, and whoever asks works it out again.
+ * A change of one app. `spec` is complete and valid, with 0 for service ports to be assigned; null deletes the app.
+ * `basedOn` is the version that the change was computed from, or null for a new app. If the version differs by now, the
+ * result is `stale` and the caller recomputes the change.
  */
 export interface AppChange {
   readonly id: string;
   readonly spec: AppSpec | null;
   readonly basedOn: string | null;
-  /** New tasks although nothing else changes. */
+  /** Replaces all tasks even if the spec is unchanged. */
   readonly restarts?: boolean | undefined;
   /** The configuration that this change goes back to. After a restart, `spec` alone matches two of them. */
   readonly restores?: string | undefined;
@@ -138,19 +142,22 @@ export interface AppChange {
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
 
 export type Change =
-  /** One deployment. */
+  /** Changes apps and groups in one deployment. */
   | {
       readonly type: 'apps';
       readonly apps: readonly AppChange[];
       readonly groups?: readonly GroupChange[] | undefined;
-      /** Ends deployments that are in the way. */
+      /** Cancels conflicting deployments. */
       readonly force: boolean;
       /** Changes nothing. The answer is `planned` unless the change would be refused. */
       readonly isDryRun?: boolean | undefined;
       /** Makes a dry run succeed although deployments are in the way. It has no effect on a real change. */
       readonly ignoresLocks?: boolean | undefined;
     }
-  /** `scale`: and want as many fewer, by a deployment. `wipe`: with their volumes. Else they start again. */
+  /**
+   * Kills instances. They restart unless `scale` is set, which lowers the instance count through a deployment. `wipe`
+   * also destroys their volumes.
+   */
   | {
       readonly type: 'kill';
       readonly instances: readonly string[];
@@ -158,7 +165,7 @@ export type Change =
       readonly wipe: boolean;
       readonly force: boolean;
     }
-  /** Back to what was; `force`: just stop. */
+  /** Rolls a deployment back. With `force`, only stops it. */
   | { readonly type: 'cancel'; readonly deploymentId: string; readonly force: boolean }
   | { readonly type: 'reset-delay'; readonly appId: string }
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
@@ -169,10 +176,10 @@ export type Answer =
   /** The result of a dry run. */
   | { readonly type: 'planned'; readonly steps: Deployment['steps'] }
   | { readonly type: 'stale' }
-  /** By these deployments. */
+  /** The apps are locked by the listed deployments. */
   | { readonly type: 'locked'; readonly deployments: readonly string[] }
   | { readonly type: 'unknown'; readonly what: string }
-  /** A rule is broken that only the core can judge: service ports used up, a circle of dependencies, too many deployments. */
+  /** A validation that needs the core's state failed, such as exhausted service ports or a dependency cycle. */
   | { readonly type: 'refused'; readonly status: 403 | 409 | 422; readonly message: string };
 
 /* ---------------------------------------------------------------- effects */
@@ -194,7 +201,7 @@ export type ServicesEffect =
       readonly agentId?: string | undefined;
       readonly graceSeconds?: number | undefined;
     }
-  /** Each status, once what it changed is safe. */
+  /** Acknowledges a status update once its effects are stored. */
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge-operation'; readonly status: mesos.OperationStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: Answer }
@@ -207,16 +214,16 @@ export type ServicesEffect =
     }
   | { readonly type: 'now'; readonly kind: 'accept-inverse'; readonly offerIds: readonly string[] }
   | { readonly type: 'now'; readonly kind: 'revive' | 'suppress'; readonly roles: readonly string[] }
-  /** Roles of the framework: those of its apps. */
+  /** Updates the roles that the framework subscribes to. */
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
-  /** None: of all tasks that the master knows. */
+  /** Sends RECONCILE. An empty list requests implicit reconciliation of all tasks. */
   | { readonly type: 'now'; readonly kind: 'reconcile'; readonly tasks: readonly TaskToReconcile[] }
   | {
       readonly type: 'now';
       readonly kind: 'reconcile-operations';
       readonly operations: readonly OperationToReconcile[];
     }
-  /** All probes of an instance from now on; none: it is left alone. */
+  /** Replaces all probes of an instance. An empty list of checks stops probing. */
   | { readonly type: 'now'; readonly kind: 'probe'; readonly target: ProbeTarget }
   | {
       readonly type: 'now';
@@ -251,7 +258,10 @@ export interface ProbeTarget {
   }[];
 }
 
-/** For event streams: one of Marathon's events, with `eventType` and `timestamp` as it writes them, or one of ours. */
+/**
+ * An event for the event streams: a Marathon event, with `eventType` and `timestamp` in its format, or a mesoctl event
+ * (`isOurs`).
+ */
 export interface Told {
   readonly isOurs: boolean;
   readonly type: string;

@@ -1,9 +1,9 @@
 /**
- * Wanted against running, for one app: what to launch, and what to end. It knows no history and changes nothing; asked again after its decision
- * was carried out it has nothing more to say.
+ * Compares one app's desired and actual instances and decides what to launch and kill. Pure and stateless; once its
+ * decision has been applied, another call returns nothing.
  *
- * Invariants: while instances are replaced it ends ready ones only as long as `minimumHealthCapacity` of what is wanted stays ready; nobody is
- * ended of whom nothing has been heard since a takeover, unless none is wanted.
+ * Invariants: during a rollout, ready instances are killed only while `minimumHealthCapacity` of the desired count
+ * stays ready. An instance with no status since a takeover is killed only if the desired count is zero.
  */
 
 import type { AppSpec } from '../spec/app-spec.js';
@@ -26,7 +26,7 @@ export interface AppFacts {
   readonly census: Census;
 }
 
-/** `most`: launches and ends at most, each; asked again it says the next ones. */
+/** Returns at most `most` launches and `most` kills. The next call returns the remainder. */
 export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.POSITIVE_INFINITY): Decision {
   if (app.isDeleting) return endAll(census, 'deleted', most);
   const { launch, end } = stopBeforeStart(app, census, decide(app, rollout, census, most));
@@ -57,27 +57,33 @@ function decide(app: App, rollout: Rollout | undefined, census: Census, most: nu
   return { launch, end: [...ended, ...end] };
 }
 
-/** Its new ones are to prove themselves beside all old ones. */
+/** Whether the rollout is in its canary phase, in which a few new instances run in addition to all old ones. */
 export function isCanaryPhase({ state, isPromoted }: Rollout): boolean {
   return state === 'awaiting' || (state === 'rolling' && isPromoted === false);
 }
 
-/** A new task needs the volumes of an old one: there one has to go first. */
+/**
+ * Returns the minimum number of ready instances during a rollout. With persistent volumes, one instance may always
+ * stop, because its replacement needs its volumes.
+ */
 export function leastReady(spec: AppSpec): number {
   const least = Math.ceil(withoutDust(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
   return hasPersistentVolumes(spec) ? Math.min(least, Math.max(0, spec.instances - 1)) : least;
 }
 
-/** One more than allowed where else nothing could move. */
+/**
+ * Returns the maximum number of instances during a rollout. It exceeds `maximumOverCapacity` by one if the rollout
+ * could not progress otherwise.
+ */
 export function mostRunning(spec: AppSpec): number {
   const most = Math.floor(withoutDust(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));
   return Math.max(most, leastReady(spec) + 1);
 }
 
-/** 10 x 1.1 is 11, also in binary fractions. */
+/** Rounds away floating-point error, so that 10 x 1.1 is exactly 11. */
 const withoutDust = (value: number): number => Math.round(value * 1e9) / 1e9;
 
-/** Counts of one app: `young` has today's configuration, `old` any other. */
+/** Instance counts of one app. `young` has the current configuration, `old` any other. */
 interface Tally {
   readonly young: Standings;
   readonly youngLive: number;
@@ -153,7 +159,7 @@ function launches(version: string, wanted: number): Decision['launch'] {
   return wanted > 0 ? [{ version, count: wanted }] : [];
 }
 
-/** All have one configuration: as many as are wanted. */
+/** Scales to the desired count when all instances have the current configuration. */
 function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, most: number): Decision {
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
   return {
@@ -162,7 +168,10 @@ function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, m
   };
 }
 
-/** New ones start where there is room, old ones go as new ones get ready. */
+/**
+ * Performs a rolling update: launches new instances within the capacity limit, and kills old ones as new ones become
+ * ready.
+ */
 function replace(
   { spec, lastConfigChangeAt }: App,
   rollout: Rollout | undefined,
@@ -176,7 +185,7 @@ function replace(
     return firstOf(groups, Math.min(most, wanted), byAge('OLDEST_FIRST'));
   };
 
-  // An old one that has ended by itself starts again only where it is still needed.
+  // An old instance that exited unexpectedly restarts only if it is still needed.
   const waiting = count(tally.old, 'waiting');
   const oldRunning = tally.oldLive - waiting;
   const unneeded = Math.max(0, waiting - Math.max(0, least - young.ready.size - oldRunning));
@@ -186,7 +195,7 @@ function replace(
   const isStuck = isIdle && youngLive + tally.oldLive - unneeded + restarting >= mostRunning(spec);
   const dropped = old('waiting', isStuck ? unneeded + 1 : unneeded);
 
-  // Each new one that is ready stands for an old one. Those that serve nobody go first.
+  // Each ready new instance replaces an old one. Old instances that are not ready are killed first.
   const excess = oldRunning - count(tally.old, 'unheard') - Math.max(0, spec.instances - young.ready.size);
   const mustStopOne = isStuck && stopping === 0 && waiting === unneeded;
   const expendable = ready >= least ? most : Math.max(excess, mustStopOne ? 1 : 0);
@@ -223,7 +232,10 @@ function canRestoreOld(spec: AppSpec, rollout: Rollout | undefined): rollout is 
   return rollout.from !== undefined && rollout.from !== rollout.to && !hasPersistentVolumes(spec);
 }
 
-/** Who leaves with its agent goes when as many as are wanted are ready without it. */
+/**
+ * Selects instances to kill on agents entering maintenance. A ready one is killed only once the desired count is ready
+ * without it.
+ */
 function endLeaving(spec: AppSpec, { leaving, ready }: Tally): Decision['end'] {
   if (leaving.length === 0) return [];
   const serving = leaving.filter(({ isReady }) => isReady).sort(byAge('OLDEST_FIRST'));
@@ -232,12 +244,12 @@ function endLeaving(spec: AppSpec, { leaving, ready }: Tally): Decision['end'] {
   return [...idle, ...serving.slice(0, spare)].map((instance) => ({ instance, why: 'maintenance' }));
 }
 
-/** Nothing goes on by itself. */
+/** Whether the rollout is in a state in which it replaces no further instances. */
 function isHeld(rollout: Rollout): boolean {
   return isCanaryPhase(rollout) || ['blocked', 'paused', 'failed', 'cancelled'].includes(rollout.state);
 }
 
-/** Of a rollout that stopped where it was nobody will end the rest. */
+/** Selects the surplus instances of a failed or cancelled rollout, which nothing else would kill. */
 function endSurplus(
   spec: AppSpec,
   { state }: Rollout,
@@ -250,7 +262,10 @@ function endSurplus(
   return chooseVictims(spec, all, Math.min(most, surplus)).map((instance) => ({ instance, why: 'surplus' }));
 }
 
-/** During a canary or a pause: what an interrupted update left behind, and what exceeds a reduced instance count. */
+/**
+ * Selects instances to kill during a canary or pause: leftovers of an interrupted update, and those above a reduced
+ * instance count.
+ */
 function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tally, most: number): Decision['end'] {
   if (!isCanaryPhase(rollout) && rollout.state !== 'paused') return [];
   const { from = rollout.to, to, instancesBefore } = rollout;
@@ -276,7 +291,7 @@ function countCanaries({ instances, rollout }: AppSpec): number {
   return Math.min(rollout?.canary ?? 0, instances);
 }
 
-/** What was lost is replaced, each in its own configuration. */
+/** Replaces lost instances while a rollout is held, each with its own configuration. */
 function refill(spec: AppSpec, rollout: Rollout, tally: Tally): Decision['launch'] {
   const { from = rollout.to, to, instancesBefore, state } = rollout;
   const live = tally.youngLive + tally.oldLive;

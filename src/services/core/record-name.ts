@@ -1,7 +1,7 @@
-/** By what a record is known: whoever puts one of the same name replaces it. */
+/** Derives the identity of a stored record. Writing a record replaces the one with the same name. */
 import type { RecordName, StoredRecord } from './protocol.js';
 
-/** All but the framework, of which there is one, and instances, which the store keeps many at a time. */
+/** Every record kind except the singleton framework record and instances, which are stored in pages. */
 type NamedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
 
 export function nameOf(record: NamedRecord): Exclude<RecordName, { readonly kind: 'instance' }> {

@@ -1,4 +1,4 @@
-/** One request, one answer; it leaves when what it changed is stored. */
+/** Handles one change request. The response is sent after the change is stored. */
 
 import { unreachable } from '../../base/assert.js';
 import type { AppBook } from './app-book.js';
@@ -75,7 +75,7 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
     return { type: 'done' };
   }
   const apps = revertedAppsOf(books, deployment);
-  // Its first instances may have been at work for long.
+  // Rolling back would delete a new app whose first instances may already have written data.
   const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isKept));
   if (withData !== undefined) {
     const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;

@@ -1,4 +1,4 @@
-/** All reservations, also those whose app is no more. Records are replaced, never changed. */
+/** Index of all reservations, including those of deleted apps. Records are immutable. */
 import { uuidOf } from './instance-id.js';
 import { LEAVES_WITHIN_MS } from './leaving.js';
 import type { Reservation } from './model.js';
@@ -7,17 +7,17 @@ import type { SeenReservation } from './view.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 
-/** It is an app's: an instance has it, or will. */
+/** Whether the reservation still belongs to its app, for a current or future instance. */
 export function isKept({ state }: Reservation): boolean {
   return state === 'creating' || state === 'created';
 }
 
-/** Offers are wanted, to give back what is reserved. */
+/** Whether the reservation must be unreserved, which requires an offer. */
 export function isUnwanted({ state }: Reservation): boolean {
   return state === 'failed' || state === 'released';
 }
 
-/** `agent` undefined: the master does not list it. */
+/** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */
 export function obstacleAt(agent: AgentFacts | undefined, unixMs: number): SeenReservation['obstacle'] {
   if (agent === undefined) return 'absent';
   if (agent.isAway === true) return 'away';
@@ -28,7 +28,7 @@ export function obstacleAt(agent: AgentFacts | undefined, unixMs: number): SeenR
 }
 
 export class ReservationBook {
-  /** By the uuid of the instance: the ids of operations have no room for more. */
+  /** Reservations by instance UUID, because operation ids are too short for the whole instance id. */
   readonly #all = new Map<string, Reservation>();
   readonly #byApp = new Map<string, Map<string, Reservation>>();
 
