@@ -1,6 +1,6 @@
 /**
- * Starts the process of services and stops it: its HTTP server first, then whoever has the lease schedules and the others pass requests on.
- * Usable in any process: it installs no signal handlers and never exits.
+ * Starts and stops a services process. The HTTP server starts first. The lease holder then schedules, and standbys
+ * forward requests to it. It can be embedded in any process: it installs no signal handlers and never exits.
  */
 import { MesoError } from '../base/error.js';
 import { systemClock } from '../base/system/clock.js';
@@ -12,43 +12,43 @@ import { Leadership } from './shell/leadership.js';
 import { runTerm, type TermOptions } from './shell/scheduling-term.js';
 import type { Services } from './shell/services.js';
 
-/** What answers HTTP. */
+/** A running HTTP server. */
 export interface Door {
   readonly port: number;
   close(): Promise<void>;
 }
 
 interface WhoSchedules {
-  /** Of this process, when it schedules. */
+  /** Returns this process's scheduler, or undefined on a standby. */
   readonly services: () => Services | undefined;
-  /** Whoever schedules in its place. */
+  /** Returns the active scheduler's address if this process is a standby. */
   readonly holder: () => Address | undefined;
 }
 
 export interface ServicesParts {
   readonly store: Store;
   readonly createCore: TermOptions['createCore'];
-  /** Rejects with PORT_IN_USE. */
+  /** Starts the HTTP server. Rejects with PORT_IN_USE if the port is taken. */
   readonly openDoor: (door: WhoSchedules & { readonly port: number }) => Promise<Door>;
-  /** `address`: of the door. undefined: it answers no DNS. */
+  /** Starts the DNS server; `address` is that of the HTTP server. Undefined if DNS is disabled. */
   readonly openDns?: ((dns: WhoSchedules & { readonly address: Address }) => Promise<Pick<Door, 'close'>>) | undefined;
 }
 
 export interface ServicesOptions extends ServicesParts {
   readonly masters: readonly Address[];
-  /** undefined: the cluster is open. */
+  /** Credentials and CAs for calls to the masters. Undefined in an unsecured cluster. */
   readonly access: Access | undefined;
-  /** Name of this process among those of the cluster; the same after a restart. */
+  /** This process's name as lease holder. It is unique in the cluster and stable across restarts. */
   readonly holder: string;
-  /** By which name others reach this machine. */
+  /** The advertised hostname of this machine. */
   readonly hostname: string;
   readonly isSecure: boolean;
   readonly port: number;
-  /** Somebody asked for this port: no other will do. */
+  /** True if the port was set explicitly, which disables the fallback to a free port. */
   readonly isPortWanted: boolean;
-  /** Of tasks that name none. */
+  /** Unix user for tasks that specify none. */
   readonly user: string;
-  /** How long others may go before it. */
+  /** Delay before competing for the lease, which gives other processes priority. */
   readonly delayMs: number;
   readonly logger: Logger;
 }
@@ -56,13 +56,13 @@ export interface ServicesOptions extends ServicesParts {
 export interface ServicesHandle {
   readonly port: number;
   readonly url: string;
-  /** Resolves when it was stopped; rejects when it could not go on. */
+  /** Resolves after `stop`; rejects on a fatal error. */
   readonly ended: Promise<void>;
-  /** Gives the lease back. Never rejects. */
+  /** Shuts down and releases the lease. Never rejects. */
   stop(): Promise<void>;
 }
 
-/** Resolves when it answers HTTP. */
+/** Starts the services, and resolves once the HTTP server is listening. */
 export async function startServices(options: ServicesOptions): Promise<ServicesHandle> {
   const { access, createCore, delayMs, holder, hostname, isSecure, logger, masters, store, user } = options;
   const stopping = new AbortController();
@@ -93,7 +93,7 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
   });
   logger.info({ url }, 'services are ready');
   const ended = leadership.run().finally(() => Promise.all([dns?.close(), door.close()]));
-  // Who does not wait for the end need not handle it.
+  // Avoid an unhandled rejection if the caller never awaits `ended`.
   ended.catch(() => undefined);
   return {
     port: door.port,
@@ -106,7 +106,7 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
   };
 }
 
-/** On the port that is wanted; where nobody asked for it, on any when it is taken: nothing else has to wait for that. */
+/** Starts the HTTP server. If the default port is in use, falls back to a free port so that startup is not blocked. */
 async function openDoor(
   { isPortWanted, logger, openDoor: open, port }: ServicesOptions,
   of: WhoSchedules,

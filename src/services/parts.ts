@@ -1,4 +1,4 @@
-/** What the process of services is made of, put together. */
+/** Wires up the components of a services process: store, core, HTTP server and DNS. */
 import type { Logger } from '../base/system/logger.js';
 import { createBufferedRandom, randomUuid } from '../base/system/random.js';
 import type { Access } from '../client/access.js';
@@ -18,20 +18,20 @@ import { giveServicePorts } from './placement/service-ports.js';
 
 export interface PartsOptions {
   readonly masters: readonly Address[];
-  /** undefined: the cluster is open. */
+  /** Credentials and CAs for calls to the masters. Undefined in an unsecured cluster. */
   readonly access: Access | undefined;
   readonly ip: string;
-  /** By which others reach this machine. */
+  /** The advertised hostname of this machine. */
   readonly hostname: string;
-  /** Further names that requests may be sent to. */
+  /** Additional hostnames accepted in the Host header. */
   readonly ownNames: readonly string[];
-  /** undefined: our port speaks plain HTTP. */
+  /** TLS settings of the listener. Undefined for plain HTTP. */
   readonly secure?: SecurePort | undefined;
-  /** Of tasks that name none. */
+  /** Unix user for tasks that specify none. */
   readonly user: string;
   /** The value of --task-launch-timeout. */
   readonly launchTimeoutMs?: number | undefined;
-  /** undefined: none. */
+  /** DNS server settings. Undefined disables DNS. */
   readonly dns?: Pick<DnsOptions, 'port' | 'waitsForPort'> | undefined;
   /** Undefined if no master started this process. */
   readonly accessControl?: AccessControl | undefined;

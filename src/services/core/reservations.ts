@@ -1,7 +1,9 @@
 /**
- * Life of a reservation: made with the first task of its instance, kept while tasks come and go, released by a person.
+ * Lifecycle of a reservation: it is created with its instance's first task, survives task restarts, and is released
+ * only at a user's request.
  *
- * Invariants: it is in the store before its RESERVE leaves, and as "released" before its DESTROY; only `wipe` and the end of its app release it.
+ * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe` or the
+ * deletion of its app releases it.
  */
 import { present } from '../../base/assert.js';
 import type { Context } from './context.js';
@@ -9,7 +11,7 @@ import { stop } from './instances.js';
 import type { Instance, Place, Reservation } from './model.js';
 import { isUnwanted } from './reservation-book.js';
 
-/** For the agent of one that is released. What comes back later is a reservation that no record knows. */
+/** How long a released reservation waits for its agent. If it is offered later, it is treated as an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;
 
 export function loadReservation(context: Context, reservation: Reservation): void {
@@ -17,7 +19,7 @@ export function loadReservation(context: Context, reservation: Reservation): voi
   books.reservations.set(reservation);
   books.countRole(reservation.role, 1);
   if (isUnwanted(reservation)) volumes.wantOffers();
-  // Its app went in a step that was larger than one write.
+  // The app was removed in a multi-write step that was only partly stored.
   if (!books.apps.has(reservation.appId)) release(context, reservation);
 }
 
@@ -46,7 +48,7 @@ function touch({ books, changed }: Context, { appId }: Reservation): void {
   changed.add(appId);
 }
 
-/** Offers that it has declined may do now. */
+/** Requests new offers for the app, because offers that it declined may match now. */
 export function lookForOffers({ books, changed }: Context, appId: string): void {
   const book = books.book(appId);
   if (book === undefined) return;
@@ -54,7 +56,7 @@ export function lookForOffers({ books, changed }: Context, appId: string): void 
   changed.add(appId);
 }
 
-/** An offer took an instance with volumes. */
+/** Creates or updates the reservation of a newly placed instance with persistent volumes. */
 export function reserveFor(context: Context, { appId, id, incarnation }: Instance, place: Place): void {
   const { cpus, pod, role } = present(context.books.apps.get(appId), 'an instance has an app').spec;
   const known = context.books.reservations.get(id);
@@ -63,7 +65,7 @@ export function reserveFor(context: Context, { appId, id, incarnation }: Instanc
   if (known === undefined) context.volumes.askSoon(context);
 }
 
-/** Its app goes on without it: its instance ends, and another one gets new volumes. */
+/** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes. */
 export function giveUp(context: Context, reservation: Reservation): void {
   putReservation(context, reservation);
   const book = context.books.book(reservation.appId);
@@ -71,7 +73,7 @@ export function giveUp(context: Context, reservation: Reservation): void {
   if (book !== undefined && instance !== undefined) stop(context, book, instance, 0);
 }
 
-/** Its data is deleted as soon as it is offered. */
+/** Marks a reservation as released. Its volumes are destroyed when they are next offered. */
 export function release(context: Context, reservation: Reservation): void {
   const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
   if (state !== 'released') giveUp(context, { ...reservation, state: 'released', until });

@@ -1,8 +1,9 @@
 /**
- * Instances of apps with persistent volumes. One that begins to wait takes the id of a reservation that nobody has, and so its data.
+ * Manages resident instances, those of apps with persistent volumes. A newly queued instance takes the id of an unused
+ * reservation, and with it the data.
  *
- * Invariant: new volumes are made only where the app has fewer than it wants instances. Whoever is launched for one that is still ending
- * waits for it.
+ * Invariant: new volumes are created only if the app has fewer reservations than desired instances. The replacement of
+ * a stopping instance waits for that instance's reservation.
  */
 import { valuesAt } from '../placement/field-value.js';
 import { residentChangeFaults } from '../spec/resident-rules.js';
@@ -16,7 +17,10 @@ import type { Decision } from './reconcile-app.js';
 import { isKept } from './reservation-book.js';
 import { putReservation } from './reservations.js';
 
-/** Requests are judged against the app that is there, but not against one that is being deleted: its volumes still are. */
+/**
+ * Returns an error if the change is incompatible with existing reservations. Request validation skips apps that are
+ * being deleted, although their volumes still exist.
+ */
 export function reservationClash({ apps }: Books, { id, spec }: AppChange): string | undefined {
   const before = apps.get(id);
   const [fault] = before === undefined || spec === null ? [] : residentChangeFaults(spec, before.spec);
@@ -26,29 +30,31 @@ export function reservationClash({ apps }: Books, { id, spec }: AppChange): stri
     : `${id}: ${fault.at.join('.')}: ${fault.why}`;
 }
 
-/** Before the reconciler looks. */
+/** Brings an app's instances in line with its reservations. Runs before the reconciler. */
 export function tidyResidents(context: Context, book: AppBook): void {
   const { books } = context;
-  // Of a step that was larger than one write a predecessor may have stored the first half only.
+  // The previous scheduler may have stored only part of a multi-write step.
   for (const reservation of books.reservations.of(book.app.spec.id)) {
     const instance = book.instances.get(reservation.instanceId);
     if (instance !== undefined && !isKept(reservation)) stop(context, book, instance, 0);
     if (instance?.phase === 'unreachable') context.volumes.wantOffers();
   }
-  // Data that is there comes before new volumes.
+  // Prefer existing volumes to new ones.
   const vacant = keptOf(books, book).filter(({ instanceId }) => !book.instances.has(instanceId));
   const waiting = homelessOf(books, book).filter(({ phase }) => phase === 'waiting');
   for (const instance of waiting.slice(0, vacant.length)) forget(context, book, instance, 'Killed');
 }
 
-/** After those that are to end were stopped. Returns how many began to wait. */
+/**
+ * Queues resident instances, reusing vacant reservations, and returns how many. Call it after the reconciler's kills.
+ */
 export function addResidents(context: Context, book: AppBook, launch: Decision['launch']): number {
   const { books } = context;
   setAsideSurplus(context, book);
   const kept = keptOf(books, book);
   const isVacant = ({ instanceId }: Reservation): boolean => !book.instances.has(instanceId);
   const needed = kept.filter(({ isSpare }) => isSpare !== true);
-  // An app that rests and comes back has the data that it had, not what was put aside long before.
+  // Reuse the most recently used spares first, so that a resumed app gets its latest data.
   const spares = kept.filter(({ isSpare }) => isSpare).sort((a, b) => (b.usedUntil ?? 0) - (a.usedUntil ?? 0));
   const room = Math.max(0, book.app.spec.instances - needed.length - homelessOf(books, book).length);
   const homes = [...needed.filter(isVacant), ...spares.slice(0, room).filter(isVacant)];
@@ -62,7 +68,7 @@ export function addResidents(context: Context, book: AppBook, launch: Decision['
   return added.length;
 }
 
-/** So that a task that fails while others are scaled away comes back with its own data, and not with theirs. */
+/** Marks surplus reservations as spare, so that a task that fails during a scale-down restarts with its own data. */
 function setAsideSurplus(context: Context, book: AppBook): void {
   const needed = keptOf(context.books, book).filter(({ isSpare }) => isSpare !== true);
   const surplus = needed.length - book.app.spec.instances;
@@ -72,7 +78,7 @@ function setAsideSurplus(context: Context, book: AppBook): void {
   for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true, usedUntil });
 }
 
-/** Oldest first. */
+/** Returns the app's retained reservations, oldest first. */
 function keptOf({ reservations }: Books, { app }: AppBook): readonly Reservation[] {
   return reservations
     .of(app.spec.id)
@@ -80,12 +86,18 @@ function keptOf({ reservations }: Books, { app }: AppBook): readonly Reservation
     .sort((a, b) => a.createdAt - b.createdAt || (a.instanceId < b.instanceId ? -1 : 1));
 }
 
-/** They wait for their first volumes; or will again, where a predecessor stored the task and not its reservation. */
+/**
+ * Returns the instances without a reservation: new ones, and those whose reservation the previous scheduler did not get
+ * to store.
+ */
 function homelessOf({ reservations }: Books, { instances }: AppBook): readonly Instance[] {
   return [...instances.values()].filter(({ id, phase }) => phase !== 'stopping' && reservations.get(id) === undefined);
 }
 
-/** For constraints: whether a task runs there or not, and in whatever configuration, nobody will leave these places. */
+/**
+ * Returns the placements of the app's reservations. Constraints count them whether or not a task runs there, because
+ * volumes cannot move.
+ */
 export function homesOf(books: Books, book: AppBook): readonly Place[] {
   const fields = book.app.spec.constraints.map(([field]) => field);
   return keptOf(books, book).map(({ place }) => {

@@ -1,9 +1,12 @@
-/** Ports of agents that were in use until a moment ago: a client may still knock there, and would meet a stranger. */
+/**
+ * Cooldown for recently freed host ports. Clients may still connect to such a port, and would reach an unrelated task
+ * if it were reused.
+ */
 
 const REST_MS = 60_000;
 
 export class RestingPorts {
-  /** "AGENT PORT" to monotonic ms, in the order of time. */
+  /** Maps "AGENT PORT" to the end of its cooldown in monotonic ms, in order of expiry. */
   readonly #until = new Map<string, number>();
 
   add(agentId: string, ports: readonly (number | null)[], nowMs: number): void {

@@ -1,4 +1,7 @@
-/** The change that takes a running deployment back. The core makes it, and the HTTP layer authorizes it first. Pure. */
+/**
+ * Computes the change that rolls back a running deployment. The HTTP layer authorizes it, and the core applies it.
+ * Pure.
+ */
 import type { Deployment } from './model.js';
 import type { AppChange, GroupChange } from './protocol.js';
 import type { ServicesView } from './view.js';

@@ -1,8 +1,9 @@
 /**
- * Which roles want offers. A role that nobody waits for is suppressed at once; one for which somebody new waits is revived, which also ends the
- * filters of what was refused before.
+ * Tracks which roles need offers. A role without demand is suppressed immediately. A role with new demand is revived,
+ * which also clears its decline filters.
  *
- * A REVIVE brings an offer of every agent: some may follow one another at once, then it takes as long as is due to so many offers.
+ * A REVIVE causes an offer from every agent, so it is rate-limited: after a short burst, the interval is proportional
+ * to the number of agents.
  */
 import type { Context } from './context.js';
 
@@ -12,17 +13,17 @@ const LONGEST_MS = 1_000;
 
 export interface Wish {
   readonly roles: readonly string[];
-  /** Another one whenever somebody begins to wait. */
+  /** Changes whenever new demand appears, which triggers a REVIVE. */
   readonly key: string;
 }
 
 export class RoleDemand {
-  /** Who waits, and for offers of which roles. */
+  /** The roles that need offers, by requester (an app id, jobs or volumes). */
   readonly #waiting = new Map<string, Wish>();
   readonly #counts = new Map<string, number>();
-  /** Somebody waits whom the last REVIVE knew nothing of. */
+  /** Roles that have gained demand since their last REVIVE. */
   readonly #starved = new Set<string>();
-  /** Monotonic ms: when all REVIVEs of the role will be paid for. */
+  /** Rate limiter state by role: when the full REVIVE burst is available again, in monotonic ms. */
   readonly #paidAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
 
@@ -42,7 +43,7 @@ export class RoleDemand {
     return this.#waiting.size === 0;
   }
 
-  /** Returns whether somebody waits who did not wait before. */
+  /** Sets a requester's demand. Returns whether it includes new demand. */
   wants(who: string, wish: Wish): boolean {
     const before = this.#waiting.get(who);
     for (const role of before?.roles ?? []) this.#count(role, -1);
@@ -54,17 +55,20 @@ export class RoleDemand {
     return isNew;
   }
 
-  /** They could use more offers than they had. */
+  /** Marks the roles as needing a REVIVE. */
   starve(roles: Iterable<string>): void {
     for (const role of roles) this.#starved.add(role);
   }
 
-  /** A new connection: no filter is left, and what was suppressed still is. */
+  /**
+   * Resets the rate limiter after a reconnection. The master has cleared its filters, but suppressed roles stay
+   * suppressed.
+   */
   restart(): void {
     this.#paidAt.clear();
   }
 
-  /** What has changed since the last time. */
+  /** Sends SUPPRESS and REVIVE for the roles whose demand has changed. */
   tell(context: Context, roles: Iterable<string>): void {
     const revived: string[] = [];
     const suppressed: string[] = [];
@@ -81,7 +85,7 @@ export class RoleDemand {
     if (revived.length > 0) context.outbox.push({ type: 'now', kind: 'revive', roles: revived });
   }
 
-  /** Monotonic ms: when the role may ask for offers again. */
+  /** Returns the earliest time of the role's next REVIVE, in monotonic ms. */
   nextReviveMs(context: Context, role: string): number {
     return (this.#paidAt.get(role) ?? Number.NEGATIVE_INFINITY) - (AT_ONCE - 1) * priceOf(context);
   }
@@ -106,7 +110,7 @@ export class RoleDemand {
   }
 }
 
-/** Of one REVIVE, ms. */
+/** Returns the sustained interval between REVIVE calls, in ms. */
 function priceOf({ books }: Context): number {
   return Math.min(LONGEST_MS, Math.max(1, books.agents.size) * MS_FOR_EACH_OFFER);
 }

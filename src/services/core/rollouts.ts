@@ -1,8 +1,8 @@
 /**
- * One app on its way from one configuration to another: the states between "blocked" and the last four. `reconcileApp` says what that means for
- * instances; here is when it goes on.
+ * State machine of a rollout, from "blocked" to one of four terminal states. This module decides when it advances;
+ * `reconcileApp` decides what each state means for instances.
  *
- * A rollout that returns never turns again: what fails then has failed.
+ * A rollback is never rolled back: if it fails, the rollout has failed.
  */
 import type { AppSpec } from '../spec/app-spec.js';
 import type { AppBook } from './app-book.js';
@@ -15,7 +15,7 @@ import { withInstances } from './releases.js';
 import { tellRollout } from './tell.js';
 
 const LAST: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
-/** A command that cannot even start has shown it by then. */
+/** Number of failed launches after which a configuration that has never worked fails its rollout. */
 const HOPELESS_LAUNCHES = 3;
 /** Without a deadline, a new instance has this long to pass a check that never kills it. Kubernetes has the same default. */
 const CHECK_DEADLINE_SECONDS = 600;
@@ -29,7 +29,10 @@ export function isHalted({ state, reason }: Rollout): boolean {
   return state === 'failed' || state === 'cancelled' || (state === 'blocked' && reason !== undefined);
 }
 
-/** Stored with its app; one that is done is forgotten. Of one that came to something else people are told until the next change. */
+/**
+ * Updates the rollout and stores it with its app. A successful rollout is deleted; any other outcome stays visible
+ * until the next change.
+ */
 export function setRollout(context: Context, book: AppBook, rollout: Rollout): void {
   book.rollout = rollout.state === 'done' ? undefined : rollout;
   book.progress.reset();
@@ -40,14 +43,14 @@ export function setRollout(context: Context, book: AppBook, rollout: Rollout): v
   tellRollout(context, rollout);
 }
 
-/** Its step has come. */
+/** Starts a blocked rollout when its deployment step begins. */
 export function beginRollout(context: Context, book: AppBook, rollout: Rollout): void {
   book.delays.reset();
   const state = rollout.pausedFrom === undefined ? 'rolling' : 'paused';
   setRollout(context, book, { ...rollout, state, progressAt: context.now.unixMs });
 }
 
-/** After each look at the app: what has come true of it. */
+/** Updates the rollout's state from its instances. Called after each reconciliation of the app. */
 export function advanceRollout(context: Context, book: AppBook): void {
   if (book.app.isUnproven === true && isProven(book)) markHealthy(context, book);
   const { rollout } = book;
@@ -83,7 +86,7 @@ function endCanaryPhase(context: Context, book: AppBook, rollout: Rollout): void
   else setRollout(context, book, { ...rollout, state: 'awaiting' });
 }
 
-/** As many as are wanted are ready, and nothing else is left. */
+/** Whether exactly the desired number of instances is ready and no others remain. */
 function isComplete({ app, census }: AppBook, { to }: Rollout): boolean {
   for (const version of census.versions()) {
     const standings = census.of(version);
@@ -134,7 +137,10 @@ function readinessText({ up }: Standings): string {
   return cause === undefined ? '' : `: the readiness check fails (${cause})`;
 }
 
-/** False if all new instances are ready, or if the next one may be waiting only for an old task to end or for news after a takeover. */
+/**
+ * Whether the rollout waits for a new instance. False if all are ready, or if the next may only be waiting for an old
+ * task to exit or for reconciliation after a takeover.
+ */
 function isWaitingForNewInstances({ app, census }: AppBook, { to }: Rollout): boolean {
   const young = census.of(to);
   if (young.ready.size >= app.spec.instances) return false;
@@ -155,7 +161,10 @@ function fail(context: Context, book: AppBook, rollout: Rollout, reason: string)
     setRollout(context, book, { ...rollout, state: 'failed', reason });
 }
 
-/** To the configuration of before, whose tasks are still the same ones. False: there is none. `principal` is the user who asked for it. */
+/**
+ * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none. `principal` is
+ * the requesting user.
+ */
 export function turnBack(
   context: Context,
   book: AppBook,

@@ -1,9 +1,12 @@
-/** Service ports that apps have. Two apps may ask for the same one by name; of those that are given, each is given once. */
+/**
+ * Tracks the service ports in use. Two apps may explicitly request the same port, but automatically assigned ports are
+ * unique.
+ */
 import type { TakenPorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
 export class ServicePorts {
-  /** How often each is taken. */
+  /** Reference count by port. */
   readonly #uses = new Map<number, number>();
 
   get taken(): TakenPorts {

@@ -1,6 +1,7 @@
 /**
- * The decision machine of the services: events in, effects out (base/core.ts). A step takes its events in order, then runs due timers, looks at
- * the apps that changed and compares offers with who waits, each within its budget; what is left over asks for another step at once.
+ * The functional core of the services scheduler: events in, effects out (base/core.ts). A step handles its events in
+ * order, runs due timers, reconciles changed apps and matches offers, each within a budget. Leftover work schedules
+ * another step immediately.
  */
 
 import { assert, unreachable } from '../../base/assert.js';
@@ -35,7 +36,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     this.#stepBudget = options.stepBudget ?? DEFAULT_STEP_BUDGET;
   }
 
-  /** Valid between two steps. */
+  /** Read-only state of the core. Consistent only between steps. */
   get view(): ServicesView {
     return this.#context.books;
   }

@@ -1,6 +1,6 @@
 /**
- * Looks at every app of which something has changed, and carries out what its reconciler decides; then at the rollouts and deployments that may
- * go on. Ends when nothing is left to decide, or the step has done enough.
+ * Reconciles every changed app and applies the decisions, then advances rollouts and deployments. Stops when nothing is
+ * left or the step's budget is used up.
  */
 import { hasPersistentVolumes } from '../spec/app-traits.js';
 import type { AppBook } from './app-book.js';
@@ -12,10 +12,10 @@ import { addResidents, tidyResidents } from './residents.js';
 import { advanceRollout } from './rollouts.js';
 import { applyTimerSettings } from './timer-settings.js';
 
-/** Of one app: launches, and ends. What concerns fewer is decided at once. */
+/** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MOST_AT_ONCE = 500;
 
-/** Returns whether apps are left to be looked at. */
+/** Reconciles changed apps within `budget`. Returns whether any remain. */
 export function settle(context: Context, budget: number): boolean {
   let left = budget;
   do {
@@ -29,7 +29,9 @@ export function settle(context: Context, budget: number): boolean {
   return false;
 }
 
-/** Returns how many instances it launched or ended. Where there are more it looks again. */
+/**
+ * Reconciles one app and returns the number of instances queued or stopped. The app is reconciled again if more remain.
+ */
 function lookAt(context: Context, appId: string): number {
   const book = context.books.book(appId);
   if (book === undefined) {

@@ -1,8 +1,8 @@
 /**
- * What agents and masters say of tasks. Every update is acknowledged, once what it changed is stored.
+ * Handles task status updates. Each is acknowledged once its effects are stored.
  *
- * A task that nobody here knows, or that another one has taken the place of, is ended: an instance is stored before its task leaves, so it was
- * given up on purpose.
+ * An unknown or superseded task is killed. Instances are stored before they launch, so a missing record means that the
+ * task was dropped deliberately.
  */
 
 import { failureCauseOf } from '../../wire/failure-cause.js';
@@ -42,7 +42,7 @@ function handleTask(context: Context, { container, instanceId }: TaskName, statu
     endUnknown(context, status);
     return;
   }
-  // Waits with this incarnation: its ACCEPT was refused, as far as we know.
+  // This incarnation is still waiting, so the scheduler believes that its ACCEPT was rejected.
   if (instance.phase === 'waiting') {
     endUnknown(context, status);
     return;
@@ -59,7 +59,7 @@ function handleTask(context: Context, { container, instanceId }: TaskName, statu
   else handleLife(context, book, instance, status, meaning);
 }
 
-/** Nobody wants it: if it runs, it is ended. */
+/** Handles the status of a task without an instance, and kills the task if it is alive. */
 function endUnknown(context: Context, status: mesos.TaskStatus): void {
   const taskId = status.task_id.value;
   const meaning = meaningOf(status);
@@ -132,7 +132,7 @@ function handleRunning(
   else judge(context, book, running);
 }
 
-/** Its checks begin; where a rollout waits for it, the readiness check, too. */
+/** Moves an instance to `running` and starts its health checks, plus its readiness check during a rollout. */
 function becomeRunning(context: Context, book: AppBook, before: Instance, after: Instance): Instance {
   context.letSleep(after.id);
   book.delays.ran(after.version);
@@ -156,7 +156,7 @@ function becomeRunning(context: Context, book: AppBook, before: Instance, after:
 
 /* ---------------------------------------------------------------- pods */
 
-/** The instance is told what all its tasks say together, as if it had one. */
+/** Handles the status of a pod container by applying the pod's aggregate status to the instance. */
 function handleContainer(
   context: Context,
   book: AppBook,
@@ -184,11 +184,14 @@ function handleContainer(
   if (isOver && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });
 }
 
-/** It starts again when the last of them has ended: until then they have its ports, and may write to what it shares. */
+/**
+ * Kills the remaining containers of a failed pod. The pod restarts only after all have exited, because they hold its
+ * ports and may write to shared volumes.
+ */
 function endOthers(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
   const isBack = (instance.phase === 'unreachable' || instance.phase === 'replaced') && meaningOf(status) !== 'ended';
   const phase = isBack ? 'running' : instance.phase;
-  // It is neither given up, nor about to count as ready.
+  // Cancel the timer, which would otherwise expunge the instance or mark it ready.
   if (phase === 'running') context.letSleep(instance.id);
   const task = factsOf({ ...status, state: 'TASK_KILLING' }, instance, context.now.unixMs);
   orderKills(context, book, put(context, book, { ...instance, phase, task, isReady: false }));
@@ -257,7 +260,7 @@ function afterwards(context: Context, instanceId: string, delayMs: number, run: 
   else run();
 }
 
-/** Should it return, nobody will know it any more. */
+/** Expunges an unreachable instance. If its task returns, it is killed as unknown. */
 function giveUp(context: Context, book: AppBook, instance: Instance, isLoss: boolean): void {
   if (isLoss) book.losses++;
   forget(context, book, instance, 'Unreachable');

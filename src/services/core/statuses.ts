@@ -1,4 +1,4 @@
-/** What a status update says of a task, whatever master it comes from. */
+/** Classifies task status updates, independently of which master sent them. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ContainerFacts, Instance, TaskFacts } from './model.js';
@@ -37,7 +37,7 @@ const OF_THE_AGENT: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<m
   'REASON_AGENT_REMOVED',
 ]);
 
-/** Whether starting it again at once would very likely end the same way. */
+/** Whether the task itself caused its termination, so that an immediate restart would probably fail too. */
 export function isOwnFault({ state, reason }: mesos.TaskStatus): boolean {
   return !NO_FAULT.has(state) && !OF_THE_AGENT.has(reason);
 }
@@ -57,7 +57,10 @@ export function isFailure(state: mesos.TaskState): boolean {
   return FAILURES.has(state);
 }
 
-/** Where a master says how a task is, and not since when, the time of its launch is the best that is known. */
+/**
+ * Builds the task details from a status update. If the update has no usable timestamp, as in reconciliation, the launch
+ * time is used.
+ */
 export function factsOf(
   status: mesos.TaskStatus,
   { task: before, place }: Pick<Instance, 'task' | 'place'>,

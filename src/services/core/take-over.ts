@@ -1,8 +1,8 @@
 /**
- * A new process or a new connection: what is stored, and who has to be asked how its tasks are.
+ * Loads the stored state after a takeover, and reconciles tasks after each connection to the master.
  *
- * Every instance with a task is asked for by name, then all that the master knows; whoever is not answered for is asked for again. Until then it
- * counts as running.
+ * Every known task is reconciled explicitly, followed by an implicit reconciliation. Unanswered tasks are retried, and
+ * are assumed to be running meanwhile.
  */
 
 import { loadArchiveEntry, markArchiveStart } from './archive.js';
@@ -19,14 +19,14 @@ import { beginRollout, hasEnded } from './rollouts.js';
 import { tell } from './tell.js';
 import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
-/** In one call, and in one step. */
+/** Maximum number of tasks per RECONCILE call and per step. */
 const TASKS_OF_A_CALL = 1000;
-/** Nothing is known of when that was: within the grace period failures end nobody. */
+/** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */
 const GOOD: HealthResult = { isAlive: true, consecutiveFailures: 0 };
 
 export function load(context: Context, records: readonly StoredRecord[], hasMore: boolean): void {
   const { books, jobRecords } = context;
-  // Histories need their apps, and instances both.
+  // Load apps before their histories, and both before instances.
   for (const record of records) if (record.kind === 'app') loadApp(context, record);
   for (const record of records) if (record.kind === 'versions') loadVersions(context, record);
   for (const record of records) {
@@ -77,7 +77,10 @@ function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind
   context.changed.add(app.spec.id);
 }
 
-/** A request too large for one write may have left apps without the deployment that would begin them. Of one that failed there is a reason. */
+/**
+ * Starts blocked rollouts whose deployment is missing, which a partly stored multi-write request can cause. Those of a
+ * failed deployment have a `reason` and stay blocked.
+ */
 function beginOrphans(context: Context): void {
   for (const appId of context.books.apps.keys()) {
     const book = context.books.book(appId);
@@ -96,12 +99,15 @@ function loadVersions(
   if (archived !== undefined) loadArchiveEntry(context, appId, { ...archived, versions });
 }
 
-/** One with a task counts as running until somebody has said how it is; what was ready is, until a check fails. */
+/**
+ * Loads an instance. A placed one is assumed to be running until a status update arrives, and a ready one stays ready
+ * until a check fails.
+ */
 function loadInstance(context: Context, stored: Instance): void {
   const { id, appId, incarnation, version, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } = stored;
   const book = context.books.book(appId);
   if (book === undefined) {
-    // Its app went in the same write; only the place of a task can be left.
+    // The app has been removed, so this instance record is a leftover.
     context.outbox.remove({ kind: 'instance', appId, id });
     return;
   }
@@ -131,7 +137,7 @@ function loadInstance(context: Context, stored: Instance): void {
   if (phase === 'stopping') killLater(context, book, stored, drainMsOf(book));
 }
 
-/** SUBSCRIBED. */
+/** Handles SUBSCRIBED: stores the framework id, and restarts placement, kills and reconciliation. */
 export function handleConnected(context: Context, frameworkId: string, region: string | undefined): void {
   const { books, outbox } = context;
   const isFirst = books.framework.id !== frameworkId;
@@ -142,7 +148,7 @@ export function handleConnected(context: Context, frameworkId: string, region: s
   reviewRollouts(context);
   context.placing.restart();
   context.kills.restart(context);
-  // It would take the place of the work that begins here.
+  // A pending retry would replace the full reconciliation that starts here.
   context.timers.cancel(context.asksAgain);
   context.works.begin('reconcile', reconcileAll(context));
 }
@@ -201,7 +207,10 @@ function* askOnce(context: Context, nextRound: number): Generator<void, void> {
   askAgain(context, nextRound);
 }
 
-/** The master says nothing of agents that may still come back. */
+/**
+ * Schedules another reconciliation of unanswered tasks. The master does not answer for agents that may still
+ * re-register.
+ */
 function askAgain(context: Context, round: number): void {
   const { id } = context.books.framework;
   context.timers.cancel(context.asksAgain);

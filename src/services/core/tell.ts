@@ -1,4 +1,4 @@
-/** Events for whoever listens, by Marathon's names and keys; those of rollouts are our own. */
+/** Publishes events to the event streams, with Marathon's names and fields. Rollout events are a mesoctl extension. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { conditionOf } from './condition.js';
 import type { Context } from './context.js';
@@ -18,7 +18,7 @@ function publish(context: Context, event: Omit<Told, 'at'>): void {
   context.outbox.push({ type: 'afterPersist', kind: 'tell', event: { ...event, at: context.now.unixMs } });
 }
 
-/** `condition`: of its end, where it has none any more. */
+/** Publishes `instance_changed_event`. Pass `condition` for a terminal condition, which no phase represents. */
 export function tellInstance(context: Context, instance: Instance, condition: string = conditionOf(instance)): void {
   const { id, appId, version, place } = instance;
   tell(context, 'instance_changed_event', {

@@ -1,7 +1,7 @@
 /**
- * Chooses the instances to stop when there are too many. First those that break UNIQUE or MAX_PER, then those that serve no requests:
- * waiting, silent, starting, not ready. Then, where an app is spread
- * with GROUP_BY, one of the fullest group; then by `killSelection`. The id decides between equals, so that the order of events does not.
+ * Chooses the instances to stop when there are too many, in this order: those that violate UNIQUE or MAX_PER; those
+ * that serve no requests (waiting, unreachable, starting, not ready); with GROUP_BY, those in the largest group; then
+ * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
 import type { AppSpec } from '../spec/app-spec.js';
 import { type Standing, type Standings, standingOf } from './census.js';
@@ -9,10 +9,10 @@ import type { Instance } from './model.js';
 
 const ORDER: readonly Standing[] = ['waiting', 'silent', 'coming', 'up', 'ready'];
 
-/** So many are found faster than by sorting all. */
+/** Up to this count, partial selection is faster than a full sort. */
 const FEW = 100;
 
-/** `count` at most, of several configurations. Nobody is chosen of whom nothing has been heard since a takeover. */
+/** Returns at most `count` instances to stop. Instances with no status since a takeover are never chosen. */
 export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: number): readonly Instance[] {
   if (count <= 0) return [];
   const fields = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY').map(([field]) => field);
@@ -57,7 +57,7 @@ function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]):
   return violators;
 }
 
-/** The first `count`, in order, of many. */
+/** Returns the first `count` instances according to `order`. */
 export function firstOf(
   groups: readonly ReadonlyMap<string, Instance>[],
   count: number,
@@ -81,18 +81,18 @@ export function firstOf(
   return first;
 }
 
-/** Ties by age: who began last, or first. */
+/** Returns a comparator that sorts instances youngest or oldest first. */
 export function byAge(selection: AppSpec['killSelection']): (a: Instance, b: Instance) => number {
   const sign = selection === 'YOUNGEST_FIRST' ? -1 : 1;
   return (a, b) => sign * (bornAt(a) - bornAt(b) || (a.id < b.id ? -1 : 1));
 }
 
-/** As it is stored, so that another process chooses as this one did. */
+/** Returns an instance's start time from stored fields, so that the next scheduler chooses the same victims. */
 function bornAt({ place, phaseSince }: Instance): number {
   return place?.launchedAt ?? phaseSince;
 }
 
-/** Takes one after the other from the group that has most, by the first field, then by the next. Who has no place goes first. */
+/** Picks `count` instances: unplaced ones first, then repeatedly from the largest group of equal `fields` values. */
 function evenly(candidates: readonly Instance[], fields: readonly string[], count: number): readonly Instance[] {
   const homeless = candidates.filter(({ place }) => place === undefined).slice(0, count);
   const groups = new Map<string, Instance[]>();
@@ -112,7 +112,7 @@ function evenly(candidates: readonly Instance[], fields: readonly string[], coun
   return taken;
 }
 
-/** Between groups of one size: that whose first candidate serves least, then by id. */
+/** Returns the largest group. Ties go to the group whose first candidate is furthest from ready, then by id. */
 function fullest(groups: readonly Instance[][]): Instance[] | undefined {
   let best: Instance[] | undefined;
   for (const group of groups) if (group.length > 0 && (best === undefined || isFuller(group, best))) best = group;

@@ -1,17 +1,20 @@
-/** What others may read of the core between its steps. Everything is a record of `model.ts`: kept, compared by `===`, never changed. */
+/**
+ * Read-only view of the core between steps. It returns the immutable records of `model.ts`, which may be retained and
+ * compared with `===`.
+ */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { EndedTask } from './ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {
-  /** False until the store is read: nothing below says anything. */
+  /** False until the store has been read. The other members are meaningless until then. */
   readonly isLoaded: boolean;
   readonly framework: { readonly id?: string | undefined; readonly isConnected: boolean };
   /** True while the guard against mass kills holds back the kills for failed health checks. */
   readonly areHealthKillsHeld: boolean;
   /** True if most health checks fail at once and no single agent explains it, so the likely cause is the scheduler's network. */
   readonly isProberCutOff: boolean;
-  /** By id. */
+  /** Apps and pods by id. */
   readonly apps: ReadonlyMap<string, App>;
   readonly groups: ReadonlyMap<string, Group>;
   /** Deleted apps and earlier settings of groups, by their keys in the store. */
@@ -19,26 +22,26 @@ export interface ServicesView {
   /** The archive knows nothing of the changes before this version, because an earlier release made them. Undefined if it knows all. */
   readonly archiveStart?: string | undefined;
   readonly deployments: ReadonlyMap<string, Deployment>;
-  /** By instance id, in the order in which they were made. */
+  /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /** Counts only instances that a status update has confirmed and whose agent is not going into maintenance. */
   hasReadyInstance(appId: string): boolean;
   /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
   awaySinceOf(agentId: string): number | undefined;
-  /** Newest first, today's included. */
+  /** Returns the app's versions, newest first, including the current one. */
   versionsOf(appId: string): readonly App[];
-  /** Of an app that changes, or whose last change failed. */
+  /** Returns the rollout in progress, or the last one if it did not succeed. */
   rolloutOf(appId: string): Rollout | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
   /** The most recently ended tasks, newest first. */
   endedTasksOf(appId: string): readonly EndedTask[];
-  /** Of an app with persistent volumes; also those that no instance has. */
+  /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly SeenReservation[];
-  /** undefined: none of its instances waits. */
+  /** Returns the app's launch queue status, or undefined if no instance is waiting. */
   waitOf(appId: string): Wait | undefined;
-  /** Some of those that the last pass found no use for. */
+  /** Returns a sample of the offers that did not match in the last placement pass. */
   unusedOffersOf(appId: string): readonly UnusedOffer[];
-  /** Grows with each change of anything that belongs to the app: what was made of it may be kept until then. */
+  /** Returns a counter that increases whenever any state of the app changes. Use it to invalidate caches. */
   revisionOf(appId: string): number;
 }
 
@@ -50,14 +53,14 @@ export interface SeenReservation extends Reservation {
 export interface Wait {
   readonly count: number;
   readonly since: number;
-  /** Of the back-off; 0: nothing but offers is missing. */
+  /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
   readonly delayLeftMs: number;
   readonly offers: {
     readonly processed: number;
     readonly unused: number;
     readonly lastUnusedAt?: number | undefined;
     readonly lastUsedAt?: number | undefined;
-    /** Of the last pass over all offers, in Marathon's order; names and numbers are its own. */
+    /** Rejection counts of the last placement pass, with Marathon's order, names and counting. */
     readonly rejects: readonly Reject[];
   };
 }

@@ -1,9 +1,9 @@
 /**
- * Holds the reservations that offers show against those that records know: gives back what nobody wants, and asks the master of those that are
- * in doubt.
+ * Reconciles offered reservations with their records: frees unwanted ones, and queries the master about those in an
+ * uncertain state.
  *
- * Invariant: a volume is destroyed only if its record says "released", or if it is of this framework and has no record ten minutes after a
- * takeover. One that was given up and is there after all is kept.
+ * Invariant: a volume is destroyed only if its record says "released", or if it belongs to this framework and has no
+ * record ten minutes after a takeover. A failed or lost volume that reappears is retained.
  */
 import type { TimerHandle } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -17,9 +17,9 @@ import { isKept, isUnwanted } from './reservation-book.js';
 import { dropReservation, putReservation } from './reservations.js';
 
 const ORPHANS_AFTER_MS = 600_000;
-/** Roles that wait for nothing get no offers: for so long they do, to find reservations without a record, and lost ones. */
+/** How long idle roles are revived to search offers for orphaned and lost reservations. */
 const SEARCH_MS = 60_000;
-/** What an agent cannot free it offers again at once. */
+/** Minimum interval between attempts to free a reservation, which is offered again immediately if freeing fails. */
 const RETRY_MS = 60_000;
 const ASK_SOON_MS = 5_000;
 const ASK_AGAIN_MS = 60_000;
@@ -30,7 +30,7 @@ export class VolumeKeeper {
   #takeover: TimerHandle | undefined;
   #mayFreeOrphans = false;
   #search: TimerHandle | undefined;
-  /** What was given back a moment ago. */
+  /** Keys of the reservations that had a free attempt within `RETRY_MS`. */
   readonly #tried = new Set<string>();
   #isWishOld = false;
   #asking: { readonly timer: TimerHandle; readonly atMs: number } | undefined;
@@ -52,12 +52,12 @@ export class VolumeKeeper {
     this.wantOffers();
   }
 
-  /** For which roles may have changed. */
+  /** Marks the set of roles that need offers as outdated. */
   wantOffers(): void {
     this.#isWishOld = true;
   }
 
-  /** Once in each step, before offers are compared. */
+  /** Updates the roles that need offers. Called once per step, before placement. */
   run(context: Context): void {
     if (!this.#isWishOld) return;
     this.#isWishOld = false;
@@ -70,7 +70,7 @@ export class VolumeKeeper {
 
   /* -------------------------------------------------------------- offers */
 
-  /** Returns those that it has not accepted. */
+  /** Accepts the offers that contain reservations to free, and returns the others. */
   offered(context: Context, offers: readonly mesos.Offer[]): readonly mesos.Offer[] {
     return offers.filter((offer) => {
       const operations = [...reservedIn(offer)].flatMap(([id, reserved]) => this.#judge(context, offer, id, reserved));
@@ -101,7 +101,8 @@ export class VolumeKeeper {
     }
     if (!isUnwanted(reservation) || isEnding(reservation, resources) || !this.#isTurnOf(context, id, resources))
       return [];
-    // While a task that got no volumes is ending, their disk comes by itself; with the cpus comes all the rest.
+    // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
+    // rest.
     const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');
     return unreserve(resources, isLast ? operationIdOf('unreserve', id) : undefined);
   }
@@ -116,7 +117,7 @@ export class VolumeKeeper {
 
   /* -------------------------------------------------------------- what is in doubt */
 
-  /** Before the books know of it. */
+  /** Reacts to added and removed agents. Must run before the event is applied to `books.agents`. */
   agentsChange(context: Context, { changed, gone }: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
     const { books } = context;
     if (gone.length > 0) this.askSoon(context, 0);
@@ -124,7 +125,7 @@ export class VolumeKeeper {
     if (hasNew && [...books.reservations.all()].some(({ state }) => state === 'lost')) this.#beginSearch(context);
   }
 
-  /** Agents have gone, or a CREATE has left. */
+  /** Schedules operation reconciliation, for example after agents were removed or a CREATE was sent. */
   askSoon(context: Context, delayMs = ASK_SOON_MS): void {
     const atMs = context.now.monotonicMs + delayMs;
     if (context.books.reservations.size === 0 || (this.#asking !== undefined && this.#asking.atMs <= atMs)) return;
@@ -132,7 +133,10 @@ export class VolumeKeeper {
     this.#asking = { atMs, timer: context.after(delayMs, () => this.#ask(context)) };
   }
 
-  /** Of an agent that it does not list the master says by the same answer whether an operator has marked it gone. */
+  /**
+   * Expires old records and reconciles uncertain CREATE operations. For an unlisted agent, the response also shows
+   * whether it was marked gone.
+   */
   #ask(context: Context): void {
     const { books, now, outbox } = context;
     this.#asking = undefined;
@@ -152,24 +156,33 @@ export class VolumeKeeper {
   }
 }
 
-/** Of a pod: some of its tasks, or its executor, are still there. Nobody would remember a part that was freed, so all of it is waited for. */
+/**
+ * Whether only part of a pod's reservation is offered, because some tasks or the executor still run. Partial frees are
+ * not tracked, so the caller waits for the whole.
+ */
 function isEnding({ cpus = 0 }: Reservation, resources: readonly mesos.Resource[]): boolean {
   const offered = resources.reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? (scalar?.value ?? 0) : 0), 0);
   return offered > 0 && Math.round(offered * MILLI) < Math.round(cpus * MILLI);
 }
 
-/** Its agent may come back under another id, and then nobody tells of the task: only an offer of its volumes does. */
+/**
+ * Whether the instance is unreachable. If its agent returns under another id, no status update arrives; only an offer
+ * of its volumes reveals that.
+ */
 function isOutOfReach({ books }: Context, { instanceId }: Reservation): boolean {
   return books.instance(instanceId)?.phase === 'unreachable';
 }
 
-/** Its volumes are in this offer, so no task has them. They outlive the id of their agent. */
+/**
+ * Handles an offer of a reservation's volumes, which proves that no task uses them. Volumes survive a change of agent
+ * id.
+ */
 function found(context: Context, reservation: Reservation, { agent_id, hostname: host }: mesos.Offer): void {
   const { books, outbox, volumes } = context;
   const place = { ...reservation.place, agentId: agent_id.value, host };
   const hasMoved = place.agentId !== reservation.place.agentId;
   const before = books.agents.get(reservation.place.agentId);
-  // A copy of a disk that is still in use.
+  // The original agent is still connected, so this is a copy of its disk.
   if (hasMoved && before !== undefined && before.isAway !== true) return;
   if (!isKept(reservation)) {
     const { reason: _, until: __, ...rest } = reservation;

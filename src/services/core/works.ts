@@ -1,6 +1,6 @@
 /**
- * Work that is too long for one step: a generator, one unit for each `next`. Every step does one unit of each. New work of a name takes the place
- * of the old; it looks at everything anew.
+ * Runs work that is too long for one step. Each item is a named generator that advances once per step. Starting work
+ * under an existing name replaces the old generator.
  */
 export class Works {
   readonly #works = new Map<string, Iterator<void, void>>();
@@ -9,7 +9,7 @@ export class Works {
     this.#works.set(name, work);
   }
 
-  /** Returns whether there is more. */
+  /** Advances each generator once. Returns whether any work remains. */
   run(): boolean {
     for (const [name, work] of this.#works) {
       const { done } = work.next();

@@ -1,17 +1,26 @@
-/** From the bytes of a query to those of its reply: with authority for `mesos`, and for nothing else. Pure. */
+/**
+ * Turns a DNS query packet into a response packet. The server is authoritative for the `mesos` domain and refuses all
+ * others. Pure.
+ */
 import { type Answer, AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packet';
 import { type Question, Reply, readQuery, type Transport } from './message.js';
 import { DOMAIN, type Finding, type Zone } from './zone.js';
 
-/** In seconds. It is shorter than the default drain, so that caches drop an instance before it is stopped. Mesos-DNS has 60. */
+/**
+ * Record TTL in seconds. It is shorter than the default drain, so caches drop an instance before it is stopped.
+ * Mesos-DNS uses 60.
+ */
 const TTL = 3;
-/** Who asks for an app just before it runs should not miss it for a minute. */
+/** Negative-caching TTL in seconds. It is short, so a client that queries just before an app starts finds it soon. */
 const TTL_OF_NO = 5;
-/** Many instances have few addresses, or none of the type: a datagram must not cost a walk over all of them. */
+/**
+ * Maximum number of zone results examined for a UDP query. Many instances may yield only duplicates or other record
+ * types, and one datagram must not scan them all.
+ */
 const MOST_FINDINGS_FOR_UDP = 256;
 const SERVER = 'ns1';
 const NS: Answer = { type: 'NS', name: DOMAIN, ttl: TTL, data: `${SERVER}.${DOMAIN}` };
-/** Nobody may copy the zone, so nobody looks at its serial number. */
+/** The serial number is constant, because zone transfers are not supported. */
 const SOA: Answer = {
   type: 'SOA',
   name: DOMAIN,
@@ -27,7 +36,7 @@ const SOA: Answer = {
   },
 };
 
-/** undefined: none is sent. */
+/** Returns the response packet, or undefined if none should be sent. */
 export function answerQuery(zone: Zone, packet: Buffer, transport: Transport): Buffer | undefined {
   const query = readQuery(packet);
   if (query === undefined) return undefined;
@@ -55,7 +64,7 @@ function answerForName(zone: Zone, question: Question, reply: Reply, transport: 
   const kinds = new Set<Finding['kind']>();
   const answered = new Set<string>();
   const targets = new Set<string>();
-  // Over TCP there is no other way to ask: the records are a random choice then.
+  // A TCP client has no larger transport to retry with, so it gets a random subset without the TC flag.
   const cutShort = () => reply.end('NOERROR', AUTHORITATIVE_ANSWER | (transport === 'udp' ? TRUNCATED_RESPONSE : 0));
   let left = transport === 'udp' ? MOST_FINDINGS_FOR_UDP : Number.POSITIVE_INFINITY;
   for (const finding of zone.find(question.name.slice(0, -DOMAIN.length - 1))) {
@@ -67,14 +76,17 @@ function answerForName(zone: Zone, question: Question, reply: Reply, transport: 
     answered.add(keyOf(finding));
     if (finding.kind === 'service') targets.add(finding.target);
   }
-  // A resolver keeps a no; after a failure it asks the next master.
+  // Resolvers cache a negative answer, but try the next master after SERVFAIL.
   if (answered.size === 0 && kinds.has('untold') && !kinds.has('address')) return reply.end('SERVFAIL');
   if (answered.size === 0) reply.add('authorities', [SOA]);
   addAddresses(zone, targets, reply);
   return reply.end(kinds.size === 0 ? 'NXDOMAIN' : 'NOERROR', AUTHORITATIVE_ANSWER);
 }
 
-/** They save further questions, and are left out without a word where there is no room (RFC 2181, 9). */
+/**
+ * Adds the targets' addresses to the additional section. Those that do not fit are omitted without setting TC (RFC
+ * 2181, 9).
+ */
 function addAddresses(zone: Zone, targets: Iterable<string>, reply: Reply): void {
   for (const target of targets) {
     const findings = new Map(Array.from(zone.find(target), (finding) => [keyOf(finding), finding]));

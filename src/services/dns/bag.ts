@@ -1,4 +1,4 @@
-/** A set that gives its items in random order, at the cost of those that are taken and not of all. Pure. */
+/** A set that yields items in random order, in time proportional to the number drawn. Pure. */
 import type { Random } from '../../base/random.js';
 
 export class Bag<Item> {
@@ -23,7 +23,9 @@ export class Bag<Item> {
     this.#places.set(last, place);
   }
 
-  /** Each once, `most` at most: Fisher and Yates, with the swaps noted beside the items. The bag must not change meanwhile. */
+  /**
+   * Yields up to `most` distinct items, using a lazy Fisher-Yates shuffle. The set must not change during iteration.
+   */
   *draw(most: number, random: Random): Generator<Item, void> {
     const { length } = this.#items;
     const swapped = new Map<number, number>();

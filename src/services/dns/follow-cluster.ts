@@ -1,4 +1,7 @@
-/** Agents and masters in the zone, as the masters tell them. While they tell nothing, all stays as it was. */
+/**
+ * Keeps the zone's agent and master records in sync with the masters. The last known records remain while the masters
+ * are unavailable.
+ */
 import { messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -13,21 +16,21 @@ import type { Host, Zone } from './zone.js';
 export interface ClusterSource {
   readonly operator: Pick<OperatorClient, 'members' | 'watch'>;
   readonly hosts: Pick<Hosts, 'ipsOf'>;
-  /** By which others reach this machine. */
+  /** The advertised hostname of this machine. */
   readonly hostname: string;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
 
-/** No stream tells who the masters are. */
+/** Polling interval for the list of masters, which has no event stream. */
 const MASTERS_INTERVAL_MS = 2_000;
 const REFUSED_PAUSE_MS = 5_000;
 
-/** Until the signal. Never rejects. */
+/** Keeps agent records up to date until `signal` aborts. Never rejects. */
 export async function followAgents(zone: Zone, { logger, operator, signal }: ClusterSource): Promise<void> {
   while (!signal.aborted) {
     try {
-      /** Known from before, and not in the new picture so far. */
+      /** Previously known agents that the new snapshot has not listed yet. */
       let missing = new Set<string>();
       for await (const event of operator.watch({ kinds: ['AGENTS'] }, signal, { waitForMaster: true })) {
         if (event.type === 'DISCONNECTED') continue;
@@ -54,7 +57,7 @@ function takeAgents(zone: Zone, event: extension.Event, missing: Set<string>): v
   zone.hasAgents = true;
 }
 
-/** Until the signal. Never rejects. */
+/** Keeps master records up to date until `signal` aborts. Never rejects. */
 export async function followMasters(zone: Zone, source: ClusterSource): Promise<void> {
   const { hostname, hosts, logger, operator, signal } = source;
   while (!signal.aborted) {
@@ -71,7 +74,7 @@ export async function followMasters(zone: Zone, source: ClusterSource): Promise<
   }
 }
 
-/** Of one that has not been heard yet, only the address that other masters use is known. */
+/** Resolves a master's addresses. Uses its Raft address until its API address is known. */
 async function hostOf(member: extension.Response_Member, hosts: ClusterSource['hosts']): Promise<Host> {
   const address = parseAddress(member.api_address ?? member.raft_address);
   return isRejection(address) ? { ips: [], port: 0 } : { ips: await hosts.ipsOf(address.host), port: address.port };

@@ -1,7 +1,7 @@
 /**
- * Tasks in the zone, as whoever schedules tells them: this process, or another one over its port.
+ * Keeps the zone's task records in sync with the active scheduler, in this process or over HTTP.
  *
- * Invariant: a task leaves the zone when it is told to, or when a whole picture lacks it; never because a scheduler is lost.
+ * Invariant: a task is removed only by an update or a complete snapshot, never because the scheduler is unavailable.
  */
 import { addAbortSignal } from 'node:stream';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -17,11 +17,11 @@ import { feedTasks, type TaskNews } from './task-feed.js';
 import type { Zone } from './zone.js';
 
 export interface TasksSource {
-  /** Of this process, when it schedules. */
+  /** Returns this process's scheduler, or undefined on a standby. */
   services(): Services | undefined;
-  /** Whoever schedules in its place. */
+  /** Returns the active scheduler's address if this process is a standby. */
   holder(): Address | undefined;
-  /** Of the API of this process. */
+  /** This process's API address. */
   readonly address: Address;
   readonly access: Access | undefined;
   readonly hosts: Pick<Hosts, 'ipsOf'>;
@@ -30,20 +30,20 @@ export interface TasksSource {
 }
 
 const RETRY_MS = 500;
-/** It says something each second. */
+/** Idle timeout of the feed, which sends a heartbeat every second. */
 const SILENCE_MS = 5_000;
 const MAX_LINE_CHARS = 2 ** 24;
-/** Half a minute: a takeover is over long before. */
+/** Consecutive failures before a warning is logged: half a minute, much longer than a takeover. */
 const FAILURES_OF_A_WARNING = 60;
 
-/** Until the signal. Never rejects. */
+/** Keeps task records up to date until `signal` aborts. Never rejects. */
 export async function followTasks(zone: Zone, source: TasksSource): Promise<void> {
   const { address, hosts, logger, signal } = source;
   let failures = 0;
   while (!signal.aborted) {
     const services = source.services();
     const scheduler = services === undefined ? source.holder() : address;
-    // A picture of what is half read would empty the zone.
+    // A snapshot of partly loaded state would empty the zone.
     if (scheduler !== undefined && services?.view.isLoaded !== false)
       try {
         const ips = await hosts.ipsOf(scheduler.host);

@@ -1,16 +1,16 @@
-/** Addresses of machines that are known by their names. */
+/** Resolves hostnames to IP addresses. */
 import { lookup } from 'node:dns/promises';
 import { pause } from '../../client/back-off.js';
 
 const LOOKUP_MS = 3_000;
 
-/** Keeps what a name was last, for when the resolver of this machine fails. */
+/** Hostname resolver that falls back to the last known addresses if the system resolver fails. */
 export class Hosts {
   readonly #known = new Map<string, readonly string[]>();
-  /** A look-up cannot be called off, and holds one of few threads. */
+  /** Lookups in flight. They are shared, because a lookup cannot be cancelled and occupies a thread-pool thread. */
   readonly #asking = new Map<string, Promise<void>>();
 
-  /** Never rejects. */
+  /** Returns the host's IP addresses, or an empty list if unknown. Never rejects. */
   async ipsOf(host: string): Promise<readonly string[]> {
     const asking = this.#asking.get(host) ?? this.#ask(host).finally(() => this.#asking.delete(host));
     this.#asking.set(host, asking);

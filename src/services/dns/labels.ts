@@ -5,7 +5,10 @@ import { labelOf } from '../spec/dns-label.js';
 const ZBASE32 = 'ybndrfg8ejkmcpqxot1uwisza345h769';
 const HASH_LETTERS = 5;
 
-/** "4dfjd-s9": tells the tasks of one name apart, by a hash of the task's id and the end of its agent's. */
+/**
+ * Returns a suffix such as "4dfjd-s9" that distinguishes tasks of one name: a hash of the task id and the last part of
+ * the agent id.
+ */
 export function markOf(taskId: string, agentId: string): string {
   const bits = createHash('sha1').update(taskId).digest().readUInt32BE(0);
   const letters = Array.from({ length: HASH_LETTERS }, (_, i) => ZBASE32[(bits >>> (27 - 5 * i)) & 31]);

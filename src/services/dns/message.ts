@@ -1,6 +1,6 @@
 /**
- * Queries as they arrive, and replies that are filled until they are full (RFC 1035; EDNS: RFC 6891). `dns-packet` reads and writes records; it
- * cannot point at a name that is there already, or keep every byte of one, so a reply is put together here. Pure.
+ * Parses DNS queries and builds size-limited responses (RFC 1035; EDNS: RFC 6891). `dns-packet` encodes the records,
+ * but it neither compresses names nor preserves their exact bytes, so responses are assembled here. Pure.
  */
 import {
   type Answer,
@@ -20,14 +20,14 @@ export interface Query {
   readonly id: number;
   readonly flags: number;
   readonly edns?: OptAnswer | undefined;
-  /** An Rcode: what is wrong with it. */
+  /** The parsed question, or the error code for an invalid query. */
   readonly question: Question | Rcode;
-  /** Of the question: resolvers mix the case of letters, and expect it back. */
+  /** Raw bytes of the question. Resolvers randomize letter case and expect it to be echoed. */
   readonly bytes?: Buffer | undefined;
 }
 
 export interface Question {
-  /** In lower case, without a dot at its end. */
+  /** The queried name in lower case, without a trailing dot. */
   readonly name: string;
   readonly type: string;
   readonly class: string;
@@ -37,17 +37,17 @@ const HEADER_BYTES = 12;
 const RESPONSE = 0x8000;
 const OPCODE = 0x7800;
 const MAX_LABEL_BYTES = 63;
-/** Type and class. */
+/** Size of the type and class fields that follow a question's name. */
 const BEHIND_NAME_BYTES = 4;
-/** A query has an SOA if it asks for changes of the zone, EDNS, and a signature. */
+/** Maximum number of records in a query besides the question: an SOA for IXFR, EDNS, and a signature. */
 const MAX_OTHER_RECORDS = 3;
 const PLAIN_UDP_BYTES = 512;
-/** More would be cut into fragments on some ways. */
+/** Larger datagrams would be fragmented on some paths. */
 const MAX_UDP_BYTES = 1232;
 const MAX_TCP_BYTES = 65_535;
 const NAME_OF_QUESTION = Buffer.from([0xc0, HEADER_BYTES]);
 
-/** undefined: it gets no reply, because it is one, or has no id to put into one. */
+/** Parses a query. Returns undefined for a packet that gets no reply: a response, or one shorter than a header. */
 export function readQuery(packet: Buffer): Query | undefined {
   if (packet.length < HEADER_BYTES || (packet.readUInt16BE(2) & RESPONSE) !== 0) return undefined;
   const head = { id: packet.readUInt16BE(0), flags: packet.readUInt16BE(2) };
@@ -75,7 +75,10 @@ function readBody(packet: Buffer): Omit<Query, 'id' | 'flags'> | undefined {
   }
 }
 
-/** The first name of a message has nothing to point at. A dot within a label is no dot, and in none of our names. */
+/**
+ * Reads the question's name, which cannot be compressed. A dot inside a label is replaced, so it matches no name in the
+ * zone.
+ */
 function readName(packet: Buffer): { readonly name: string; readonly end: number } | undefined {
   const labels: string[] = [];
   let at = HEADER_BYTES;
@@ -101,7 +104,9 @@ export class Reply {
     this.#room = size - this.end('NOERROR').length;
   }
 
-  /** All of them, or none and false. Answers have the name of the question, whatever they say. */
+  /**
+   * Adds all records, or adds none and returns false if they do not fit. Answer records always get the question's name.
+   */
   add(section: (typeof SECTIONS)[number], records: readonly Answer[]): boolean {
     const written = records.map(section === 'answers' ? bytesOfAnswer : bytesOf);
     const size = written.reduce((sum, { length }) => sum + length, 0);

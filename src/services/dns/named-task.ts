@@ -1,4 +1,4 @@
-/** Which tasks DNS hands out, and what it has to know of them. Pure. */
+/** Decides which tasks are published in DNS, and with which names, addresses and ports. Pure. */
 import { type Instance, type Place, taskIdOf } from '../core/model.js';
 import { routableAddressesOf } from '../core/task-addresses.js';
 import type { ServicesView } from '../core/view.js';
@@ -11,7 +11,7 @@ import { dnsLabelOf } from '../spec/dns-label.js';
 
 export interface NamedTask {
   readonly id: string;
-  /** "web.shop". */
+  /** Task name, such as "web.shop". */
   readonly name: string;
   readonly agentId: string;
   /** Its own addresses that other machines can reach. Empty if it is reached through its agent; undefined if they are not known yet. */
@@ -23,17 +23,17 @@ export interface NamedPort {
   readonly name?: string | undefined;
   readonly number: number;
   readonly protocols: readonly ('tcp' | 'udp')[];
-  /** Else it is one of the task's own network. */
+  /** True for a host port, false for a port on the task's own network. */
   readonly isOfAgent: boolean;
 }
 
-/** How an instance or a run is by now. */
+/** The current DNS state of an instance or job run. */
 export interface TaskChange {
-  /** Its id. */
+  /** The instance id or run id. */
   readonly key: string;
-  /** undefined: it is not handed out. */
+  /** Undefined if the task is not published. */
   readonly task?: NamedTask | undefined;
-  /** By the store alone, after a takeover: whoever has heard of it before knows better. */
+  /** True if the state comes only from the store, after a takeover. It does not overwrite an existing entry. */
   readonly isGuess?: true | undefined;
 }
 
@@ -69,7 +69,7 @@ export function changeOfRun(run: Run, appLabels: ReadonlySet<string>): TaskChang
   return { key, task: { id: taskId, name, agentId: place.agentId, addresses: [], ports: [] } };
 }
 
-/** As DiscoveryInfo has them, but for one that got any number in a network of its own: only the task knows that. */
+/** Returns the ports as in DiscoveryInfo, except dynamic container ports, whose numbers only the task knows. */
 function portsOf(spec: AppSpec, place: Place): readonly NamedPort[] {
   return declaredPortsOf(spec).flatMap((port, i) => {
     const hostPort = place.ports[i] ?? undefined;

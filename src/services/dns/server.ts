@@ -1,8 +1,8 @@
 /**
- * The port of DNS, for UDP and TCP (RFC 7766).
+ * DNS listener for UDP and TCP (RFC 7766).
  *
- * Invariants: a connection holds one query and one reply at most, beside what its socket buffers, and has `deadlineMs` for both; nothing that arrives
- * ends the process.
+ * Invariants: apart from socket buffers, a connection holds at most one query and one reply, and must complete both
+ * within `deadlineMs`. No input can crash the process.
  */
 import type { Server, Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -14,21 +14,21 @@ import { UdpListener } from '../../net/udp-listener.js';
 import type { Transport } from './message.js';
 
 export interface DnsServerOptions extends Endpoint {
-  /** undefined: no reply. */
+  /** Returns the response to a query, or undefined to send none. */
   answer(packet: Buffer, transport: Transport): Buffer | undefined;
   readonly logger: Logger;
   readonly limits?: Partial<typeof LIMITS> | undefined;
 }
 
 const LIMITS = {
-  /** Beyond them the one that has asked nothing for longest is closed. */
+  /** Maximum number of TCP connections. At the limit, the one idle for longest is closed. */
   connections: 256,
   deadlineMs: 10_000,
 };
 /** A name has 255 bytes at most; the rest is for options and padding. */
 const MAX_QUERY_BYTES = 4_096;
 const LENGTH_BYTES = 2;
-/** Replies that the kernel has not taken yet. Those who get none ask again. */
+/** Maximum length of the UDP send queue. Further queries are dropped, and clients retry. */
 const MAX_UNSENT = 1_024;
 /** A port that is free for TCP may be taken for UDP. */
 const TRIES_FOR_ANY_PORT = 10;
@@ -37,7 +37,7 @@ export class DnsServer {
   readonly #options: DnsServerOptions;
   readonly #limits: typeof LIMITS;
   readonly #tcp: Server = createSocketServer((socket) => void this.#serve(socket));
-  /** The one that asked last is last. */
+  /** Open connections, least recently active first. */
   readonly #connections = new Set<Socket>();
   #udp: UdpListener | undefined;
 
@@ -97,7 +97,7 @@ export class DnsServer {
     const [oldest] = connections;
     if (oldest !== undefined && connections.size >= this.#limits.connections) connections.delete(oldest.destroy());
     connections.add(socket);
-    // Who has sent all its questions still gets the answers.
+    // A client that has half-closed the connection still gets its responses.
     socket.allowHalfOpen = true;
     const deadline = setTimeout(() => socket.destroy(), this.#limits.deadlineMs);
     try {
@@ -110,7 +110,7 @@ export class DnsServer {
         await nextTurn();
       }
     } catch {
-      // It broke, or was closed here.
+      // The connection failed or was closed by the server.
     } finally {
       clearTimeout(deadline);
       connections.delete(socket.destroy());
@@ -118,7 +118,7 @@ export class DnsServer {
   }
 }
 
-/** Each has its length before it. Ends at one that is too long. */
+/** Yields length-prefixed queries from a TCP stream. Stops at an oversized one. */
 async function* queriesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of chunks) {
@@ -133,7 +133,7 @@ async function* queriesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer,
   }
 }
 
-/** Resolves when the kernel has it. */
+/** Writes a length-prefixed response, and resolves once the kernel has accepted it. */
 function send(socket: Socket, reply: Buffer): Promise<void> {
   const framed = Buffer.concat([Buffer.alloc(LENGTH_BYTES), reply]);
   framed.writeUInt16BE(reply.length);

@@ -1,4 +1,4 @@
-/** DNS of one process of services: its port, and a zone of its own that follows the masters and whoever schedules. */
+/** Starts the DNS server of a services process, with a local zone that follows the masters and the active scheduler. */
 import { messageOf } from '../../base/error.js';
 import { systemRandom } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
@@ -13,12 +13,12 @@ import { Zone } from './zone.js';
 
 export interface DnsOptions extends Endpoint, Omit<TasksSource, 'hosts' | 'signal'> {
   readonly masters: readonly Address[];
-  /** A port that cannot be had is no reason to leave apps alone: it is tried again until it can. */
+  /** If true, binding the port is retried in the background, so that a failure does not stop app scheduling. */
   readonly waitsForPort: boolean;
 }
 
 export interface Dns {
-  /** Never rejects. */
+  /** Stops the DNS server. Never rejects. */
   close(): Promise<void>;
 }
 
@@ -36,7 +36,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const operator = new OperatorClient({ access, masters });
   const source = { ...options, operator, hosts: new Hosts(), hostname: address.host, signal };
   const opening = waitsForPort ? openPatiently(open, source) : undefined;
-  // They end with the signal, and hold nothing that somebody could wait for.
+  // These loops stop on the signal and hold no resources, so `close` does not await them.
   for (const follow of [followTasks, followAgents, followMasters]) void follow(zone, source);
   return {
     async close() {

@@ -1,7 +1,8 @@
 /**
- * What the process that schedules tells those that answer DNS, itself included: all tasks, then those that change.
+ * Feed of task records from the active scheduler to every DNS server, including its own: a snapshot, then changes.
  *
- * Invariant: a reader gets how a task is when it asks for more, not all that happened to it; a slow one costs a set of ids.
+ * Invariant: changes are coalesced, so a reader gets only each task's latest state, and a slow reader costs only a set
+ * of ids.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../client/back-off.js';
@@ -15,14 +16,14 @@ import { changeOfInstance, changeOfRun, type TaskChange } from './named-task.js'
 
 export interface TaskNews {
   readonly changes: readonly TaskChange[];
-  /** Once: tasks that were not told by now are not there. */
+  /** Marks the end of the initial snapshot. Tasks not sent by then do not exist. */
   readonly isWhole?: true | undefined;
 }
 
-/** Some milliseconds on either side. */
+/** Changes per batch. A batch takes a few milliseconds for both sender and receiver. */
 const CHANGES_OF_A_PART = 500;
 const REST_MS = 100;
-/** Without news it says so each second. */
+/** Number of polls between heartbeats of an idle feed, which gives one per second. */
 const RESTS_OF_A_HEARTBEAT = 10;
 
 type Look = (services: Services, key: string, appLabels: () => ReadonlySet<string>) => TaskChange;
@@ -35,7 +36,7 @@ const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
 /** After these events an app may have taken or released the name of a job. */
 const APP_EVENTS: ReadonlySet<string> = new Set(['group_change_success', 'app_terminated_event']);
 
-/** Ends when `isWanted` says no, which is at the latest when this process schedules no more. */
+/** Yields task updates until `isWanted` returns false, which it must once this process is no longer the scheduler. */
 export async function* feedTasks(services: Services, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
   const touched = new Map<string, Look>();
   let haveAppsChanged = false;

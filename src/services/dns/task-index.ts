@@ -1,21 +1,21 @@
-/** Tasks by the names that they have in DNS. No record is kept: a change costs one task, however many there are. Pure. */
+/** Indexes tasks by DNS name. Records are built on demand, so an update takes constant time. Pure. */
 import { labelOf, MAX_LABEL } from '../spec/dns-label.js';
 import { Bag } from './bag.js';
 import { markOf } from './labels.js';
 import type { NamedTask, TaskChange } from './named-task.js';
 
 export interface IndexedTask extends NamedTask {
-  /** "4dfjd-s9". */
+  /** The task's unique name suffix, such as "4dfjd-s9". */
   readonly mark: string;
 }
 
 export class TaskIndex {
   readonly #byKey = new Map<string, IndexedTask>();
-  /** By "web.shop" and by "web-shop". */
+  /** Tasks by name, in both the "web.shop" and "web-shop" forms. */
   readonly #byName = new Map<string, Bag<IndexedTask>>();
-  /** Nearly always one. */
+  /** Tasks by unique suffix. Hash collisions are rare. */
   readonly #byMark = new Map<string, readonly IndexedTask[]>();
-  /** "shop": of how many names it is the end. */
+  /** Number of names below each parent domain, such as "shop". */
   readonly #ends = new Map<string, number>();
 
   keys(): Iterable<string> {
@@ -33,12 +33,12 @@ export class TaskIndex {
     return this.#byName.get(name);
   }
 
-  /** By "web-shop-4dfjd-s9" or "web.shop-4dfjd-s9". */
+  /** Looks up an instance name, such as "web-shop-4dfjd-s9" or "web.shop-4dfjd-s9". */
   single(name: string): readonly IndexedTask[] {
     return this.#marked(name).filter((task) => name === hostOf(task) || name === `${task.name}-${task.mark}`);
   }
 
-  /** Whether a name with dots ends in it. */
+  /** Whether `name` is a parent domain of any task name. */
   isEnd(name: string): boolean {
     return this.#ends.has(name) || this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`));
   }
@@ -82,7 +82,7 @@ export class TaskIndex {
   }
 }
 
-/** The label of this one task; a long name gives way to the mark. */
+/** Returns the DNS label of one task. A long name is truncated to fit the unique suffix. */
 export function hostOf({ mark, name }: IndexedTask): string {
   return `${labelOf(name, MAX_LABEL - mark.length - 1)}-${mark}`;
 }

@@ -1,7 +1,8 @@
 /**
- * The names below `mesos`, as mesos-dns has them. A name is taken apart when it is asked for, and its records are made as they are taken. Pure.
+ * The `mesos` zone, with the same names as Mesos-DNS. Names are parsed per query, and records are generated lazily.
+ * Pure.
  *
- * Invariant: a question costs its answer, `MAX_DRAWN` tasks or agents at most.
+ * Invariant: the cost of a query is proportional to its answer, and at most `MAX_DRAWN` tasks or agents.
  */
 import type { Random } from '../../base/random.js';
 import type { Endpoint } from '../../net/address.js';
@@ -14,9 +15,12 @@ export const DOMAIN = 'mesos';
 export type Finding =
   | { readonly kind: 'address'; readonly ip: string }
   | { readonly kind: 'service'; readonly port: number; readonly target: string }
-  /** No record, but there are names below it: resolvers that are told otherwise would not ask for those (RFC 8020). */
+  /**
+   * An empty non-terminal: no records, but names below it. NXDOMAIN would stop resolvers from querying those (RFC
+   * 8020).
+   */
   | { readonly kind: 'parent' }
-  /** There may be records of which nobody has told yet. */
+  /** Records may exist, but their data has not been received yet. */
   | { readonly kind: 'untold' };
 
 export interface Host {
@@ -25,7 +29,7 @@ export interface Host {
 }
 
 export interface Masters {
-  /** In the order of their numbers. */
+  /** All masters, in the order of their `masterN` names. */
   readonly all: readonly Host[];
   readonly leader: Host | undefined;
 }
@@ -36,19 +40,19 @@ const PARENT: Finding = { kind: 'parent' };
 const UNTOLD: Finding = { kind: 'untold' };
 const PARENTS = /^(?:_tcp|_udp|(?:_tcp\.|_udp\.)?marathon(?:\.slave)?|slave)$/;
 const OF_TASKS = /^(.+)\.marathon(\.slave)?$/;
-/** "_http._web.shop._tcp", with or without the first. */
+/** Matches an SRV name such as "_http._web.shop._tcp". The port name is optional. */
 const SERVICE = /^(?:_([^.]+)\.)?_([^_]+)\._(tcp|udp)$/;
 
 export class Zone {
   readonly tasks = new TaskIndex();
-  /** All have been told once; from then on it is what was last known. */
+  /** True once a complete snapshot has arrived. From then on, the last known data is served. */
   hasTasks = false;
   hasAgents = false;
   masters: Masters | undefined;
   scheduler: Host | undefined;
-  /** Of whoever answers. */
+  /** IP addresses of this name server. */
   ownIps: readonly string[] = [];
-  /** undefined: it has not come back to the master that leads now. */
+  /** Endpoint by agent id. Undefined if the agent has not re-registered with the current leader. */
   readonly #agents = new Map<string, Endpoint | undefined>();
   readonly #agentIds = new Bag<string>();
   readonly #random: Random;
@@ -61,19 +65,22 @@ export class Zone {
     return this.#agents.keys();
   }
 
-  /** Without `at` it is where it was. */
+  /** Adds or updates an agent. If `at` is undefined, its previous endpoint is kept. */
   putAgent(id: string, at: Endpoint | undefined): void {
     this.#agents.set(id, at ?? this.#agents.get(id));
     this.#agentIds.add(id);
   }
 
-  /** Its tasks are not handed out either. */
+  /** Removes an agent, which also hides its tasks. */
   removeAgent(id: string): void {
     this.#agents.delete(id);
     this.#agentIds.delete(id);
   }
 
-  /** `name`: in lower case, without the domain. Tasks and agents in random order; a record may come twice. Nothing: there is no such name. */
+  /**
+   * Looks up a lower-case name without the domain. Tasks and agents come in random order, and duplicates are possible.
+   * No results means NXDOMAIN.
+   */
   *find(name: string): Generator<Finding, void> {
     if (PARENTS.test(name)) yield PARENT;
     yield* this.#ofCluster(name);
@@ -140,7 +147,7 @@ export class Zone {
   }
 }
 
-/** Whatever has a name has an address: without one it is not known yet. */
+/** Converts IPs to results. An empty list means that the address is not known yet, because every named host has one. */
 function addresses(ips: readonly string[] = []): readonly Finding[] {
   return ips.length === 0 ? [UNTOLD] : ips.map((ip) => ({ kind: 'address', ip }));
 }
@@ -149,7 +156,10 @@ function service(at: { readonly port: number } | undefined, target: string): Fin
   return at === undefined ? UNTOLD : { kind: 'service', port: at.port, target };
 }
 
-/** A port of the agent goes with the agent's address: at a task's own address, where mesos-dns would lead, nobody listens on it. */
+/**
+ * Yields a task's SRV records. Unlike in Mesos-DNS, a host port targets the agent's address, because it is not open on
+ * the task's own.
+ */
 function* servicesOf(task: IndexedTask, protocol: string, portName: string | undefined): Generator<Finding, void> {
   for (const { isOfAgent, name = '', number, protocols } of task.ports) {
     if (!protocols.some((each) => each === protocol) || (portName !== undefined && labelOf(name) !== portName))
@@ -159,7 +169,7 @@ function* servicesOf(task: IndexedTask, protocol: string, portName: string | und
   }
 }
 
-/** For both protocols: an agent gives away numbers. */
+/** Yields SRV records for all host ports regardless of protocol, because a port resource covers both TCP and UDP. */
 function* servicesOnAgent(task: IndexedTask): Generator<Finding, void> {
   for (const { isOfAgent, number } of task.ports)
     if (isOfAgent) yield { kind: 'service', port: number, target: `${hostOf(task)}.marathon.slave` };

@@ -1,5 +1,6 @@
 /**
- * What the services port takes from its master: who a caller is, the rules, and the audit log. The port keeps no accounts and caches no answers.
+ * Authentication, authorization rules and audit logging for the services API, all provided by the master. This process
+ * stores no accounts and caches no results.
  */
 import type { Auditor } from '../../http/audit/auditor.js';
 import type { Proven } from '../../http/authenticator.js';

@@ -1,4 +1,4 @@
-/** A request as routes see it: who asks, what they send, and what they ask it of. */
+/** Request context for routes: the caller, the query and body, and the active scheduler. */
 import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
@@ -13,7 +13,7 @@ import { MESSAGE_HEADER, readMessage } from './change-message.js';
 import type { Permissions } from './permissions.js';
 import { isRefusal, notAnObject, Refusal } from './reply.js';
 
-/** A JSON object, as somebody sent it. */
+/** An unvalidated JSON object from a request. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 const APP_ID = /(?<!\S)\/[\w./-]*\w/g;
@@ -34,14 +34,14 @@ export class ApiRequest {
     private readonly publish: (event: Pick<Told, 'body' | 'subjects' | 'type'>) => void,
   ) {}
 
-  /** Publishes an event about this request's change, with what only HTTP knows. */
+  /** Publishes an event about this request's change, with details that only the HTTP layer has. */
   readonly tell = (type: string, body: Told['body']): void => this.publish({ type, body, subjects: this.#subjects });
 
   readonly warn: OnWarnings = (warnings) => {
     for (const warning of warnings) this.warnings.push(warning);
   };
 
-  /** HEAD is a GET whose answer has no body. */
+  /** The request method, with HEAD mapped to GET. */
   get method(): string {
     return this.exchange.method === 'HEAD' ? 'GET' : this.exchange.method;
   }
@@ -56,18 +56,21 @@ export class ApiRequest {
     return host === undefined ? path : `${this.exchange.isEncrypted ? 'https' : 'http'}://${host}${path}`;
   }
 
-  /** Anything but "true" is false: clients write `force=undefined`, too. Those in Python write "True". */
+  /**
+   * Reads a boolean query parameter. Only "true" in any case is true: clients also send `force=undefined`, and Python
+   * clients send "True".
+   */
   flag(name: string, otherwise = false): boolean {
     const value = this.query.get(name);
     return value === null || value === '' ? otherwise : value.toLowerCase() === 'true';
   }
 
-  /** Our commands and pages change pods as they change apps, and say so. To clients of Marathon no pod is an app. */
+  /** Whether the client wants app routes to handle pods too. The CLI and web UI do; Marathon clients do not. */
   get takesPodsAsApps(): boolean {
     return this.exchange.header('mesoctl-pods') === 'as-apps';
   }
 
-  /** Who changes something, and why. */
+  /** The author and message of the change, for the app's history. */
   get note(): ChangeNote {
     const message = readMessage(this.exchange.header(MESSAGE_HEADER));
     return { principal: this.rights.caller.principal, message };

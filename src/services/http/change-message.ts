@@ -1,15 +1,18 @@
-/** Why somebody changes an app, in a header: UTF-8, as curl sends it. Node has a letter for each byte of a header. */
+/**
+ * Encodes and decodes the header that carries the reason for a change. It is UTF-8, as curl sends it; Node represents
+ * each header byte as one character.
+ */
 import { isUtf8 } from 'node:buffer';
 
 export const MESSAGE_HEADER = 'mesoctl-message';
 export const MAX_MESSAGE_CHARS = 1_000;
 
-/** A header has one line. */
+/** Encodes a message as a single-line header value. */
 export function writeMessage(message: string): string {
   return Buffer.from(message.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()).toString('latin1');
 }
 
-/** What is not UTF-8 is Latin-1, as Python and browsers send it. */
+/** Decodes the header as UTF-8, falling back to Latin-1, which Python and browsers send. */
 export function readMessage(header: string | undefined): string | undefined {
   if (header === undefined || header === '') return undefined;
   const bytes = Buffer.from(header, 'latin1');

@@ -1,7 +1,8 @@
 /**
- * Streams of events as `text/event-stream`. There is no replay: who connects hears what happens from then on.
+ * Server-sent event streams. There is no replay: a subscriber gets only events from after it connected.
  *
- * Invariants: a reader gets only the events of apps and jobs that it may see. A reader that stops reading is cut off after `MAX_WAITING` events or `MAX_WAITING_BYTES`; nobody else waits for it.
+ * Invariants: a subscriber gets only the events of apps and jobs that it may see. A stalled subscriber is disconnected
+ * after `MAX_WAITING` events or `MAX_WAITING_BYTES`, and never delays the others.
  */
 import { systemClock } from '../../base/system/clock.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
@@ -12,16 +13,16 @@ import { timestamp } from './marathon/times.js';
 import type { Permissions } from './permissions.js';
 import type { StreamRevocation } from './stream-revocation.js';
 
-/** As Marathon's `event_stream_max_outstanding_messages`. */
+/** Maximum number of queued events per subscriber, like Marathon's `event_stream_max_outstanding_messages`. */
 const MAX_WAITING = 1_024;
-/** A burst of more is no fault of the reader: it has so long to take it. */
+/** How long a subscriber may take to read a burst that exceeds `MAX_WAITING`. */
 const BURST_MS = 2_000;
 const MAX_WAITING_BYTES = 16 * 1024 * 1024;
-/** How often it is looked whether readers keep up, and whether this process still schedules. */
+/** Interval of the check for slow subscribers and for loss of leadership. */
 const LOOK_MS = 1_000;
 const KEEP_ALIVE_MS = 5_000;
 const STALL_MS = 75_000;
-/** python3-marathon ends at types that it does not know: those who want them name them. */
+/** Event types that Marathon clients must request by name, because python3-marathon fails on unknown types. */
 const BY_NAME_ONLY = /^scheduler_/;
 const KEEP_ALIVE = Buffer.from('\n');
 
@@ -30,10 +31,10 @@ interface Reader {
   readonly remoteIp: string;
   readonly types: ReadonlySet<string>;
   readonly isLight: boolean;
-  /** Also of what Marathon knows nothing of. */
+  /** True if the subscriber also gets mesoctl's own events. */
   readonly hasOurs: boolean;
   readonly writer: StreamWriter;
-  /** Written since the reader had taken everything, and when that was. */
+  /** Number of events written since the queue was last empty, which was at `behindSinceMs`. */
   waiting: number;
   behindSinceMs: number;
 }
@@ -47,13 +48,13 @@ export class EventStreams {
   readonly #current: () => Services | undefined;
   readonly #revocation: StreamRevocation;
 
-  /** `current`: undefined while this process does not schedule. */
+  /** `current` returns the scheduler, or undefined on a standby. */
   constructor(current: () => Services | undefined, revocation: StreamRevocation) {
     this.#current = current;
     this.#revocation = revocation;
   }
 
-  /** `hasOurs`: events of `/mesoctl/v1` too, which strict clients of Marathon do not know. */
+  /** Opens an event stream. `hasOurs` includes mesoctl's own events, which strict Marathon clients reject. */
   open(
     { exchange, rights, services }: ApiRequest,
     { hasOurs, headers }: { readonly hasOurs: boolean; readonly headers: Readonly<Record<string, string>> },
@@ -90,12 +91,12 @@ export class EventStreams {
     this.#onTold(eventOf('event_stream_attached', { remoteAddress: remoteIp }), reader);
   }
 
-  /** What happens here and not in the core. */
+  /** Publishes an event that originates in the HTTP layer. */
   tell(type: string, body: Told['body'], subjects?: Told['subjects']): void {
     this.#onTold({ ...eventOf(type, body), subjects });
   }
 
-  /** This process schedules no more, or ends: readers connect again, and find who does. */
+  /** Closes all streams on shutdown or loss of leadership. Subscribers reconnect to the new scheduler. */
   close(): void {
     this.#stop?.();
     this.#stop = undefined;
@@ -136,7 +137,7 @@ export class EventStreams {
   }
 
   #look(): void {
-    // Whoever schedules now has the events.
+    // The term has ended, so subscribers must reconnect to the new scheduler.
     if (this.#current() !== this.#services) {
       this.close();
       return;
@@ -177,7 +178,7 @@ function cutIfBehind({ behindSinceMs, waiting, writer }: Reader): void {
   if (writer.queuedBytes > 0 && waiting > MAX_WAITING && performance.now() - behindSinceMs > BURST_MS) writer.destroy();
 }
 
-/** JSON has no line ends of its own, so it is one `data:` line. */
+/** Encodes a server-sent event. The JSON has no line breaks, so it is one `data:` line. */
 function writeEvent({ at, body, type }: Told, isLight: boolean): Buffer {
   const { plan } = body;
   const light = isLight && typeof plan === 'object' ? { ...body, plan: withoutGroups(plan) } : body;
@@ -185,7 +186,7 @@ function writeEvent({ at, body, type }: Told, isLight: boolean): Buffer {
   return Buffer.from(`event: ${type}\ndata: ${data}\n\n`);
 }
 
-/** Of a plan, what stood before and after it: nothing, and strict clients want the keys. */
+/** Removes a plan's `original` and `target`. They are always empty and exist only for strict clients. */
 function withoutGroups(plan: object | null): object {
   return Object.fromEntries(Object.entries(plan ?? {}).filter(([key]) => key !== 'original' && key !== 'target'));
 }

@@ -1,4 +1,4 @@
-/** Which path does what: each API has a list of patterns, of which the first that fits counts. Pure. */
+/** Matches a request against an API's route table. The first matching pattern wins. Pure. */
 import { Refusal } from './reply.js';
 
 type Ways<Way> = Readonly<Partial<Record<'get' | 'post' | 'put' | 'patch' | 'delete', Way>>>;
@@ -7,12 +7,15 @@ export type Paths<Way> = readonly (readonly [pattern: RegExp, ways: Ways<Way>])[
 
 export interface FoundWay<Way> {
   readonly way: Way;
-  /** What the pattern found, in its order; "": nothing. */
+  /** The pattern's first two capture groups; "" if absent. */
   readonly first: string;
   readonly second: string;
 }
 
-/** `path`: below `base`, percent-decoded, without slashes at its ends. */
+/**
+ * Returns the matching route, or a 404 or 405 error. `path` is relative to `base`, percent-decoded, without leading or
+ * trailing slashes.
+ */
 export function findWay<Way>(
   paths: Paths<Way>,
   { base, method, path }: { readonly base: string; readonly method: string; readonly path: string },

@@ -1,4 +1,4 @@
-/** Long lists as JSON, over as many turns of the event loop as it takes: others have their turn after each few milliseconds. */
+/** Serializes long lists as JSON, yielding to the event loop every few milliseconds. */
 import { BodyPart } from '../../http/body-parts.js';
 
 const SLICE_MS = 5;
@@ -14,7 +14,7 @@ export async function inSlices<Item>(items: Iterable<Item>, each: (item: Item) =
   }
 }
 
-/** `write`: what an item adds to the list, none, one or several. */
+/** Serializes `items` as a JSON array. `write` returns zero or more elements for each item. */
 export async function listInSlices<Item>(
   items: Iterable<Item>,
   write: (item: Item) => readonly object[],

@@ -1,4 +1,4 @@
-/** Numbers for monitoring, by Marathon's names: as JSON in the manner of Dropwizard, and as text for Prometheus. */
+/** Metrics with Marathon's names, as Dropwizard JSON and as Prometheus text. */
 import type { ServicesView } from '../core/view.js';
 import { appsAndPodsOf } from './marathon/app-list.js';
 import { countTasks } from './marathon/task-json.js';
@@ -11,7 +11,7 @@ interface Gauge {
   readonly value: number;
 }
 
-/** Of the format, as its readers check it. */
+/** Dropwizard format version, which consumers check. */
 const VERSION = '4.0.0';
 
 export function metricsAsJson(view: ServicesView | undefined): Reply {
@@ -36,7 +36,7 @@ export function metricsAsText(view: ServicesView | undefined, visible?: VisibleS
   return { status: 200, contentType: 'text/plain; version=0.0.4', body: lines.join('') };
 }
 
-/** Without a view: of a process that does not schedule. Its numbers of apps would be counted twice. */
+/** Returns the gauges. A standby has no `view` and reports only process metrics, so apps are not counted twice. */
 function gaugesOf(view: ServicesView | undefined): Gauge[] {
   const ofProcess = [
     gauge('marathon.uptime.gauge.seconds', 'How long this process has been running.', process.uptime()),

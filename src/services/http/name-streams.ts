@@ -1,4 +1,4 @@
-/** `/mesoctl/v1/names`: how processes that do not schedule learn what their DNS is to say. A line of JSON for each `TaskNews`. */
+/** `/mesoctl/v1/names`: streams task records to the DNS servers of standby processes, one JSON line per `TaskNews`. */
 import type { StreamLimits, StreamWriter } from '../../http/stream-writer.js';
 import { feedTasks } from '../dns/task-feed.js';
 import type { Services } from '../shell/services.js';
@@ -6,9 +6,9 @@ import type { ApiRequest } from './api-request.js';
 import { json, type Reply } from './reply.js';
 import type { StreamRevocation } from './stream-revocation.js';
 
-/** There is one for each master. */
+/** Maximum number of streams. Normally there is one per master. */
 const MAX_READERS = 32;
-/** The feed waits at the backlog, so the queue never gets much longer. */
+/** The feed pauses at `backlogBytes`, so the queue never grows much beyond that. */
 const LIMITS: StreamLimits = {
   backlogBytes: 2 ** 20,
   maxQueuedBytes: 2 ** 24,
@@ -21,7 +21,7 @@ export class NameStreams {
   readonly #current: () => Services | undefined;
   readonly #revocation: StreamRevocation;
 
-  /** `current`: undefined while this process does not schedule. */
+  /** `current` returns the scheduler, or undefined on a standby. */
   constructor(current: () => Services | undefined, revocation: StreamRevocation) {
     this.#current = current;
     this.#revocation = revocation;

@@ -1,4 +1,4 @@
-/** `/mesoctl/v1`: what Marathon has no place for, in one answer each. Commands and views are made of it. */
+/** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
 import { absoluteId } from '../spec/app-id.js';
 import type { ApiRequest } from './api-request.js';
 import { findWay, type Paths } from './find-way.js';
@@ -30,7 +30,7 @@ export const OWN_PATHS: Paths<Way> = [
   [/^dry-run\/jobs\/([^/]+)$/, { put: (request, id) => putJob(withoutReceipt(request), id, { isDryRun: true }) }],
 ];
 
-/** `path`: below `/mesoctl/v1`, without slashes at its ends. */
+/** Dispatches an extension API request. `path` is relative to `/mesoctl/v1`, without leading or trailing slashes. */
 export function answerOwn(request: ApiRequest, path: string): Reply | Promise<Reply> {
   const found = findWay(OWN_PATHS, { base: '/mesoctl/v1', method: request.method, path });
   return isRefusal(found) ? found : found.way(request, found.first, found.second);

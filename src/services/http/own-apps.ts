@@ -60,7 +60,7 @@ export function showApp({ rights, services }: ApiRequest, id: string): Reply {
   const app = view.apps.get(id);
   if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
   const now = Date.now();
-  // Those of an app that had this id before may be of another role.
+  // Reservations of an earlier app with this id may belong to another role.
   const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
   return json({
     ...reportOf(view, app, deploymentsByApp(view).get(id), now),
@@ -82,14 +82,14 @@ export function instanceReportsOf(view: ServicesView, app: App, now: number): No
   }));
 }
 
-/** It may have had a role that the caller does not see. */
+/** Returns the app's versions, except those with a role that the caller may not see. */
 export function showHistory({ rights, services: { view } }: ApiRequest, id: string): Reply {
   const app = view.apps.get(id);
   if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
   return json({ versions: view.versionsOf(id).filter(({ spec }) => rights.maySee(spec)) } satisfies AppHistory);
 }
 
-/** Also while it is being deleted: people watch it go. */
+/** Builds an app's report. Apps that are being deleted have one too, so users can follow the deletion. */
 export function reportOf(
   view: ServicesView,
   app: App,

@@ -27,7 +27,7 @@ function unknownJob(id: string): Refusal {
   return new Refusal(404, `Job '${id}' does not exist`);
 }
 
-/** Whether there is one or not; what is not named gets its default. */
+/** Creates or replaces a job. Omitted fields get their defaults. */
 export async function putJob(request: ApiRequest, id: string, { isDryRun = false } = {}): Promise<Reply> {
   const fields = await request.readFields();
   const before = request.services.jobs.jobs.get(id);
@@ -40,7 +40,7 @@ export async function putJob(request: ApiRequest, id: string, { isDryRun = false
   return withWarnings(await reply, jobWarnings(fields, spec));
 }
 
-/** Now, with `env` beside that of the job and `args` in place of its command. */
+/** Starts a run immediately. `env` is added to the job's environment, and `args` replaces its command. */
 export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;
@@ -54,7 +54,7 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
   return askFor(request, { type: 'run-job', jobId: id, args, env, isAttached }, 201, writeNewRun);
 }
 
-/** The body is optional. */
+/** Starts a new run that repeats a finished one. The body is optional. */
 export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
   const fields = await request.readFields();
   const isAttached = !isRefusal(fields) && fields.attached === true;

@@ -1,6 +1,6 @@
 /**
- * Access control for a process that was started by hand and has no master beside it. It sends the credentials of each request to WHOAMI.
- * It does not have the masters' --acls, so it refuses every caller that they restrict.
+ * Access control for a standalone services process, one that no master started. It checks each request's credentials
+ * with WHOAMI. It does not have the masters' --acls, so it rejects every caller that they restrict.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { reject } from '../../base/rejection.js';

@@ -1,4 +1,4 @@
-/** What a route answers, and how Marathon words what went wrong. Clients tell answers apart by these bodies. */
+/** Route responses and Marathon's error formats. Clients match on these bodies. */
 import type { BodyPart } from '../../http/body-parts.js';
 
 export interface Reply {
@@ -9,7 +9,7 @@ export interface Reply {
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** A refusal: a value, so that whoever reads a request can hand it on. */
+/** An HTTP error response. It is returned rather than thrown, so request parsers can pass it to the route. */
 export class Refusal implements Reply {
   readonly body: string;
 
@@ -31,7 +31,7 @@ export function json(value: unknown, options: Pick<Reply, 'headers'> & { readonl
   return { status: options.status ?? 200, body: JSON.stringify(value), headers: options.headers };
 }
 
-/** Something is wrong at a place of the JSON. */
+/** Returns a 422 validation error for the JSON field at `path`. */
 export function invalid(message: string, path: string, error: string): Refusal {
   return new Refusal(422, message, { details: [{ path, errors: [error] }] });
 }

@@ -1,4 +1,4 @@
-/** Answers of our own API below `/mesoctl/v1`, as JSON; what `mesoctl app` and `mesoctl job`, `top` and the web UI show is made of them. */
+/** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 import type { EndedTask } from '../core/ended-tasks.js';
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
@@ -44,13 +44,13 @@ export interface AppReport {
 }
 
 /**
- * GET /mesoctl/v1/apps?first=100&text=shop: what a screen has room for, problems first, of those that the words of `text` fit (client/app-order.ts).
- * The counts are of all.
+ * Response of GET /mesoctl/v1/apps?first=100&text=shop: the first apps that match `text`, problems first
+ * (client/app-order.ts). The counts are not limited by `first`.
  */
 export interface FirstApps {
   readonly apps: readonly AppReport[];
   readonly total: number;
-  /** That have as many instances ready as are wanted. */
+  /** Number of apps with all desired instances ready. `fitting` is the number that match the filter. */
   readonly complete: number;
   readonly fitting: number;
 }
@@ -61,7 +61,7 @@ export interface ProblemsReport {
   readonly problems: readonly ServiceProblem[];
 }
 
-/** GET /mesoctl/v1/histories/ID: the app as it is, then as it was. */
+/** Response of GET /mesoctl/v1/histories/ID: the app's versions, newest first. */
 export interface AppHistory {
   readonly versions: readonly App[];
 }

@@ -1,6 +1,6 @@
 /**
- * The port of services: Marathon's API and our own, behind the same guards as the masters' (../../http). The process that schedules answers; the
- * others pass on.
+ * HTTP server for the Marathon, Metronome and extension APIs, with the same request guards as the masters (../../http).
+ * The active scheduler handles requests; standbys forward them.
  */
 import type { Logger } from '../../base/system/logger.js';
 import type { Access } from '../../http/access.js';
@@ -36,25 +36,25 @@ import { passOn, readiness, type StandbyOptions } from './standby.js';
 import { StreamRevocation } from './stream-revocation.js';
 
 export interface ServicesHttpOptions {
-  /** undefined: this process does not schedule. */
+  /** Returns this process's scheduler, or undefined on a standby. */
   services(): Services | undefined;
-  /** Who does in its place, as far as it is known. */
+  /** Returns the active scheduler's address on a standby, if known. */
   holder(): Address | undefined;
   readonly ip: string;
-  /** 0: any that is free. */
+  /** Port to listen on; 0 picks a free one. */
   readonly port: number;
-  /** By which others reach this machine. */
+  /** The advertised hostname of this machine. */
   readonly hostname: string;
-  /** Further names of this machine, for the guard of Host. */
+  /** Additional hostnames accepted in the Host header. */
   readonly names?: readonly string[] | undefined;
   readonly masters: readonly Address[];
-  /** Of the cluster's nodes, PEM; undefined: masters speak plain HTTP. */
+  /** Returns the cluster's CA certificates as PEM. Undefined if the masters use plain HTTP. */
   readonly authorities?: (() => readonly string[] | undefined) | undefined;
-  /** undefined: plain HTTP. */
+  /** TLS settings of the listener. Undefined for plain HTTP. */
   readonly secure?: SecurePort | undefined;
-  /** Whom to believe to be another one of these processes; undefined: they speak plain HTTP. */
+  /** TLS verification for connections to other services processes. Undefined if they use plain HTTP. */
   readonly trust?: Trust | undefined;
-  /** Whom tasks run as that name nobody. */
+  /** Unix user for tasks that specify none. */
   readonly defaultUser: string;
   /** Undefined if no master started this process. The masters are then asked over HTTP. */
   readonly accessControl?: AccessControl | undefined;
@@ -81,9 +81,9 @@ const FORM: AnswerForm = {
 const OPEN: Access = { realm: 'open', need: 'nothing' };
 /** Only the process that schedules knows the caller, so `admit` checks the level and authorize-change.ts the object. */
 const KNOWN: Access = { realm: 'extension', need: 'nothing' };
-/** The caller of a request that is forwarded. This process does nothing else for it. */
+/** Placeholder caller on a standby, which forwards requests without authenticating them. */
 const NOT_ASKED: Caller = { proof: 'none' };
-/** The dcos tools put one of these in front. */
+/** Path prefixes that the DC/OS tools add. */
 const PREFIXES = ['service/marathon', 'service/metronome'];
 
 export async function startHttp(options: ServicesHttpOptions): Promise<ServicesHttp> {
@@ -133,7 +133,7 @@ class ServicesPort {
     };
   }
 
-  /** undefined also while what is wanted is still being read. */
+  /** The active scheduler. Undefined on a standby, and while the stored state is loading. */
   get #scheduling(): Services | undefined {
     const services = this.#options.services();
     return services?.view.isLoaded === true ? services : undefined;
@@ -150,7 +150,7 @@ class ServicesPort {
 
   #routes(): Router {
     const router = new Router(PREFIXES);
-    // Who comes with a browser looks for pages; the masters have them.
+    // Redirect browsers to a master, which serves the web UI.
     router.add('/', { methods: ['GET'], access: OPEN, handle: (exchange) => this.#showMaster(exchange) });
     router.add('/ping', {
       methods: ['GET'],
@@ -169,7 +169,7 @@ class ServicesPort {
       router.add(path, {
         methods: ['GET'],
         access: KNOWN,
-        // Each process has its own: whoever watches asks all of them.
+        // Metrics are per process and are not forwarded, so monitoring scrapes every process.
         handle: (exchange) => {
           const services = exchange.caller === NOT_ASKED ? undefined : this.#scheduling;
           const rights = this.#permissionsOf(exchange);
@@ -235,11 +235,13 @@ class ServicesPort {
     return new Permissions(caller, this.#access.approver, this.#options.defaultUser);
   }
 
-  /** Of this process, when it is known who asks; undefined: the request is answered. */
+  /**
+   * Returns the local scheduler for an authenticated request. Undefined if the request has been forwarded or rejected.
+   */
   async #servicesFor(exchange: Exchange): Promise<Services | undefined> {
     if (this.#scheduling === undefined || exchange.caller === NOT_ASKED) {
       if ((await passOn(exchange, this.#standby)) === 'answered') return undefined;
-      // It came while nobody scheduled, so nobody was asked yet.
+      // The request arrived before this process took over, so it has not been authenticated yet.
       const proven = await this.#authenticate(exchange);
       if (proven instanceof Unproven) {
         exchange.reject(proven.rejection, proven.headers);
@@ -309,7 +311,7 @@ function send(exchange: Exchange, { body, contentType = 'application/json', head
   });
 }
 
-/** Without slashes at its ends, and without what the dcos tools put before it. */
+/** Returns the path after `at`, without any DC/OS prefix and without leading or trailing slashes. */
 function pathBelow(at: string, path: string): string {
   let from = path.indexOf(at) + at.length;
   let to = path.length;

@@ -1,9 +1,9 @@
 /**
- * What a process does with requests while another one schedules: it passes them on, and the answer back. Clients are given the addresses of all
- * and expect each to answer.
+ * Proxies requests from a standby to the active scheduler. Clients are configured with all addresses and expect each to
+ * respond.
  *
- * Invariants: a request passes each process once at most. A change that the scheduler may have seen is never sent again; if its answer is lost, the
- * status is 504.
+ * Invariants: a request passes through each process at most once. A change that the scheduler may have received is
+ * never resent; if its response is lost, the status is 504.
  */
 import type { ClientRequest, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,10 +16,10 @@ import { json, type Reply } from './reply.js';
 
 export const VIA = 'X-Marathon-Via';
 const CONNECT_MS = 3_000;
-/** A change may wait for the store; a large list takes its time. */
+/** Response timeout. A change may wait for the store, and a large list is slow to build. */
 const ANSWER_MS = 30_000;
 const LOOK_MS = 100;
-/** After the one that schedules is lost another one takes its place within so long, mostly. */
+/** How long a request waits for an active scheduler. Most takeovers finish within this time. */
 const PATIENCE_MS = 8_000;
 
 const NOBODY_SCHEDULES = 'Could not determine the current leader';
@@ -27,7 +27,7 @@ const OUTCOME_UNKNOWN =
   'The connection to the scheduler was lost before it answered, so the change may or may not take effect. Check the current state, or repeat the request if it had an Idempotency-Key';
 const SOON = { 'Retry-After': '1' };
 
-/** Of one connection (RFC 9110, 7.6.1), or written anew here. */
+/** Headers that are not forwarded: hop-by-hop headers (RFC 9110, 7.6.1) and those that the proxy sets. */
 const OWN_HEADERS: ReadonlySet<string> = new Set([
   'connection',
   'content-encoding',
@@ -43,21 +43,22 @@ const OWN_HEADERS: ReadonlySet<string> = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-/** The page that asks was judged by the Host that it sent. */
+/** Browser origin headers. They were already checked against the original Host, and are not forwarded. */
 const JUDGED = /^(?:origin|referer|sec-fetch-.*)$/;
 
 export interface StandbyOptions {
   /** HOST:PORT of this process. */
   self(): string;
-  /** Who schedules in our place. */
+  /** Returns the active scheduler's address, if known. */
   holder(): Address | undefined;
-  /** We do by now. */
+  /** Whether this process is now the active scheduler. */
   isScheduling(): boolean;
   readonly trust?: Trust | undefined;
 }
 
 /**
- * `answered`: or on its way to be. `ours`: this process schedules by now, and the caller handles the request.
+ * Forwards a request to the active scheduler. Returns `answered` once a response is sent or streaming, or `ours` if
+ * this process has taken over and the caller must handle it.
  */
 export async function passOn(exchange: Exchange, options: StandbyOptions): Promise<'answered' | 'ours'> {
   const self = options.self();
@@ -75,7 +76,7 @@ export async function passOn(exchange: Exchange, options: StandbyOptions): Promi
       status: 302,
       headers: {
         Location: `${schemeOf(options)}://${formatAddress(holder)}${exchange.originalTarget}`,
-        // Readers of events go on elsewhere, and some keep this connection as long as it lasts.
+        // Some event clients would otherwise keep this connection open after following the redirect.
         Connection: 'close',
       },
     });

@@ -1,4 +1,4 @@
-/** Requests for jobs: what they change, and the answer. */
+/** Handles requests that change jobs and runs. */
 import type { Random } from '../../base/random.js';
 import type { JobsHost } from '../core/jobs-part.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
@@ -20,13 +20,13 @@ export interface JobsDesk {
   readonly random: Random;
 }
 
-/** What one run has in place of its job's command, and beside its variables. */
+/** Per-run overrides: a replacement command and additional environment variables. */
 type Given = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
 
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
-/** Live ones of one job. */
+/** Maximum number of active runs per job. */
 export const MOST_LIVE = 1_000;
 
 export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
@@ -68,7 +68,7 @@ function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host,
     };
   if (isDryRun) return { type: 'done' };
   const kept = { ...spec, schedules };
-  // A time that has just come is served, whoever changes something else meanwhile.
+  // Keep the due time if the schedules are unchanged, so that an unrelated edit does not skip a run that is just due.
   const isSame = before !== undefined && timesOf(before.spec.schedules) === timesOf(schedules);
   const nextDueAt = isSame ? before.nextDueAt : nextDueOf(kept, now, nextDue);
   const changedAt = Math.max(now, before === undefined ? 0 : Date.parse(before.version) + 1);
@@ -83,7 +83,7 @@ function timesOf(schedules: readonly Schedule[]): string {
   return JSON.stringify(schedules.map(({ cron, dialect, enabled, timezone }) => [cron, dialect, timezone, enabled]));
 }
 
-/** What was due while it was off is not caught up with. */
+/** Enables or disables all schedules of a job. Runs that were due while it was disabled are not made up. */
 function switchJob(job: Job, isEnabled: boolean, desk: JobsDesk): JobAnswer {
   const { spec } = job;
   if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule: it runs only when asked to`);
@@ -135,7 +135,7 @@ function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobsDesk)
   return { type: 'done' };
 }
 
-/** Of the job as it is now: whoever retries has often mended it. */
+/** Repeats a run with the job's current definition, because users often fix the job before retrying. */
 function retryRun(job: Job, { isAttached, runId }: RetryRun, desk: JobsDesk): JobAnswer {
   const run = desk.book.runsOf(job.spec.id).find(({ id }) => id === runId);
   if (run === undefined) return unknownRun(job.spec, runId);

@@ -1,4 +1,4 @@
-/** What becomes of the due times of a job: which of them run now, and which come to nothing. Pure. */
+/** Decides which due times of a job start a run and which were missed. Pure. */
 import type { JobSpec, Schedule } from './job-spec.js';
 import type { Job, Run } from './protocol.js';
 import type { When } from './schedule/next-due.js';
@@ -8,26 +8,32 @@ export type NextDue = (when: When, after: number) => number | undefined;
 export interface DueTime {
   readonly at: number;
   readonly schedule: Schedule;
-  /** So long ago that it does not run any more. */
+  /** True if it is too late to start this run. */
   readonly isMissed: boolean;
 }
 
-/** Nobody is punctual to the millisecond, and many may be due at once. */
+/** Minimum allowed lateness of a run, because timers are imprecise and many jobs may be due at once. */
 export const SLACK_MS = 60_000;
-/** So far the clock may be put back and what is due then has run: it comes again when the clock has caught up. */
+/**
+ * Largest backward clock step that leaves due times unchanged. Runs are not repeated; the schedule resumes when the
+ * clock has caught up.
+ */
 const CATCHES_UP_MS = 3 * 60 * 60_000;
-/** Between two due times. */
+/** Minimum interval between two due times. */
 const SHORTEST_MS = 60_000;
-/** In a history; of more only the first are told. */
+/** Maximum number of missed runs recorded at once. Only the earliest are recorded. */
 const MOST_MISSED = 20;
 
-/** Of all its schedules; undefined: never again. */
+/** Returns the next due time across all enabled schedules, or undefined if there is none. */
 export function nextDueOf({ schedules }: JobSpec, after: number, nextDue: NextDue): number | undefined {
   const times = schedules.flatMap((schedule) => (schedule.enabled ? (nextDue(schedule, after) ?? []) : []));
   return times.length === 0 ? undefined : Math.min(...times);
 }
 
-/** Its due time was worked out by a clock that was far ahead: the job would wait until that time really comes. */
+/**
+ * Whether the due time was computed while the clock was far ahead. Unless it is recomputed, the job would be idle until
+ * then.
+ */
 export function isDueTooLate({ nextDueAt = 0, version }: Job, runs: readonly Run[], now: number): boolean {
   const limit = now + CATCHES_UP_MS;
   return nextDueAt > limit && (Date.parse(version) > limit || runs.some(({ dueAt }) => dueAt > limit));
@@ -36,11 +42,11 @@ export function isDueTooLate({ nextDueAt = 0, version }: Job, runs: readonly Run
 export interface DueTimes {
   /** Oldest first. Only the newest may run: the others were missed. */
   readonly times: readonly DueTime[];
-  /** After now; undefined: never again. */
+  /** The next future due time, or undefined if there is none. */
   readonly next: number | undefined;
 }
 
-/** From `first` to `now`. */
+/** Returns the due times from `first` to `now`. */
 export function dueTimes(spec: JobSpec, first: number, now: number, nextDue: NextDue): DueTimes {
   const second = nextDueOf(spec, first, nextDue);
   if (second === undefined || second > now) return { times: [dueAt(spec, first, now, nextDue)], next: second };
@@ -63,7 +69,7 @@ export function latenessOf({ startingDeadlineSeconds }: Schedule): number {
   return Math.max(SLACK_MS, startingDeadlineSeconds * 1000);
 }
 
-/** Nobody may have looked for weeks: halving the time finds it without counting them all. */
+/** Finds the latest past due time by binary search, because the scheduler may have been down for weeks. */
 function newestDue(spec: JobSpec, known: number, now: number, nextDue: NextDue): number {
   let newest = known;
   for (let end = now; end - newest >= SHORTEST_MS; ) {
@@ -75,7 +81,7 @@ function newestDue(spec: JobSpec, known: number, now: number, nextDue: NextDue):
   return newest;
 }
 
-/** The first that names that time. */
+/** Returns the first enabled schedule that is due at `at`. */
 function scheduleAt({ schedules }: JobSpec, at: number, nextDue: NextDue): Schedule {
   const enabled = schedules.filter((schedule) => schedule.enabled);
   const [only] = enabled;

@@ -1,4 +1,7 @@
-/** Ended runs of a job, newest first: some of each kind, so that what happens often does not push out what went wrong. */
+/**
+ * History of a job's finished runs, newest first. Each outcome has its own limit, so frequent successes do not evict
+ * failures.
+ */
 import type { Run, RunTotals } from './protocol.js';
 import { isOver } from './run.js';
 

@@ -1,4 +1,4 @@
-/** Jobs and their runs: what is stored, and what others may read. Every change of a record goes through here, and into the store. */
+/** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 import type { JobsHost } from '../core/jobs-part.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
@@ -9,7 +9,7 @@ const NONE: ReadonlyMap<string, Run> = new Map();
 
 export class JobBook implements JobsView {
   readonly jobs = new Map<string, Job>();
-  /** By job, in the order in which they began. */
+  /** Active runs by job id, in start order. */
   readonly #live = new Map<string, Map<string, Run>>();
   readonly #ended = new Map<string, readonly Run[]>();
   #endedCount = 0;
@@ -23,7 +23,7 @@ export class JobBook implements JobsView {
       else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
       else this.#keep(record.run);
     }
-    // Its end was too much for one write.
+    // Remove active records of runs that are already in the history, left by a partly stored multi-write step.
     for (const run of [...this.live()])
       if (this.#hasEnded(run)) {
         this.#forget(run);
@@ -51,7 +51,7 @@ export class JobBook implements JobsView {
     return this.#ended.get(jobId)?.some((run) => run.id === id) === true;
   }
 
-  /** Live. */
+  /** Returns the active run with this id. */
   run(runId: string): Run | undefined {
     return this.liveOf(this.#jobOfRun.get(runId) ?? '').get(runId);
   }
@@ -65,7 +65,7 @@ export class JobBook implements JobsView {
     host.put({ kind: 'job', job });
   }
 
-  /** One that is over goes into the history in the same write. */
+  /** Stores a run. A finished run moves into the history in the same write. */
   putRun(run: Run, host: JobsHost): void {
     const { id, jobId } = run;
     if (!isOver(run)) {
@@ -80,7 +80,7 @@ export class JobBook implements JobsView {
     tellRun(run, host);
   }
 
-  /** An ended run that somebody has told more about. */
+  /** Updates a finished run with information from a late status update. */
   correct(taskId: string, jobId: string, change: (run: Run) => Run, host: JobsHost): void {
     const runs = this.#ended.get(jobId) ?? [];
     const at = runs.findIndex((run) => run.taskId === taskId);

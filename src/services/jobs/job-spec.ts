@@ -1,4 +1,7 @@
-/** A job as it is kept: what runs (named as in Metronome's JSON, defaults filled in), and when. Seconds are numbers, sizes are MB. */
+/**
+ * The stored job definition, with Metronome's field names and all defaults filled in. Durations are in seconds and
+ * sizes in MB.
+ */
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type {
   AppContainer,
@@ -10,7 +13,7 @@ import type {
 } from '../spec/app-spec.js';
 
 export interface JobSpec {
-  /** "report", "team.report". */
+  /** Job id, such as "report" or "team.report". */
   readonly id: string;
   readonly description?: string | undefined;
   readonly labels: Readonly<Record<string, string>>;
@@ -35,9 +38,9 @@ export interface RunSpec extends ImageSettings {
   readonly role: string;
   /** The role and the user that came from the defaults of a bound account. They also apply to later definitions that name none. */
   readonly accountDefaults?: AccountDefaults | undefined;
-  /** After a failure; 0: a command never starts twice. */
+  /** Number of retries after a failure. With 0, the command starts at most once. */
   readonly retries: number;
-  /** Of the whole run; undefined: none. */
+  /** Time limit for all attempts of a run together. Undefined means no limit. */
   readonly timeoutSeconds?: number | undefined;
   /** A failure this long after the run's creation is not retried. It never kills a task. Metronome calls it `activeDeadlineSeconds`. */
   readonly retryDeadlineSeconds?: number | undefined;

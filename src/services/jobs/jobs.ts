@@ -1,8 +1,8 @@
 /**
- * Jobs beside the apps of the core: requests, due times, and what becomes of runs. Pure.
+ * The job scheduler, which runs inside the services core and handles requests, due times and run status. Pure.
  *
- * One write moves the due time of a job and makes its run, another one names the task and its agent; then the ACCEPT leaves. So whoever takes over
- * finds each due time served once, and knows whom to ask about a task.
+ * One write advances a job's due time and creates its run. A second records the task and its agent, and only then is
+ * the ACCEPT sent. After a takeover, each due time therefore has exactly one run, and every task can be reconciled.
  */
 import type { Instant } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
@@ -28,19 +28,19 @@ export interface JobsOptions {
   readonly nextDue: NextDue;
 }
 
-/** Jobs that come due in one step: each takes some tenths of a millisecond. */
+/** Maximum number of due jobs handled per step. Each takes a few tenths of a millisecond. */
 const DUE_OF_A_STEP = 10;
-/** The clock may be set while nothing happens. */
+/** Maximum sleep before a due time, so that changes of the wall clock are noticed. */
 const LOOK_AT_CLOCK_MS = 30_000;
 
 export class Jobs implements JobsPart {
   readonly #options: JobsOptions;
   readonly #book = new JobBook();
   readonly #keeper = new RunKeeper(this.#book);
-  /** By Unix ms. */
+  /** Job ids, ordered by due time in Unix ms. */
   readonly #due = new Timers<string>();
   readonly #dueHandles = new Map<string, TimerHandle>();
-  /** Runs with tasks of which the master has been asked, or will be, and has said nothing since. */
+  /** Ids of runs whose task reconciliation is pending or unanswered. */
   readonly #unheard = new Set<string>();
   #askAt: number | undefined;
   #round = 0;
@@ -124,7 +124,7 @@ export class Jobs implements JobsPart {
       if (event.outcome === 'refused') this.#keeper.put(refuse(run, host.now.unixMs), host);
       else {
         this.#unheard.add(run.id);
-        // It may still be on its way: not soon.
+        // The ACCEPT may still be in flight, so use the longest delay.
         this.#round = SLOW_ROUND;
         this.#askAt = host.now.monotonicMs + askAgainMs(SLOW_ROUND);
       }
@@ -184,7 +184,8 @@ export class Jobs implements JobsPart {
       if (isMissed) this.#book.putRun(unmadeRun(run, 'missed', now, 'nobody was there to start it'), host);
       else this.#start(run, schedule, host);
     }
-    // Last: should all this be too much for one write, the first part alone makes the same runs again, which are known.
+    // Advance the due time last. If only part of this step is stored, a repetition produces the same run ids and skips
+    // them.
     this.#setNextDue(job, nextDueAt, host);
   }
 
@@ -194,7 +195,7 @@ export class Jobs implements JobsPart {
     this.#arm(next);
   }
 
-  /** The clock was put back: some are looked at again in each step. */
+  /** Queues due times for recomputation after the clock went backwards. A few are handled in each step. */
   #reviseDueTimes(now: number): void {
     for (const job of this.#book.jobs.values()) {
       const { id } = job.spec;

@@ -20,46 +20,51 @@ export type RunState =
 export interface Job {
   readonly spec: JobSpec;
   readonly version: string;
-  /** Unix ms; undefined: never again, or no schedule. */
+  /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
 }
 
 export interface Run {
-  /** Made of job and due time, so that nothing makes it twice; by hand: random. */
+  /**
+   * Derived from the job id and due time, so a scheduled run is never created twice. Manual runs have a random suffix.
+   */
   readonly id: string;
   readonly jobId: string;
   readonly dueAt: number;
-  /** As the job was then. */
+  /** The job definition when the run was created. */
   readonly spec: JobSpec;
-  /** What of `spec` it was given by hand: its command, and variables by name. A retry gets the same. */
+  /**
+   * Which parts of `spec` were overridden for this run: the command, and environment variables by name. A retry reuses
+   * them.
+   */
   readonly given?: { readonly hasArgs: boolean; readonly variables: readonly string[] } | undefined;
   /** The client that started the run reads its output, and the run's tasks wait for that client. */
   readonly isAttached?: boolean | undefined;
   readonly state: RunState;
-  /** From 1. */
+  /** Attempt number, starting at 1. */
   readonly attempt: number;
-  /** Of the attempt, also before it is placed. No two tasks have the same, whatever became of the first. */
+  /** Task id of the current attempt, assigned before placement. It is never reused. */
   readonly taskId: string;
-  /** Its agent has told of the task: the command may have begun. */
+  /** True once the agent has reported the task, so the command may have started. */
   readonly isSeen?: boolean | undefined;
   /** The agent has reported download progress for the current task, which has not started yet. `message` has the last report. */
   readonly isDownloading?: boolean | undefined;
   /** The tasks of earlier attempts, newest first. */
   readonly earlierTasks?: readonly EndedTask[] | undefined;
-  /** Stored before its task leaves for the agent. */
+  /** The task's placement. Stored before the task is launched. */
   readonly place?: Place | undefined;
-  /** Unix ms. Of a run that waits: it may be placed from then on, and until then. */
+  /** A waiting run may be placed between `notBefore` and `startBy`, in Unix ms. */
   readonly notBefore?: number | undefined;
   readonly startBy?: number | undefined;
-  /** Others of the job end first. */
+  /** True if the run waits for the job's other runs to stop (concurrency policy REPLACE). */
   readonly isReplacing?: boolean | undefined;
-  /** It is being ended, for that. */
+  /** Why the run is being killed, if it is. */
   readonly ending?: 'timed-out' | 'stopped' | undefined;
   /** When the stop was requested, in Unix ms. The task exits later. */
   readonly stoppedAt?: number | undefined;
   /** The counts of the job's ended runs up to and including this one. They outlast the eviction of older runs. */
   readonly totals?: RunTotals | undefined;
-  /** Of the first attempt. */
+  /** When the first attempt started, in Unix ms. */
   readonly startedAt?: number | undefined;
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
@@ -77,7 +82,7 @@ export interface RunTotals {
 export type JobRecord =
   | { readonly kind: 'job'; readonly job: Job }
   | { readonly kind: 'run'; readonly run: Run }
-  /** Ended ones, newest first. */
+  /** A job's finished runs, newest first. */
   | { readonly kind: 'runs'; readonly jobId: string; readonly runs: readonly Run[] };
 
 export type JobRecordName =
@@ -96,21 +101,21 @@ export type JobChange =
   | {
       readonly type: 'run-job';
       readonly jobId: string;
-      /** Beside those of the job. */
+      /** Environment variables added to the job's own. */
       readonly env?: Readonly<Record<string, string>> | undefined;
-      /** In place of its command. */
+      /** Replaces the job's command for this run. */
       readonly args?: readonly string[] | undefined;
       readonly isAttached?: boolean | undefined;
     }
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
-  /** A new run in place of one that is over. */
+  /** Starts a new run that repeats a finished one. */
   | {
       readonly type: 'retry-run';
       readonly jobId: string;
       readonly runId: string;
       readonly isAttached?: boolean | undefined;
     }
-  /** All its schedules. */
+  /** Enables or disables all schedules of a job. */
   | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
 
 export type JobAnswer =
@@ -128,9 +133,9 @@ export type JobEffect = {
   readonly answer: JobAnswer;
 };
 
-/** What others may read between steps. */
+/** Read-only view of jobs and runs, consistent between core steps. */
 export interface JobsView {
   readonly jobs: ReadonlyMap<string, Job>;
-  /** Live ones, then ended ones, newest first. */
+  /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];
 }

@@ -1,8 +1,8 @@
-/** What the time does to a run: it may begin, it is too late for it, or it has taken too long. Pure; Unix ms. */
+/** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
 import type { Run } from './protocol.js';
 import { end, LONGEST_PAUSE_MS } from './run.js';
 
-/** `why`: it found no room. */
+/** Returns the run with any expired deadline applied. `why` explains why no offer matched. */
 export function afterTime(run: Run, now: number, why?: string): Run {
   if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
   const isTooLong = limitOf(run) <= now;
@@ -14,7 +14,7 @@ export function afterTime(run: Run, now: number, why?: string): Run {
   return end({ ...run, message }, isFirst ? 'missed' : 'failed', now);
 }
 
-/** When `afterTime` will say something new, or the run may be placed; undefined: never. */
+/** Returns when the run's next deadline or backoff expires, or undefined if it has none. */
 export function nextChangeOf(run: Run, now: number): number | undefined {
   const { ending, startBy, state } = run;
   if (isAheadOfClock(run, now)) return now;
@@ -25,13 +25,19 @@ export function nextChangeOf(run: Run, now: number): number | undefined {
   );
 }
 
-/** Before it may be placed. None is longer than a minute, unless the clock was put back: then it is over. */
+/**
+ * Returns the remaining backoff. More than the one-minute maximum means that the clock went backwards, and is treated
+ * as 0.
+ */
 export function pauseLeftMs({ notBefore = 0 }: Run, now: number): number {
   const leftMs = notBefore - now;
   return leftMs > LONGEST_PAUSE_MS ? 0 : Math.max(0, leftMs);
 }
 
-/** It runs, and the clock was put back since: its time counts from now on, else it would be too long by as much. */
+/**
+ * Whether the clock has gone back to before the run started. Its timeout then restarts, rather than being extended by
+ * the step.
+ */
 function isAheadOfClock({ spec, startedAt = 0, state }: Run, now: number): boolean {
   return state === 'running' && spec.run.timeoutSeconds !== undefined && startedAt > now;
 }

@@ -1,4 +1,4 @@
-/** A run as placement and agents see it: like an instance of an app, with further variables that name the run. */
+/** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
 import { OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { Place } from '../core/model.js';
 import type { Demand } from '../placement/placement.js';
@@ -6,10 +6,10 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { JobSpec } from './job-spec.js';
 import type { Run } from './protocol.js';
 
-/** Placement keeps what it finds out about a spec by the spec itself. */
+/** Converted specs are reused, because placement caches its results by spec identity. */
 const specs = new WeakMap<JobSpec, AppSpec>();
 
-/** `placed`: where other runs of the job are. */
+/** Returns a run's placement demand. `placed` holds the placements of the job's other runs. */
 export function demandOf(run: Run, version: string, placed: readonly Place[]): Demand {
   const { attempt, dueAt, id, jobId, notBefore, taskId } = run;
   const spec = appSpecOf(run.spec);

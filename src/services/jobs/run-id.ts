@@ -1,4 +1,4 @@
-/** Names of runs: "report.20260102T030400Z" for a due time, with a word behind it for one by hand. */
+/** Run ids: "report.20260102T030400Z" for a scheduled run, with a random suffix for a manual one. */
 import type { Random } from '../../base/random.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789';
@@ -8,7 +8,7 @@ export function runIdAt(jobId: string, at: number): string {
   return `${jobId}.${new Date(at).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}Z`;
 }
 
-/** What a run id begins with. */
+/** Extracts the job id from a run id. */
 export function jobIdOf(runId: string): string {
   return runId.slice(0, Math.max(0, runId.lastIndexOf('.')));
 }

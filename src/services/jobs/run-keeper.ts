@@ -1,6 +1,6 @@
 /**
- * Live runs: which wait for an offer now, which are asked for again, and when the time changes something for one of them. Whoever changes a run
- * does it here.
+ * Tracks active runs: which need an offer, which need reconciliation, and their timers. All changes of active runs go
+ * through this class.
  */
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { JobsHost } from '../core/jobs-part.js';
@@ -15,9 +15,9 @@ import { afterTime, nextChangeOf, pauseLeftMs } from './run-clock.js';
 import { demandOf } from './run-demand.js';
 import { whyWaiting } from './why-waiting.js';
 
-/** Of one pass: more would only be compared. */
+/** Maximum number of runs per placement pass. More could not launch anyway. */
 const MOST_DEMANDS = 1_000;
-/** So long nobody gives up a task whose agent is out of reach. */
+/** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;
 /** After a reconnection the master has this long to report that the agent is back. */
 const RECONCILIATION_MS = 60_000;
@@ -26,17 +26,17 @@ export class RunKeeper {
   readonly #book: JobBook;
   readonly #alarms = new Timers<string>();
   readonly #handles = new Map<string, TimerHandle>();
-  /** Those that may be placed now, in the order in which they may. */
+  /** Ids of runs that may be placed now, in the order in which they became eligible. */
   readonly #ready = new Set<string>();
-  /** Since when; monotonic ms. */
+  /** When each run became unreachable, in monotonic ms. */
   readonly #unreachable = new Map<string, number>();
   /** Runs between ACCEPT and RUNNING, with the monotonic time of their last status update. */
   readonly #coming = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
-  /** Of runs that wait, what the last pass found. */
+  /** Why the last placement pass rejected offers, by waiting run. */
   readonly #why = new Map<string, readonly Reject[]>();
-  /** Somebody new waits, or nobody does. */
+  /** True if the set of runs that need offers has changed. */
   hasNewDemand = false;
 
   constructor(book: JobBook) {
@@ -52,7 +52,7 @@ export class RunKeeper {
     this.follow(run, host);
   }
 
-  /** One that is in the book. */
+  /** Updates the timers and queues for a run that is already stored. */
   follow(run: Run, host: JobsHost): void {
     const { id, jobId } = run;
     if (run.state !== 'starting') this.#coming.delete(id);
@@ -71,7 +71,9 @@ export class RunKeeper {
     }
   }
 
-  /** With its job; whoever hears of its task ends it. */
+  /**
+   * Kills and stops tracking a run whose job is being deleted. If its task is reported later, it is killed as unknown.
+   */
   drop(run: Run, host: JobsHost): void {
     if (run.state !== 'waiting') this.#kill(run, host);
     this.#alarms.cancel(this.#handles.get(run.id));
@@ -80,7 +82,7 @@ export class RunKeeper {
     this.hasNewDemand = true;
   }
 
-  /** A predecessor may have been about to. */
+  /** Repeats a KILL that the previous scheduler may not have sent. */
   killAgain(run: Run, host: JobsHost): void {
     this.#kill(run, host);
   }
@@ -130,7 +132,7 @@ export class RunKeeper {
       if (place !== undefined) yield { runId: id, taskId, agentId: place.agentId };
   }
 
-  /** What the time has changed. */
+  /** Handles the runs whose timers have expired. */
   runTimers(host: JobsHost): void {
     for (;;) {
       const id = this.#alarms.pop(host.now.monotonicMs);
@@ -191,7 +193,7 @@ export class RunKeeper {
     return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }
 
-  /** Or takes it back. */
+  /** Adds the run to the placement queue or removes it, depending on whether it may launch now. */
   #offer(run: Run, host: JobsHost): void {
     const { id, isReplacing, jobId, state } = run;
     const isAlone = isReplacing !== true || this.#book.liveOf(jobId).size === 1;

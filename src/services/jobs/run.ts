@@ -1,6 +1,7 @@
 /**
- * One run of a job: a state machine without memory beside its record. At most once: a task id is stored before its ACCEPT leaves, and another
- * one is made only when the command of the first has certainly not begun, or the job wants it again after a failure.
+ * State transitions of a job run, as pure functions of its record. Execution is at most once: a task id is stored
+ * before its ACCEPT is sent, and a new task is created only if the previous command certainly never started or the job
+ * retries failures.
  */
 import { findProcessEnd } from '../../client/task-end.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
@@ -14,9 +15,9 @@ import { meaningOf } from '../core/statuses.js';
 import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
 import type { Run, RunState } from './protocol.js';
 
-/** Before another task, whatever became of the last. */
+/** Maximum delay before a run's next task. */
 export const LONGEST_PAUSE_MS = 60_000;
-/** After a failure, if the job limits only the number of retries. */
+/** Delay before a retry if the job limits only the number of retries. */
 const RETRY_MS = LONGEST_PAUSE_MS;
 /** The exponential backoff after any other failure, and after an ACCEPT that launched no task, starts here. */
 const FIRST_PAUSE_MS = 1_000;
@@ -36,7 +37,7 @@ export function newRun({ spec, ...run }: NewRun): Run {
   return { ...run, jobId: spec.id, spec, state: 'waiting', attempt: 1, taskId: `${run.id}.1` };
 }
 
-/** One that never was: what came of a due time without it. */
+/** Returns the history entry for a due time that was missed or skipped. */
 export function unmadeRun(run: NewRun, state: 'missed' | 'skipped', at: number, message: string): Run {
   return { ...newRun(run), state, endedAt: at, message };
 }
@@ -45,7 +46,10 @@ export function isOver({ state }: Run): boolean {
   return state !== 'waiting' && state !== 'starting' && state !== 'running';
 }
 
-/** Of the run whose task it is: "report.20260102T030405Z.2". undefined: no task of a job. */
+/**
+ * Extracts the run id from a task id such as "report.20260102T030405Z.2". Undefined if the task does not belong to a
+ * job.
+ */
 export function runIdOf(taskId: string): string | undefined {
   return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)\.\d+$/.exec(taskId)?.[1];
 }
@@ -62,7 +66,7 @@ export function placeRun(run: Run, place: Place): Run {
   };
 }
 
-/** What an agent or master says of its present task. */
+/** Applies a status update of the run's current task. */
 export function hearOf(run: Run, status: mesos.TaskStatus, at: number): Run {
   switch (meaningOf(status)) {
     case 'unreachable':
@@ -70,7 +74,7 @@ export function hearOf(run: Run, status: mesos.TaskStatus, at: number): Run {
     case 'coming':
       if (run.state === 'starting' && isDownloadMessage(status.message))
         return { ...run, isSeen: true, isDownloading: true, message: status.message };
-      // The master alone says STAGING; it may not have reached the agent.
+      // TASK_STAGING comes from the master, so the task may not have reached the agent.
       return status.state === 'TASK_STAGING' || run.isSeen === true ? run : { ...run, isSeen: true };
     case 'running':
       if (run.state === 'running') return run;
@@ -98,7 +102,10 @@ function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
   return fail({ ...run, ...said }, at, status);
 }
 
-/** It has, unless the agent never told of it and is there to say so. */
+/**
+ * Whether the command certainly never started: the agent never reported the task, and the status confirms that it does
+ * not have it.
+ */
 function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): boolean {
   if (isSeen === true) return false;
   if (state === 'TASK_DROPPED') return !isDroppedAtLaunch({ reason, state });
@@ -118,7 +125,7 @@ export function fail(run: Run, at: number, { reason, state }: Pick<mesos.TaskSta
   return again({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, retryAt, at);
 }
 
-/** The master has refused the ACCEPT: there is no task. */
+/** Requeues a run whose ACCEPT was rejected, without using up an attempt. */
 export function refuse(run: Run, at: number): Run {
   return run.ending === undefined ? again(run, at + pauseAfter(run), at) : end(run, run.ending, at);
 }
@@ -143,7 +150,7 @@ export function end(run: Run, state: RunState, at: number): Run {
   return { ...kept, state, endedAt: at };
 }
 
-/** Whoever ended it is told later how its process did. */
+/** Adds the exit status from a late status update to a finished run. */
 export function complete(run: Run, status: mesos.TaskStatus): Run {
   const exitStatus = exitStatusOf(status);
   return exitStatus === undefined || run.exitStatus !== undefined

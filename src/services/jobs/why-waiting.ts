@@ -1,4 +1,4 @@
-/** Why a run found no offer, in words. */
+/** Formats the reason why no offer matched a run or instance. */
 import type { Reject, RejectReason } from '../core/view.js';
 
 const WORDS: Readonly<Record<RejectReason, string>> = {
@@ -14,7 +14,7 @@ const WORDS: Readonly<Record<RejectReason, string>> = {
   DeclinedScarceResources: 'were of agents with GPUs, which are for those who use them',
 };
 
-/** By what most offers lacked: "3 of 4 offers had too few cpus". */
+/** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
 export function whyWaiting(rejects: readonly Reject[]): string | undefined {
   const [first] = rejects;
   const worst = rejects.reduce<Reject | undefined>(

@@ -1,10 +1,10 @@
-/** An app whose instances wait, during a pass. */
+/** Tracks one app's waiting instances during a placement pass. */
 import { type CountedConstraints, fieldsOf, type Values } from './counted-constraints.js';
 import type { Demand, WaitingTask } from './placement.js';
 
 export class Contender {
   readonly demand: Demand;
-  /** That its constraints look at. */
+  /** The agent fields that the app's constraints use. */
   readonly fields: readonly string[];
   readonly #waiting: readonly WaitingTask[];
   readonly #counted: CountedConstraints | undefined;
@@ -26,7 +26,7 @@ export class Contender {
     this.#rank();
   }
 
-  /** undefined: all are placed. */
+  /** The next task to place, or undefined once all are placed. */
   get next(): WaitingTask | undefined {
     return this.#waiting[this.#next];
   }
@@ -65,7 +65,10 @@ export class Contender {
     this.#isReplacement = isReplacement;
   }
 
-  /** What replaces a lost instance; then who has least; then who has waited longest. Of both somebody waits. */
+  /**
+   * Placement priority: replacements of lost instances, then fewest placed instances, then longest wait. Both apps must
+   * have a waiting task.
+   */
   isBefore(other: Contender): boolean {
     if (this.#isReplacement !== other.#isReplacement) return this.#isReplacement;
     if (this.#placed !== other.#placed) return this.#placed < other.#placed;

@@ -1,6 +1,6 @@
 /**
- * Changing apps. What a client sends is merged with the app as it is, judged as a whole, and given to the core with the version that it was
- * worked out from.
+ * Routes that change apps. The request body is merged with the current definition, validated as a whole, and sent to
+ * the core with the version that it is based on.
  */
 
 import { systemClock } from '../../../base/system/clock.js';
@@ -30,7 +30,7 @@ interface Wish {
   readonly index?: number | undefined;
   readonly id: string;
   readonly isPartial: boolean;
-  /** undefined: there need be none. */
+  /** If true, a missing app is an error rather than being created. */
   readonly mustExist?: boolean | undefined;
   /** The result of earlier entries for the same app in this request. */
   readonly earlier?: AppChange['spec'] | undefined;
@@ -39,7 +39,7 @@ interface Wish {
 export async function createApp(request: ApiRequest, texts: AppTexts): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;
-  // Whoever creates an app from one that was read sends its version along.
+  // Ignore `version`, which is present if the client copied the definition from a response.
   const { version: _, ...body } = fields;
   let created = '';
   const plan = (view: ServicesView) => {
@@ -83,7 +83,7 @@ export async function updateApp(request: ApiRequest, id: string): Promise<Reply>
     : reply;
 }
 
-/** Several at once: one deployment, or nothing of it happens. */
+/** Updates several apps atomically, in one deployment. */
 export async function updateApps(request: ApiRequest, { isDryRun = false } = {}): Promise<Reply> {
   const read = await request.readJson();
   if (isRefusal(read)) return read;
@@ -107,7 +107,7 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
   });
 }
 
-/** The only route that ends deployments in the way unless it is told not to. */
+/** Deletes an app. This is the only route on which `force` defaults to true. */
 export function deleteApp(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, () => {
     const app = findApp(request, id);
@@ -180,7 +180,7 @@ function specOf(
 
 /* ---------------------------------------------------------------- shared */
 
-/** Who asked for a change: only HTTP knows. */
+/** Publishes the event that names the client of a change, which only the HTTP layer knows. */
 function tellOfPost({ exchange, tell }: ApiRequest, app: App): void {
   const asked = { clientIp: exchange.remoteIp, uri: exchange.path };
   if (app.spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeVersion(app) });
@@ -196,7 +196,7 @@ function appsChange(request: ApiRequest, apps: readonly AppChange[]): AppsChange
   return { type: 'apps', apps, force: request.flag('force') };
 }
 
-/** `If-Match: "VERSION"`: only if it is still the one that the client has seen. */
+/** Enforces `If-Match: "VERSION"`. Returns an error if the app has a different version. */
 function versionRefusal({ exchange, rights }: ApiRequest, app: App | undefined): Refusal | undefined {
   const wanted = exchange.header('if-match');
   if (wanted === undefined || wanted === '*') return undefined;

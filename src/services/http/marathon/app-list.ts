@@ -1,4 +1,4 @@
-/** Lists of apps as bodies in parts: there may be ten thousand, and all may be new. */
+/** Serializes app lists incrementally, because there may be ten thousand apps with none cached. */
 import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
@@ -24,7 +24,7 @@ export function isApp({ spec }: App): boolean {
   return spec.pod === undefined;
 }
 
-/** `before` and `after`: what stands around the list. */
+/** Serializes apps as a comma-separated list between the strings `before` and `after`. */
 export async function writeAppList(
   view: ServicesView,
   texts: AppTexts,
@@ -39,7 +39,7 @@ export async function writeAppList(
   return parts;
 }
 
-/** By id, in the order given. */
+/** Returns each app's JSON by id, in input order. */
 export async function writeEachApp(
   view: ServicesView,
   texts: AppTexts,

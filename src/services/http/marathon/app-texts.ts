@@ -1,8 +1,8 @@
 /**
- * Apps as JSON text, kept until something of them changes: load balancers ask for all apps with all tasks after each event, and of ten thousand
- * apps one has changed. What is asked for is put together from the pieces.
+ * Caches each app's JSON in fragments, from which responses are assembled. Load balancers fetch all apps with all tasks
+ * after every event, although usually only one app has changed.
  *
- * Invariant: nothing that is kept depends on who asks, on the time, or on anything but the app's revision.
+ * Invariant: a cached fragment depends only on the app's revision, never on the caller or the time.
  */
 
 import { BodyPart } from '../../../http/body-parts.js';
@@ -17,9 +17,9 @@ import { writeTaskStats } from './task-stats.js';
 interface Pieces {
   readonly revision: number;
   readonly app: App;
-  /** Without its closing brace. */
+  /** The app's JSON object without its closing brace. */
   readonly head: BodyPart;
-  /** With the key and a comma before it. */
+  /** Optional JSON members, each with its leading comma and key. */
   readonly tasks: BodyPart;
   readonly failure: BodyPart;
   readonly readiness: BodyPart;
@@ -40,7 +40,7 @@ export class AppTexts {
     this.#view = view;
   }
 
-  /** `deployments`: ids of those that change it now. */
+  /** Returns the app's JSON. `deployments` are the ids of its running deployments. */
   textOf(app: App, embed: Embed, deployments: readonly string[], nowMs: number): readonly BodyPart[] {
     const { id } = app.spec;
     const revision = this.#view.revisionOf(id);
@@ -67,7 +67,7 @@ export class AppTexts {
     return parts;
   }
 
-  /** Lets go of what is there no more. */
+  /** Evicts the entries of deleted apps. */
   prune(): void {
     if (this.#kept.size <= this.#view.apps.size) return;
     for (const id of this.#kept.keys()) if (!this.#view.apps.has(id)) this.#kept.delete(id);
@@ -89,7 +89,7 @@ export class AppTexts {
   }
 }
 
-/** As it is, or was in an older version. */
+/** Serializes one version of an app, current or historical. */
 export function writeVersion(app: App): object {
   const { version, lastScalingAt, lastConfigChangeAt } = app;
   return { ...writeApp(app.spec), version, versionInfo: { lastScalingAt, lastConfigChangeAt } };

@@ -25,7 +25,7 @@ export async function listApps({ query, rights, services }: ApiRequest, texts: A
   return { status: 200, body: await writeAppList(services.view, texts, { apps, embed: readEmbed(query), ...around }) };
 }
 
-/** `*`: all below a group. */
+/** Lists all apps below a group, for paths that end in `*`. */
 export async function listGroupApps(request: ApiRequest, texts: AppTexts, group: string): Promise<Reply> {
   const { query, rights, services } = request;
   if (!hasEverExisted(request, group)) return unknownGroup(group);
@@ -58,7 +58,7 @@ export function showVersion(request: ApiRequest, id: string, version: string): R
     : json(writeVersion(found));
 }
 
-/** That is there, and that the caller may see: to others it does not exist. */
+/** Returns the app or pod, or undefined if it is missing, being deleted, or hidden from the caller. */
 export function findAppOrPod({ rights, services }: ApiRequest, id: string): App | undefined {
   const app = services.view.apps.get(id);
   return app === undefined || app.isDeleting || !rights.maySee(app.spec) ? undefined : app;

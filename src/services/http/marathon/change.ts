@@ -1,6 +1,6 @@
 /**
- * Asks the core for a change that was worked out from what there is. Where that is another by now it is worked out again, a bounded number of
- * times: each time somebody else's change went through.
+ * Submits a change to the core with optimistic concurrency. If a concurrent change has made it stale, it is recomputed,
+ * up to a retry limit.
  */
 
 import { MesoError } from '../../../base/error.js';

@@ -1,4 +1,4 @@
-/** What is being changed now, and taking it back. */
+/** Routes that list and cancel running deployments. */
 
 import type { Deployment } from '../../core/model.js';
 import { isPodIn, writeAction, writeStep } from '../../core/pod-actions.js';
@@ -13,7 +13,7 @@ export function listDeployments(request: ApiRequest): Reply {
   return json([...view.deployments.values()].filter((one) => isSeen(request, one)).map((one) => write(one, view)));
 }
 
-/** Not forced: a new deployment goes back to what was. Forced: it stops where it is. */
+/** Rolls a deployment back with a new one. With `force`, only stops it. */
 export function cancelDeployment(request: ApiRequest, id: string): Promise<Reply> {
   const force = request.flag('force');
   return change(

@@ -1,4 +1,7 @@
-/** What a client wants to see of apps besides the apps (`embed=apps.tasks`). Unknown words are passed over, as in Marathon. */
+/**
+ * Parses the `embed` parameter, which selects extra data such as `apps.tasks`. Unknown values are ignored, as in
+ * Marathon.
+ */
 export interface Embed {
   readonly tasks: boolean;
   readonly lastTaskFailure: boolean;

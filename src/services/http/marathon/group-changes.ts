@@ -1,4 +1,4 @@
-/** Changing a tree of groups and apps: one deployment, or nothing of it happens. */
+/** Routes that change a tree of groups and apps atomically, in one deployment. */
 
 import { isSame } from '../../core/configuration.js';
 import type { Group } from '../../core/model.js';
@@ -34,7 +34,7 @@ export async function createGroup(request: ApiRequest, base: string): Promise<Re
     if (view.apps.has(id)) return new Refusal(409, `An app with the path ${id} already exists.`);
     const tree = treeOf(request, view, fields, base);
     if (isRefusal(tree)) return tree;
-    // It is there from now on, though nothing may be in it.
+    // Store a record, so that the group exists even if it is empty.
     const note = tree.groups.get(id) ?? { id, dependencies: [], enforceRole: false };
     return changeOf(request, view, { ...tree, groups: new Map([...tree.groups, [id, note]]) });
   });
@@ -49,7 +49,7 @@ export async function updateGroup(request: ApiRequest, base: string): Promise<Re
   return updateTree(request, fields, base);
 }
 
-/** `PUT /v2/groups/ID/versions/VERSION` is how python3-marathon goes back. */
+/** Handles `PUT /v2/groups/ID/versions/VERSION`, which python3-marathon uses for rollbacks. */
 export function rollBackGroup(request: ApiRequest, id: string, version: string): Promise<Reply> {
   return updateTree(request, { version }, id);
 }
@@ -68,7 +68,7 @@ function updateTree(request: ApiRequest, fields: Fields, base: string): Promise<
   });
 }
 
-/** Whether its apps have to take its role; nothing else can be changed so. */
+/** Sets a group's `enforceRole`, the only field that PATCH can change. */
 export async function patchGroup(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;

@@ -1,4 +1,4 @@
-/** Reading groups: the tree of apps by the beginnings of their ids. Earlier versions come from `group-history.ts`. */
+/** Routes that read groups, the tree that app id prefixes form. Earlier versions come from `group-history.ts`. */
 
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
@@ -36,7 +36,7 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
   return { status: 200, body: partsOf(group, readGroupEmbed(query)) };
 }
 
-/** All that are below it, as a bare list. */
+/** Returns all apps below the group as a plain JSON array. */
 export async function showGroupApps(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
   const list = {
     apps: appsWithin(request, id).filter(isApp),
@@ -68,14 +68,14 @@ export async function showGroupVersion(request: ApiRequest, id: string, version:
 
 /* ---------------------------------------------------------------- what is in a group */
 
-/** Pods, too. */
+/** Returns the apps and pods below the group that the caller may see. */
 export function appsWithin({ rights, services }: ApiRequest, id: string): App[] {
   return appsAndPodsOf(services.view).filter(
     ({ spec }) => spec.id !== id && isWithin(spec.id, id) && rights.maySee(spec),
   );
 }
 
-/** Something is in it, or something was said of it. */
+/** Whether the group exists for the caller, by having visible members or stored settings. */
 export function isThere(request: ApiRequest, id: string): boolean {
   if (id === '/' || appsWithin(request, id).length > 0) return true;
   return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));

@@ -1,8 +1,8 @@
-/** What a scheduler says of itself. Keys and their places are Marathon's; clients make objects of them and know no others. */
+/** Marathon's `/v2/info` and `/v2/leader`. They use only Marathon's fields, because strict clients reject others. */
 import type { ApiRequest } from '../api-request.js';
 import { json, Refusal, type Reply } from '../reply.js';
 
-/** The API that is spoken here. */
+/** The Marathon version whose API is implemented. */
 export const MARATHON_VERSION = '1.11.24';
 
 export interface AboutScheduler {

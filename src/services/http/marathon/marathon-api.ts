@@ -1,6 +1,6 @@
 /**
- * Marathon's API: which path does what. Ids of apps have slashes, so an id is all up to the known words at the end; that is why none may end in
- * one of them.
+ * Route table of the Marathon API. App ids contain slashes, so an id extends up to a known suffix such as `/tasks`. For
+ * that reason, no id may end in one.
  */
 
 import { absoluteId } from '../../spec/app-id.js';
@@ -35,7 +35,7 @@ export interface Asked {
   readonly request: ApiRequest;
   readonly texts: AppTexts;
   readonly about: AboutScheduler;
-  /** What the pattern found: an id, absolute; then what came after it. */
+  /** The absolute id from the path. `rest` is the second path parameter, such as a task id or version. */
   readonly id: string;
   readonly rest: string;
 }
@@ -123,7 +123,7 @@ function atVersion(show: (request: ApiRequest, id: string, version: string) => R
   };
 }
 
-/** `path`: below `/v2`, percent-decoded, without slashes at its ends. */
+/** Dispatches a Marathon request. `path` is relative to `/v2`, percent-decoded, without leading or trailing slashes. */
 export function answerMarathon(asked: Omit<Asked, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {
   const found = findWay(MARATHON_PATHS, { base: '/v2', method: asked.request.method, path });
   return isRefusal(found) ? found : found.way({ ...asked, id: absoluteId(found.first), rest: found.second });

@@ -1,4 +1,4 @@
-/** An offer that an app had no use for, as Marathon shows it. Pure. */
+/** Serializes an unmatched offer in Marathon's format. Pure. */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { UnusedOffer } from '../../core/view.js';
 import { timestamp } from './times.js';

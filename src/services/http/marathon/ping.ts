@@ -1,4 +1,4 @@
-/** The sign of life that load balancers and the master look for. */
+/** `/ping`, the liveness endpoint for load balancers and the master. */
 import type { Reply } from '../reply.js';
 
 export function ping(accept: string | undefined): Reply {

@@ -23,7 +23,7 @@ const NO_INSTANCES: PodView = {
   versionsOf: () => [],
 };
 
-/** As it is, or was in an older version. */
+/** Serializes one version of a pod, current or historical. */
 export function writePodVersion({ spec, version }: App): object {
   return { ...writePod(spec), version };
 }
@@ -58,7 +58,7 @@ export function writePodStatus(view: PodView, app: App): object {
   };
 }
 
-/** The answer to who kills it. */
+/** Serializes a pod instance for the response to a kill request. */
 export function writeKilled({ spec }: App, instance: Instance): object {
   const { id, isHealthy, phaseSince, place, task, version } = instance;
   return {
@@ -83,7 +83,7 @@ export function writeKilled({ spec }: App, instance: Instance): object {
   };
 }
 
-/** `app`: in the version that the instance runs. */
+/** Serializes a pod instance's status, using the pod version that the instance runs. */
 function writeInstanceStatus(instance: Instance, { spec, version }: App) {
   const { id, phaseSince, place, task } = instance;
   const { cpus, disk, gpus, mem, pod, role } = spec;
@@ -112,7 +112,7 @@ function stateOf(instance: Instance, { healthChecks }: AppSpec): { status: Insta
   if (phase === 'stopping' || isEnding(instance)) return { status: 'TERMINAL' };
   if (phase === 'unreachable' || phase === 'replaced')
     return { status: 'DEGRADED', message: 'pod instance has become unreachable' };
-  // One that was ready when somebody else scheduled runs until we hear otherwise.
+  // An instance that was ready before a takeover is assumed to be running until a status update arrives.
   if (phase === 'starting' || (task === undefined && !isReady)) return { status: 'STAGING' };
   if (healthChecks.length > 0 && isHealthy !== true)
     return { status: 'DEGRADED', message: 'at least one container is not healthy' };

@@ -1,4 +1,4 @@
-/** `/v2/pods`. A pod is sent and answered whole; to the core it is an app. */
+/** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
 import type { App } from '../../core/model.js';
 import type { Change } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
@@ -27,7 +27,7 @@ export function showPod(request: ApiRequest, id: string): Reply {
   return pod === undefined ? unknownPod(id) : json(writePodVersion(pod));
 }
 
-/** Also of those that are being deleted: they are TERMINAL. */
+/** Lists pod statuses. Pods that are being deleted appear as TERMINAL. */
 export async function listPodStatuses(request: ApiRequest): Promise<Reply> {
   const write = (pod: App) => [writePodStatus(request.services.view, pod)];
   return { status: 200, body: await listInSlices(podsOf(request), write) };
@@ -66,7 +66,7 @@ export async function createPod(request: ApiRequest): Promise<Reply> {
   return { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } };
 }
 
-/** Creates what is not there. */
+/** Replaces a pod, or creates it if it does not exist. */
 export async function updatePod(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;
@@ -103,7 +103,7 @@ export function killInstance(request: ApiRequest, id: string, instanceId: string
   );
 }
 
-/** What is not there any more is passed over: somebody may have been faster. */
+/** Kills the listed instances. Unknown ids are ignored, because another client may have killed them already. */
 export async function killInstances(request: ApiRequest, id: string): Promise<Reply> {
   const read = await request.readJson();
   if (isRefusal(read)) return read;
@@ -137,7 +137,7 @@ async function kill(
   );
 }
 
-/** Answers with the pod as it is then. */
+/** Creates or replaces a pod, and responds with the resulting definition. */
 function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => AppSpec | Refusal): Promise<Reply> {
   return change(
     request,
@@ -170,7 +170,7 @@ function changeOf(request: ApiRequest, { apps }: ServicesView, id: string, spec:
 
 /* ---------------------------------------------------------------- shared */
 
-/** Who asked for a change: only HTTP knows. */
+/** Publishes the event that names the client of a pod change, which only the HTTP layer knows. */
 function tellOfPod({ exchange, tell }: ApiRequest, type: string): void {
   tell(type, { clientIp: exchange.remoteIp, uri: exchange.path });
 }

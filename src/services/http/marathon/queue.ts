@@ -1,4 +1,4 @@
-/** What waits for offers, and what was wrong with those that came. */
+/** `/v2/queue`: apps that are waiting for offers, and why recent offers did not match. */
 import type { App } from '../../core/model.js';
 import type { Reject, UnusedOffer, Wait } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
@@ -53,9 +53,9 @@ function write(
       rejectSummaryLaunchAttempt: rejects,
     },
     lastUnusedOffers: unused?.map(writeUnusedOffer),
-    // Strict clients know no such key of an entry where it is the usual one.
+    // Omit the default role, because strict clients do not know this field.
     ...(app.spec.role === '*' ? {} : { role: app.spec.role }),
-    // Nor `pod`, and they end where `app` is missing: a pod is shown as the app that needs the same.
+    // Strict clients also reject `pod` and require `app`, so a pod is shown as its equivalent app.
     app: writeVersion(app),
   };
 }

@@ -1,13 +1,13 @@
 /**
- * Label selectors: `tier==web,stage in (test,prod)`. Terms are joined by commas, all must hold: `key`, `key==value`, `key!=value`,
- * `key in (a,b)`, `key notin (a,b)`; the last three want the key to be there, too. Pure.
+ * Parses label selectors such as `tier==web,stage in (test,prod)`. All comma-separated terms must match: `key`,
+ * `key==value`, `key!=value`, `key in (a,b)`, `key notin (a,b)`. Every form requires the key to exist. Pure.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
 
 export type Selector = (labels: Readonly<Record<string, string>>) => boolean;
 
 const TERM = String.raw`(?:[A-Za-z0-9._-]|\\.)+`;
-/** Blanks are asked for in one place after each term: long runs of them cost no more than their length. */
+/** Matches one condition. Whitespace patterns never overlap, so long runs of spaces take linear time. */
 const CONDITION = new RegExp(
   String.raw`\s*(${TERM})(?:\s*(==|!=)\s*(${TERM})|\s+(in|notin)\s*\(\s*(${TERM}(?:\s*,\s*${TERM})*)\s*\))?\s*(?:,|$)`,
   'y',

@@ -14,8 +14,8 @@ export interface TaskCounts {
 }
 
 /**
- * What Marathon has no state of an own for is staging. One that is to end is being killed, also while it drains; one that was ready when somebody
- * else scheduled runs until we hear otherwise.
+ * Returns the task state that the Marathon API reports. An instance without a status is staging, unless it was ready
+ * before a takeover. A stopping instance is TASK_KILLING, even while it drains.
  */
 export function stateOf({ isReady, phase, task }: Instance): string {
   if (phase === 'stopping') return 'TASK_KILLING';

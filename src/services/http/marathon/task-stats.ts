@@ -23,7 +23,7 @@ export function writeTaskStats(app: App, instances: readonly Instance[], nowMs: 
   };
 }
 
-/** undefined: there are none, and Marathon leaves the key out. */
+/** Returns undefined if there are no tasks, in which case Marathon omits the key. */
 function statsOf(instances: readonly Instance[], nowMs: number): Stats | undefined {
   const placed = instances.filter(({ place }) => place !== undefined);
   if (placed.length === 0) return undefined;

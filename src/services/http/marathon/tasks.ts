@@ -1,4 +1,4 @@
-/** Tasks of apps: lists, and killing them with or without another one in their place. */
+/** Routes that list and kill the tasks of apps, optionally scaling down. */
 
 import type { App, Instance } from '../../core/model.js';
 import { taskIdOf } from '../../core/model.js';
@@ -23,7 +23,7 @@ const STATES = new Map([
 export async function listTasks(request: ApiRequest): Promise<Reply> {
   const { exchange, query, rights, services } = request;
   const apps = appsOf(services.view).filter(({ spec }) => rights.maySee(spec));
-  // Before load balancers read JSON.
+  // Legacy plain-text format for load balancers.
   if (/^text\/plain\b/.test(exchange.header('accept') ?? ''))
     return {
       status: 200,
@@ -38,7 +38,7 @@ export async function listTasks(request: ApiRequest): Promise<Reply> {
   return { status: 200, body: await listInSlices(apps, tasksOf, AROUND) };
 }
 
-/** `/group/*`: of all apps below it. */
+/** Lists the tasks of an app, or of all apps in a group for `/group/*`. */
 export async function listAppTasks(request: ApiRequest, id: string): Promise<Reply> {
   const { rights, services } = request;
   const group = /^(.*)\/\*$/.exec(id)?.[1];
@@ -71,7 +71,7 @@ export function killTask(request: ApiRequest, id: string, taskId: string): Promi
     request,
     ([task]) => json({ task }),
     () => {
-      // go-marathon makes the app's id out of the task's, as tasks were named long ago.
+      // go-marathon derives the app id from the task id using an obsolete format, so fall back to the task id.
       const app = findApp(request, id) ?? appOfTask(request, taskId);
       if (app === undefined) return unknownApp(id);
       const found = listedTasksOf(request.services.view, app).find((candidate) => isTask(candidate, taskId));
@@ -80,7 +80,7 @@ export function killTask(request: ApiRequest, id: string, taskId: string): Promi
   );
 }
 
-/** What is not there any more is passed over: somebody may have been faster. */
+/** Kills the listed tasks. Unknown ids are ignored, because another client may have killed them already. */
 export async function killTasks(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
   if (isRefusal(fields)) return fields;
@@ -137,7 +137,7 @@ function isTask({ instance }: ListedTask, taskId: string): boolean {
   return taskIdOf(instance) === taskId || instance.id === taskId;
 }
 
-/** A line for each service port: the app, the port, and where it is served. */
+/** Formats one line per service port: the app, the port, and the task endpoints. */
 function writeLines({ spec }: App, instances: ReadonlyMap<string, Instance>): string {
   const running = [...instances.values()].filter((instance) => stateOf(instance) === 'TASK_RUNNING');
   const name = taskPrefixOf(spec.id);

@@ -8,7 +8,7 @@ export function timestamp(unixMs: number): string {
   return new Date(unixMs).toISOString();
 }
 
-/** undefined stays undefined, which JSON leaves out. */
+/** Like `timestamp`, but passes undefined through so that JSON omits the field. */
 export function maybeTimestamp(unixMs: number | undefined): string | undefined {
   return unixMs === undefined ? undefined : timestamp(unixMs);
 }

@@ -1,4 +1,7 @@
-/** Jobs, schedules and runs as Metronome shows them. Its times end in +0000, not in Z, and clients read no other. Pure. */
+/**
+ * Serializes jobs, schedules and runs in Metronome's format. Its clients require times to end in +0000 rather than Z.
+ * Pure.
+ */
 import { totalsOf } from '../../jobs/history.js';
 import type { Schedule } from '../../jobs/job-spec.js';
 import type { Job, Run, RunState } from '../../jobs/protocol.js';
@@ -24,7 +27,7 @@ export function asMetronomeRun(run: Run): Run {
   return run.ending === 'stopped' ? { ...run, state: 'stopped', endedAt: run.stoppedAt ?? run.dueAt } : run;
 }
 
-/** With what `embed` asks for. */
+/** Serializes a job with the extra data that `embed` selects. */
 export function writeJobInfo(job: Job, runs: readonly Run[], embed: ReadonlySet<string>, now: number): object {
   const active = runs.filter((run) => !isOver(run));
   const history = embed.has('history') || embed.has('historySummary') ? historyOf(runs) : undefined;
@@ -43,7 +46,7 @@ export function writeSchedules(job: Job, now: number): object[] {
 }
 
 export function writeSchedule({ nextDueAt, spec }: Job, schedule: Schedule, now: number): object {
-  // To work it out takes a while for thousands of jobs.
+  // Reuse the stored due time where possible; computing it for thousands of jobs is slow.
   const isOnly = spec.schedules.length === 1 && schedule.enabled;
   const next = isOnly ? nextDueAt : nextDue(schedule, now);
   // The dialect is named only where Metronome would read the pattern differently.
@@ -90,7 +93,7 @@ function historyOf(runs: readonly Run[]): { readonly summary: object; readonly l
   };
 }
 
-/** Newest first. */
+/** Returns the end time of the newest run, or null. The list must be sorted newest first. */
 function lastOf([newest]: readonly Run[]): string | null {
   return newest === undefined ? null : time(newest.endedAt ?? newest.dueAt);
 }

@@ -1,6 +1,6 @@
 /**
- * Metronome's API: `/v1/jobs` with schedules and runs apart, `/v0/scheduled-jobs` with both in one body. Its clients know the words of its errors
- * only by their status.
+ * The Metronome API. `/v1/jobs` has separate routes for schedules and runs; `/v0/scheduled-jobs` takes a job and its
+ * schedules in one body. Clients distinguish errors only by status code.
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
@@ -26,7 +26,7 @@ import { asMetronomeRun, writeJobInfo, writeJobRun, writeSchedule, writeSchedule
 interface Asked {
   readonly request: ApiRequest;
   readonly id: string;
-  /** Of a schedule or a run. */
+  /** The schedule id or run id from the path. */
   readonly part: string;
 }
 
@@ -41,7 +41,7 @@ export const METRONOME_PATHS: Paths<Way> = [
   [/^v1\/jobs\/([^/]+)\/schedules\/([^/]+)$/, { get: showSchedule, put: changeSchedule, delete: removeSchedule }],
   [/^v1\/jobs\/([^/]+)\/runs$/, { get: listRuns, post: startRun }],
   [/^v1\/jobs\/([^/]+)\/runs\/([^/]+)$/, { get: showRun }],
-  // Its documents write `action`, its clients `actions`.
+  // Metronome's docs use `action`, but its clients use `actions`.
   [/^v1\/jobs\/([^/]+)\/runs\/([^/]+)\/actions?\/stop$/, { post: stopRun }],
   [/^v1\/queue$/, { get: ({ request }) => showQueue(request) }],
   [/^v1\/metrics$/, { get: ({ request }) => showMetronomeMetrics(request) }],
@@ -49,7 +49,10 @@ export const METRONOME_PATHS: Paths<Way> = [
   [/^v0\/scheduled-jobs\/([^/]+)$/, { put: (asked) => updateJob(asked, true) }],
 ];
 
-/** `path`: from the version on, percent-decoded, without slashes at its ends. */
+/**
+ * Dispatches a Metronome request. `path` starts with the API version and is percent-decoded, without leading or
+ * trailing slashes.
+ */
 export function answerMetronome(request: ApiRequest, path: string): Reply | Promise<Reply> {
   const found = findWay(METRONOME_PATHS, { base: '', method: request.method, path });
   return isRefusal(found) ? found : found.way({ request, id: found.first, part: found.second });
@@ -158,7 +161,7 @@ function putSchedules(
   );
 }
 
-/** Judged as a part of its job. */
+/** Parses a schedule and validates it as part of its job. */
 function scheduleOf({ spec }: Job, fields: Fields | Refusal): Schedule | Refusal {
   if (isRefusal(fields)) return fields;
   const sent = { id: spec.id, run: { cmd: 'true' }, schedules: [fields] };

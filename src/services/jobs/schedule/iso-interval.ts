@@ -1,4 +1,6 @@
-/** ISO 8601 intervals that repeat for ever, `R/START/PERIOD`, as Chronos has them: taken where a cron pattern says the same. */
+/**
+ * Converts Chronos-style unbounded ISO 8601 intervals, `R/START/PERIOD`, to cron patterns where an equivalent exists.
+ */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { nextDue, validateSchedule, type When } from './next-due.js';
 
@@ -11,7 +13,10 @@ export function isInterval(text: string): boolean {
   return /^\s*R\d*\//i.test(text);
 }
 
-/** START is in the zone of the schedule, or ends with Z. A pattern begins at once, so START may not be later than its first time after `now`. */
+/**
+ * Converts an interval to a cron pattern. START is in the schedule's time zone unless it ends in Z. Patterns take
+ * effect immediately, so START may not be later than the first match after `now`.
+ */
 export function cronOfInterval({ cron, timezone }: When, now: number): When | Rejection {
   const [, times, start = '', period = ''] = INTERVAL.exec(cron.trim()) ?? [];
   const [, clock, zulu] = START.exec(start) ?? [];
@@ -55,7 +60,7 @@ function patternOf(at: Date, count: number, unit: string): string | undefined {
   }
 }
 
-/** `first` and each `step` before and after it. */
+/** Returns a cron field that matches `first` and every `step` before and after it. */
 function every(first: number, step: number, end: number): string {
   if (step === 1) return '*';
   const values: number[] = [];

@@ -1,7 +1,7 @@
 /**
- * When a schedule is due. Where the clock is put forward, a time that is skipped comes at the end of the gap; where it is put back, a time that
- * comes twice counts once. That holds for times written out, as in `30 2,4 * * *`; what repeats within the day, as `*`, steps and ranges say,
- * follows the clock on the wall.
+ * Computes when a schedule is next due. Around daylight saving changes, a fixed time such as `30 2,4 * * *` runs at the
+ * end of the gap if it is skipped, and only once if it occurs twice. Patterns with `*`, steps or ranges follow the wall
+ * clock.
  */
 import { Cron } from 'croner';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
@@ -15,12 +15,15 @@ export type When = Pick<Schedule, 'cron' | 'dialect' | 'timezone'>;
 const patterns = new Map<string, Cron>();
 /** Few enough that evicted patterns are still in V8's young generation, where they are freed at once. */
 const MAX_PATTERNS = 16;
-/** Names of time zones that exist; asking takes as long as a due time. */
+/** Cache of valid time zone names. Validating one costs as much as computing a due time. */
 const zones = new Set<string>();
 const MOST_ZONES = 1_000;
 const TIMES_WRITTEN_OUT = /^\s*[\d,]+\s+[\d,]+\s/;
 
-/** Unix ms, the first after `after`; undefined: never again. The schedule must have passed `validateSchedule`. */
+/**
+ * Returns the first due time after `after` in Unix ms, or undefined if there is none. The schedule must have passed
+ * `validateSchedule`.
+ */
 export function nextDue(when: When, after: number): number | undefined {
   return patternOf(when).nextRun(new Date(after))?.getTime();
 }
