@@ -1,6 +1,6 @@
-/** What /etc/passwd and /etc/group say. Pure. */
+/** Parses /etc/passwd and /etc/group. Pure. */
 
-/** The first line of a passwd file whose name, or number if `user` is one, is `user`. */
+/** Returns the first passwd entry whose name or uid equals `user`. */
 export function findPasswdEntry(passwd: string, user: string): { name: string; uid: number; gid: number } | undefined {
   for (const line of passwd.split('\n')) {
     const [name, , uid, gid] = line.split(':');

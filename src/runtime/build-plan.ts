@@ -1,4 +1,4 @@
-/** Puts together what one container needs: the spec, whom to run as, what each isolator contributes. */
+/** Builds a container's launch plan from its spec, its user and the isolators' contributions. */
 import { posix } from 'node:path';
 import { MesoError } from '../base/error.js';
 import { ALL_CAPABILITIES, CAPABILITIES_IN_ROOT, capabilitySet } from './capability-sets.js';
@@ -18,27 +18,30 @@ export interface PlanSettings {
   readonly recordDir: string;
   readonly topDir?: string | undefined;
   readonly cgroup?: string | undefined;
-  /** The cgroup around that, if it is another container's. */
+  /** The parent cgroup, if it belongs to another container. */
   readonly outerCgroup?: string | undefined;
-  /** Those that the isolators use. */
+  /** The cgroup controllers that the isolators use. */
   readonly controllers?: readonly Controller[] | undefined;
-  /** Of a container that joins another one. */
+  /** Settings inherited from the container that this one joins. */
   readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges'> | undefined;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   /** The agent's own ids. */
   readonly agent: { readonly uid: number; readonly gid: number };
-  /** undefined: as the agent. */
+  /** The user to run as. Undefined means the agent's user. */
   readonly user?: UserIds | undefined;
   /** Set for Docker semantics, where its user replaces `user`. */
   readonly image?: ImageProcess | undefined;
-  /** Of a user namespace, its own or that of the container it joins; undefined: there is none. */
+  /** Id map of the user namespace that the container creates or joins, if any. */
   readonly userMap?: UserMap | undefined;
-  /** Limits of every task; what an isolator says of the same resource counts more. */
+  /** Default rlimits. An isolator's limit for the same resource overrides them. */
   readonly rlimits: readonly Rlimit[];
 }
 
-/** Whom the task must become; undefined when it is the agent's own user. Throws LAUNCH_FAILED when it cannot. */
+/**
+ * Returns the user to switch to, or undefined for the agent's own user. Throws LAUNCH_FAILED if the agent cannot
+ * switch.
+ */
 export function userOf(ids: UserIds | undefined, agent: PlanSettings['agent']): UserIds | undefined {
   if (ids === undefined || ids.uid === agent.uid) return undefined;
   if (agent.uid === 0) return ids;
@@ -49,7 +52,10 @@ export function userOf(ids: UserIds | undefined, agent: PlanSettings['agent']): 
   );
 }
 
-/** A cgroup that holds processes passes no controllers on: what is in it has only its limits. */
+/**
+ * False inside a running container: a cgroup with processes cannot delegate controllers, so only the parent's limits
+ * apply.
+ */
 function hasControllers({ within }: ContainerSpec): boolean {
   return within === undefined || within.size !== undefined;
 }
@@ -70,7 +76,7 @@ function deviceProgramOf(contributions: readonly LaunchContribution[]): Buffer |
   return rules.length === 0 ? undefined : compileDeviceRules(rules);
 }
 
-/** What the container has of them, whoever joins it as well. */
+/** Merges the isolators' environment variables, which also apply to exec processes. */
 export function variablesOf(contributions: readonly LaunchContribution[]): LaunchPlan['environment'] {
   return Object.assign({}, ...contributions.map(({ environment }) => environment));
 }
@@ -85,7 +91,7 @@ function deviceMount(path: string): MountStep {
   return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
 }
 
-/** undefined: it sees the file system of the machine. */
+/** Plans the root file system. Returns undefined if the container uses the host's. */
 function rootOf(
   { docker, root }: ContainerSpec,
   contributions: readonly LaunchContribution[],
@@ -96,7 +102,7 @@ function rootOf(
     contributions.flatMap((one) => part(one) ?? []);
   return {
     ...root,
-    // An image can hold any device, and programs that make root of whoever runs them.
+    // An image can contain arbitrary device nodes and setuid programs.
     flags: allowsSetuid ? MS_NODEV : MS_NODEV | MS_NOSUID,
     mounts: [
       ...all(({ mounts }) => mounts),
@@ -109,7 +115,7 @@ function rootOf(
   };
 }
 
-/** What counts where the container, or the one it joins, has a root file system of its own. */
+/** Returns the settings that apply if the container, or the one it joins, has its own root file system. */
 function inRootOf({ joins, root, workingDir }: ContainerSpec): LaunchPlan['inRoot'] {
   if (root === undefined && joins === undefined) return undefined;
   return {

@@ -4,15 +4,16 @@ import * as mesos from '../wire/gen/mesos.js';
 
 export type CapabilityName = mesos.CapabilityInfo_Capability;
 
-/** As many as the kernel has room for. */
+/** All 64 bits of the kernel's capability mask. */
 export const ALL_CAPABILITIES = 0xffff_ffff_ffff_ffffn;
 
-/** The number of the first in Mesos' messages. */
+/** The Mesos enum value of capability 0. */
 const FIRST = 1000;
 
 /**
- * What programs of root can do in a container with an image: what they need among their own files and processes, and nothing that leads out, such
- * as mounts, devices and other people's memory. As with Docker, but for devices, which a cgroup would have to guard.
+ * Default capabilities of root in a container with an image: enough to manage its files and processes, but none that
+ * allows an escape through mounts, devices or foreign memory. This is Docker's set without MKNOD, which would need a
+ * device cgroup.
  */
 export const CAPABILITIES_IN_ROOT: readonly number[] = [
   0, // chown
@@ -40,7 +41,7 @@ export function findCapability(text: string): CapabilityName | undefined {
   return name !== 'UNKNOWN' && mesos.CapabilityInfo_Capability.numberOf.has(name) ? name : undefined;
 }
 
-/** Throws LAUNCH_FAILED for one that nobody knows. */
+/** Converts names to a bit set. Throws LAUNCH_FAILED for an unknown capability. */
 export function capabilitiesNamed(names: readonly CapabilityName[]): bigint {
   return capabilitySet(
     names.map((name) => {
@@ -51,7 +52,7 @@ export function capabilitiesNamed(names: readonly CapabilityName[]): bigint {
   );
 }
 
-/** `NET_RAW, SYS_ADMIN` */
+/** Formats a set as, for example, `NET_RAW, SYS_ADMIN`. */
 export function describeCapabilities(set: bigint): string {
   const names = [...mesos.CapabilityInfo_Capability.nameOf].filter(
     ([number]) => number >= FIRST && ((set >> BigInt(number - FIRST)) & 1n) === 1n,

@@ -1,6 +1,6 @@
 /**
- * The limits of a container for a process of the agent's own that works for one task: it lives in a cgroup beside the containers, so what
- * it takes comes from what the task may use, and nothing that it started outlives it.
+ * Applies a task's limits to an agent subprocess that works for it. The process gets a cgroup next to the containers,
+ * so none of its children outlives it.
  */
 import type { Clock } from '../base/clock.js';
 import { randomUuid } from '../base/system/random.js';
@@ -18,13 +18,13 @@ export interface ConfinementSurroundings {
   readonly clock: Clock;
 }
 
-/** `pid` has started nothing yet. */
+/** Moves `pid` into a new limited cgroup. The process must not have forked yet. */
 export async function confine(
   pid: number,
   resources: ContainerResources,
   { cgroupRoot, clock, isolators }: ConfinementSurroundings,
 ): Promise<Confinement> {
-  // Named like a container: an agent that finds it later destroys it as one that nobody knows.
+  // With a container's name, the cgroup is destroyed as an orphan if the agent crashes.
   const containerId = randomUuid();
   const cgroup = cgroupRoot.container(containerId);
   const limiting = isolators.filter(({ name }) => name.startsWith('cgroups/'));

@@ -1,4 +1,4 @@
-/** What is wrong with a request for a container although each field of it is known here: said before anything is begun for it. Pure. */
+/** Validates the values of a container's supported fields before its launch begins. Pure. */
 import type { Rejection } from '../base/rejection.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { containerizerFor } from './containerizer-names.js';
@@ -6,7 +6,7 @@ import { findConfigFault } from './docker/container-config.js';
 import { findPublishedFault } from './docker/published-ports.js';
 import { findPortFault } from './network/mapped-ports.js';
 
-/** `resources`: all that counts for the container. undefined: nothing. */
+/** Returns undefined if the container is valid. `resources` are its total resources. */
 export function findContainerFault(
   container: mesos.ContainerInfo | undefined,
   resources: readonly mesos.Resource[],

@@ -1,8 +1,8 @@
 /**
- * What was prepared for containers outside of them and is to be given back (addresses, mounts of others), on the disk: whoever runs the agent next
- * finds it, also after a reboot. One file for each container and part; a container without any costs nothing.
+ * Persists the external resources of containers, such as addresses and mounts, so that they can be released after a
+ * restart or reboot. There is one file per container and section, created on demand.
  *
- * Invariant: what `keep` has resolved for is found, by this agent and later ones, until `drop`.
+ * Invariant: once `keep` resolves, this agent and later ones find the value until `drop`.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -10,14 +10,14 @@ import { join } from 'node:path';
 import { writeDurably } from '../base/system/durable-file.js';
 import { isContainerId } from './cgroups/root.js';
 
-/** One part of it, such as that of an isolator. */
+/** One section of the persisted container state, such as an isolator's. */
 export interface MemoryPart<T> {
-  /** Before it is prepared: a crash in between leaves more to give back than there is, never less. */
+  /** Persists the value. Call it before acquiring the resource, so that a crash cannot leak it. */
   keep(containerId: string, prepared: T): Promise<void>;
   find(containerId: string): T | undefined;
-  /** All that it has, by container. */
+  /** Returns all values by container id. */
   all(): ReadonlyMap<string, T>;
-  /** Once it was given back. Costs nothing where there is none. */
+  /** Deletes the value, if any. Call it after releasing the resource. */
   drop(containerId: string): Promise<void>;
 }
 
@@ -26,19 +26,19 @@ const FILE_PATTERN = /^([0-9a-f-]{36})\.([a-z-]+)\.json$/;
 export class ContainerMemory {
   readonly #parts = new Map<string, Map<string, unknown>>();
 
-  /** Made if missing. Files that were cut off or are no JSON count as empty: `cleanup` is still to be called for their containers. */
+  /** Creates the directory if needed. Corrupt files are treated as empty, so their containers still get a `cleanup`. */
   constructor(private readonly directory: string) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     for (const name of readdirSync(directory)) {
       const [, containerId, part] = FILE_PATTERN.exec(name) ?? [];
       if (containerId !== undefined && part !== undefined && isContainerId(containerId))
         this.#part(part).set(containerId, readJson(join(directory, name)));
-      // Left by a crash while it was written: nothing was prepared yet.
+      // A crash interrupted this write, before the resource was acquired.
       else if (name.endsWith('.new')) rmSync(join(directory, name), { force: true });
     }
   }
 
-  /** `name`: small letters and dashes. `parse` returns undefined for what it cannot read. */
+  /** Opens a section. `name` has lowercase letters and dashes. `parse` returns undefined for invalid data. */
   part<T>(name: string, parse: (kept: unknown) => T | undefined): MemoryPart<T> {
     const kept = this.#part(name);
     const fileOf = (containerId: string) => join(this.directory, `${containerId}.${name}.json`);
@@ -61,7 +61,7 @@ export class ContainerMemory {
     };
   }
 
-  /** All that something is kept of. */
+  /** Returns the ids of all containers with persisted state. */
   containers(): readonly string[] {
     return [...new Set([...this.#parts.values()].flatMap((part) => [...part.keys()]))];
   }

@@ -1,6 +1,6 @@
 /**
- * One living container as the containerizer knows it: who its processes are, how they are killed and signalled.
- * Invariant: a signal is only sent to a process that was identified as this container's, never to a bare number.
+ * A running container: finds, signals and kills its processes. Invariant: a pid is signalled only after it is verified
+ * to belong to the container.
  */
 
 import type { Duplex } from 'node:stream';
@@ -29,7 +29,7 @@ export async function killInitProcess(pid: number, hasCgroup: boolean): Promise<
   for (const signal of signals) sendSignal(pid, signal);
 }
 
-/** Known by both, as numbers are used again. */
+/** Identifies init by pid and start time, because pids are reused. */
 export interface FoundInit {
   readonly pid: number;
   readonly startTicks: number;
@@ -37,17 +37,17 @@ export interface FoundInit {
 
 export class Container implements RunningContainer {
   readonly #ended = deferred<ContainerEnd>();
-  /** What an isolator ended it for. */
+  /** The limitation for which an isolator killed the container. */
   limitation: Limitation | undefined;
-  /** Settles when every isolator knows whether it ended it. */
+  /** Resolves once every isolator has reported whether the container hit a limit. */
   watches: Promise<readonly (Limitation | undefined)[]> = Promise.resolve([]);
-  /** Of its size: or an earlier one could be written last. */
+  /** Serializes resource changes, so that an older one cannot overwrite a newer one. */
   readonly changes = new InTurn();
 
   constructor(
     readonly process: ContainerProcess,
     readonly cgroup: Cgroup | undefined,
-    /** undefined: recovered, and nobody said what it had asked for. */
+    /** Undefined for a recovered container whose resources are unknown. */
     public resources: ContainerResources | undefined,
     readonly within: ContainerSpec['within'],
     private readonly hasOwnNetwork: boolean,
@@ -98,16 +98,19 @@ export class Container implements RunningContainer {
     }
   }
 
-  /** Signals every process of the task. Init gets a SIGTERM too, as word that the container may now outlive its task. */
+  /**
+   * Signals every process of the task. Init also gets SIGTERM, which makes it wait for all processes instead of only
+   * the first.
+   */
   async signal(signalNumber: number): Promise<void> {
     if (signalNumber === SIGKILL) return this.kill();
     if (!(await this.#isInitAlive())) return;
-    // Init passes on what it gets, to all at once; only SIGKILL and SIGSTOP it cannot get.
+    // Init forwards signals to all processes atomically, but cannot catch SIGKILL or SIGSTOP.
     if (signalNumber !== SIGSTOP && (await isNamespaceInit(this.initPid))) {
       sendSignal(this.initPid, signalNumber);
       return;
     }
-    // First, so that it knows before a process can die of it.
+    // Signal init first, before any process can exit from the signal.
     if (signalNumber === SIGTERM) sendSignal(this.initPid, signalNumber);
     const pids = this.cgroup === undefined ? (await findDescendants(this.initPid)).keys() : await this.cgroup.pids();
     sendToAll(
@@ -120,12 +123,12 @@ export class Container implements RunningContainer {
     return (await this.findInit()) !== undefined;
   }
 
-  /** Whose namespaces the programs of the task are in; undefined: there are none. */
+  /** Returns the init whose namespaces the task runs in, if it is running. */
   findInnerInit(): Promise<FoundInit | undefined> {
     return this.findInit();
   }
 
-  /** undefined: it has ended. */
+  /** Returns the init process, or undefined if it has exited. */
   async findInit(): Promise<FoundInit | undefined> {
     const { supervisorPid, supervisorStartTicks } = this.process.checkpoint;
     const init = await findProcess(this.initPid);

@@ -1,4 +1,4 @@
-/** Who can make containers, as --containerizers names them, and which of them a task asks for. Pure. */
+/** The values of --containerizers, and the choice of containerizer for a task. Pure. */
 import { MesoError } from '../base/error.js';
 import { type Rejection, reject } from '../base/rejection.js';
 import type * as mesos from '../wire/gen/mesos.js';
@@ -17,12 +17,12 @@ export function containerizerFor(containerInfo: mesos.ContainerInfo | undefined)
   return containerInfo?.type === 'DOCKER' ? 'docker' : 'mesos';
 }
 
-/** Whether who makes it brings its image as well. That says then what the task leaves open: program, variables, user. */
+/** Whether the containerizer pulls the image itself and applies its default command, environment and user. */
 export function bringsOwnImage(containerInfo: mesos.ContainerInfo | undefined): boolean {
   return containerizerFor(containerInfo) === 'docker';
 }
 
-/** `enabled`: who may make new containers. Throws LAUNCH_FAILED. */
+/** Throws LAUNCH_FAILED unless the required containerizer is in `enabled`. */
 export function requireContainerizer(containerInfo: mesos.ContainerInfo | undefined, enabled: readonly string[]): void {
   const name = containerizerFor(containerInfo);
   if (enabled.includes(name)) return;
@@ -30,7 +30,7 @@ export function requireContainerizer(containerInfo: mesos.ContainerInfo | undefi
   throw new MesoError('LAUNCH_FAILED', `${what} needs an agent with --containerizers=${[...enabled, name].join(',')}`);
 }
 
-/** Of --containerizers. */
+/** Validates --containerizers. */
 export function checkContainerizers(names: readonly string[]): Rejection | undefined {
   const known = `known are ${CONTAINERIZERS.join(', ')}`;
   if (names.length === 0) return reject('invalid', `must name at least one containerizer; ${known}`);

@@ -1,6 +1,6 @@
 /**
- * What the agent asks of the machine. The agent's core decides when; a containerizer does it and reports. There is one for each kind of
- * container, and one that is all of them (containerizers.ts); fakes in tests.
+ * The agent's interface to containers. The agent's core decides; a containerizer executes and reports. Each container
+ * type has an implementation, and `containerizers.ts` composes them.
  */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
@@ -19,9 +19,9 @@ export const SANDBOX_IN_ROOT = '/mnt/mesos/sandbox';
 /** A directory of the host that a container sees. */
 export interface ContainerVolume {
   readonly source: string;
-  /** Of `source` only what lies at this path in it, whose parts may belong to tasks; made if missing. */
+  /** Subpath of `source` to mount, created if missing. Tasks may control its components. */
   readonly inside?: string | undefined;
-  /** In the sandbox, or with a slash in front in a root file system of the container's own; components without `.` and `..`. */
+  /** Relative to the sandbox, or absolute in the container's own root file system. Has no `.` or `..` components. */
   readonly containerPath: string;
   readonly readOnly: boolean;
   /** Whether `updateVolumes` manages it after the launch, as if it had attached it. */
@@ -30,30 +30,32 @@ export interface ContainerVolume {
 
 /** The file system that a container sees in place of the machine's. */
 export interface ContainerRoot {
-  /** Directories of finished overlay layers, the base first, which others use as well; or one directory that is its own. */
+  /** Shared overlay layer directories, base first, or a single private directory. */
   readonly layers: readonly string[];
-  /** Where what the container changes goes, on the same machine for as long as it lives; undefined: into the one directory. */
+  /**
+   * Local directory for the container's writable layer. If undefined, writes go to the single directory in `layers`.
+   */
   readonly changesDir?: string | undefined;
 }
 
-/** Who has the standard streams of a program, and what they are. */
+/** Configuration of attachable standard streams. */
 export interface StreamsSpec {
-  /** One terminal of that size in place of three pipes; 0 rows and columns: the size is not known. */
+  /** Allocates a terminal of this size instead of three pipes. 0 rows and columns mean an unknown size. */
   readonly terminal?: WindowSize | undefined;
   /**
-   * True: it runs whether somebody is attached or not, and the files of the sandbox have all that it wrote. False: it runs for who is
-   * attached, is killed when that connection ends, and its output is kept nowhere; `attach` is to be called from `starting`.
+   * If true, the program runs with or without an attached client, and its output is logged in the sandbox. If false, it
+   * is killed when the client disconnects and is not logged; call `attach` from `starting`.
    */
   readonly lasting: boolean;
 }
 
-/** See `ContainerSpec.within`. */
+/** The parent of a nested container. See `ContainerSpec.within`. */
 export interface ContainerAround {
   readonly containerId: string;
   readonly size?: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
-  /** With `size`: those that all in it share but who names networks of its own. undefined or empty: the machine's. */
+  /** With `size`: the networks shared by children that name none. Undefined or empty means the host network. */
   readonly networkInfos?: readonly mesos.NetworkInfo[] | undefined;
-  /** In its sandbox, for those in it that ask for a directory there. */
+  /** Volumes in the parent's sandbox, for children that mount a path of it. */
   readonly volumes?: readonly ContainerVolume[] | undefined;
 }
 
@@ -62,20 +64,21 @@ export interface ContainerSpec {
   /** A UUID; no dot, no slash. */
   readonly containerId: string;
   /**
-   * A running container that this one joins: it has that one's namespaces and working directory, lives within its limits, and
-   * ends with it at the latest. `requests`, `limits` and `volumes` count for nothing then. Such a container is not recovered: it
-   * ends with the agent that knows it. undefined: it stands by itself.
+   * Id of a running container to join. This container shares its namespaces, working directory and limits, and cannot
+   * outlive it. `requests`, `limits` and `volumes` are ignored. A joining container is not recovered after an agent
+   * restart.
    */
   readonly joins?: string | undefined;
   /**
-   * The container whose cgroup this one lives in, with namespaces, sandbox and volumes of its own. Without `size` that one runs, its limits
-   * hold for both, and this one ends with it at the latest. With `size` it has no process: it is made for the first container in it, grown
-   * for further ones, and goes with the last; only `update` makes it smaller. undefined: it stands by itself.
+   * The parent, whose cgroup contains this container's. Namespaces, sandbox and volumes are separate. Without `size`,
+   * the parent is a running container whose limits cover both and which this one cannot outlive. With `size`, it is a
+   * task group container without a process: created with its first child, grown for later ones, removed with the last,
+   * and shrunk only by `update`.
    */
   readonly within?: ContainerAround | undefined;
   /**
-   * Program and arguments of the task as the kernel gets them (a shell command is already ["sh", "-c", value]). Where the containerizer brings the
-   * image: arguments alone, of `program` or else of what the image runs.
+   * The argv for exec (a shell command is already ["sh", "-c", value]). If the containerizer pulls the image itself,
+   * only the arguments of `program` or of the image's entry point.
    */
   readonly argv: readonly string[];
   /** The file to run where it is not argv[0] (multi-call programs); looked up in PATH alike. */
@@ -84,13 +87,13 @@ export interface ContainerSpec {
   readonly environment: Readonly<Record<string, string>>;
   /** Working directory and home of stdout and stderr; exists and belongs to `user` when launch returns. */
   readonly sandboxDir: string;
-  /** None lies in another. Those that `containerInfo` names are not here. */
+  /** Volumes in addition to those of `containerInfo`. None is nested in another. */
   readonly volumes?: readonly ContainerVolume[] | undefined;
-  /** What those of the volumes in `containerInfo` show that are images, in their order. */
+  /** Root file systems of the image volumes in `containerInfo`, in the same order. */
   readonly imageVolumes?: readonly ContainerRoot[] | undefined;
-  /** undefined: it sees the file system of the machine. */
+  /** The root file system. Undefined means the host's. */
   readonly root?: ContainerRoot | undefined;
-  /** In its root, where it has one; undefined: its sandbox. */
+  /** Working directory within `root`. Defaults to the sandbox. */
   readonly workingDir?: string | undefined;
   /** User name or number; undefined: as the agent. */
   readonly user?: string | undefined;
@@ -105,20 +108,23 @@ export interface ContainerSpec {
     readonly diskMb: number;
     /** TCP ports of the machine, ranges as inclusive pairs; undefined: none. */
     readonly ports?: readonly number[] | undefined;
-    /** Of these, what it has only as long as nobody else needs it (revocable resources); undefined: nothing. */
+    /** The resources that are revocable, if any. */
     readonly lent?: readonly ('cpus' | 'mem')[] | undefined;
-    /** Whole ones; undefined: none. */
+    /** Number of whole GPUs, if any. */
     readonly gpus?: number | undefined;
   };
   /** TaskInfo.limits: Infinity is no limit; undefined is not given. */
   readonly limits: { readonly cpus?: number | undefined; readonly memMb?: number | undefined };
   readonly hostname?: string | undefined;
-  /** What others in its networks may call it, beside its host name; those that are no host names count for nothing. */
+  /** Network aliases in addition to the hostname. Invalid hostnames are ignored. */
   readonly names?: readonly string[] | undefined;
   readonly containerInfo?: mesos.ContainerInfo | undefined;
-  /** Its launch fails where nobody saw its program begin. Else its end says whether it did, and it may be launched again. */
+  /**
+   * If true, the launch fails unless the program's start is confirmed. Otherwise the termination reports whether it
+   * started, and the launch may be retried.
+   */
   readonly mustBegin?: boolean | undefined;
-  /** undefined: input from nowhere, output into the files stdout and stderr of the sandbox. */
+  /** If undefined, stdin is empty and output goes to the sandbox files stdout and stderr. */
   readonly streams?: StreamsSpec | undefined;
 }
 
@@ -130,9 +136,9 @@ export interface ContainerProcess {
   readonly cgroup?: string | undefined;
   /** To be checkpointed by the agent: what `recover` needs. */
   readonly checkpoint: ContainerCheckpoint;
-  /** Of its own, with addresses that it has only now. */
+  /** The container's own networks, with the addresses assigned at launch. */
   readonly networks?: readonly mesos.NetworkInfo[] | undefined;
-  /** What schedulers are told of it once, as TaskStatus.data. */
+  /** Sent to the scheduler once, as TaskStatus.data. */
   readonly description?: Uint8Array | undefined;
 }
 
@@ -146,13 +152,13 @@ export interface ContainerCheckpoint {
   readonly cgroup?: string | undefined;
   readonly runtimeDir: string;
   readonly sandboxDir: string;
-  /** Who has it; undefined: `mesos`. One without a supervisor has 0 for what is told of that. */
+  /** The owning containerizer; defaults to `mesos`. Without a supervisor, the supervisor fields are 0. */
   readonly containerizer?: ContainerizerName | undefined;
 }
 
 /** A container of an earlier agent process, with what its task asked for. */
 export interface KnownContainer extends ContainerCheckpoint {
-  /** As it was launched, with the size of today. */
+  /** The parent given at launch, with its current size. */
   readonly within?: ContainerSpec['within'];
   readonly containerInfo?: mesos.ContainerInfo | undefined;
   readonly resources?: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
@@ -163,21 +169,21 @@ export interface ContainerTermination {
   readonly containerId: string;
   /** Raw wait(2) status of the task's process; undefined when it can no longer be known. */
   readonly waitStatus?: number | undefined;
-  /** Set when an isolator ended it. */
+  /** Set if an isolator killed the container. */
   readonly limitation?:
     | {
         readonly reason:
           | 'REASON_CONTAINER_LIMITATION_MEMORY'
           | 'REASON_CONTAINER_LIMITATION_DISK'
           | 'REASON_CONTAINER_LIMITATION';
-        /** With the numbers, for people. */
+        /** Human-readable explanation with the figures. */
         readonly message: string;
         readonly resources: readonly mesos.Resource[];
       }
     | undefined;
-  /** Why it was killed although it kept to its limits, for people. */
+  /** Human-readable reason for a kill that was not caused by the container's own limits. */
   readonly cause?: string | undefined;
-  /** The same cause for programs, if it has a code. */
+  /** Machine-readable form of `cause`, if it has a code. */
   readonly failureCause?: LabelledCause | undefined;
   /** undefined although `finishedAtMs` is set: the task's first instruction never ran. */
   readonly startedAtMs?: number | undefined;
@@ -190,11 +196,10 @@ export type RecoveredContainer =
   | { readonly state: 'running'; readonly process: ContainerProcess }
   | { readonly state: 'ended'; readonly termination: ContainerTermination };
 
-/** Of a process that works for a task outside of its container. */
+/** The limited cgroup of a process that works for a task outside its container. */
 export interface Confinement {
   /**
-   * Kills it with all that it started. Resolves when nothing of it is left: with why the kernel had ended it, if it wanted more
-   * memory than it may have.
+   * Kills the process and its descendants and waits for them. Resolves with a message if it exceeded its memory limit.
    */
   end(): Promise<string | undefined>;
 }
@@ -208,20 +213,23 @@ export interface ContainerizerEvents {
   onTerminated(termination: ContainerTermination): void | Promise<void>;
 }
 
-/** What a container can have here. */
+/** The container features available on this agent. */
 export interface ContainerAbilities {
   /** Names of the isolators in force, as in --isolation. */
   readonly isolation: readonly string[];
-  /** Whose files are that it shares with the machine, if it runs as `user`; undefined as there: the agent. Without it: the user's. */
+  /**
+   * Maps a container user to the owner of its files on the host; undefined stands for the agent's user. Absent if ids
+   * are not remapped.
+   */
   readonly userOutside?: ((user: UserIds | undefined) => UserIds | undefined) | undefined;
 }
 
 /** See `Containerizer.resize`. */
 export interface ContainerResize {
   readonly size: Pick<ContainerSpec, 'requests' | 'limits'>;
-  /** Of the one without a process around it, with that. */
+  /** New total size of the enclosing task group. */
   readonly outerSize?: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
-  /** Only whether it could be: nothing changes. */
+  /** Dry run: only checks that the resize is possible. */
   readonly isTrial?: boolean | undefined;
 }
 
@@ -242,9 +250,9 @@ export type VolumeFailures = ReadonlyMap<ContainerVolume, string>;
 export type UserScope = 'host' | 'image' | 'docker';
 
 export interface Containerizer {
-  /** Each container with a quota of the kernel takes one; undefined: none has any. */
+  /** Counts of quota project ids, one per container. Undefined without project quotas. */
   readonly projects?: ProjectCounts | undefined;
-  /** Of one that asks for `containerInfo`, before it is launched. */
+  /** Returns the features that a container with `containerInfo` would get. */
   abilitiesFor(containerInfo: mesos.ContainerInfo | undefined): ContainerAbilities;
   /**
    * Starts a container. `starting` is called with the checkpoint before the task's first instruction and awaited, so
@@ -257,25 +265,24 @@ export interface Containerizer {
     checkpoints: readonly KnownContainer[],
   ): Promise<readonly (RecoveredContainer & { readonly containerId: string })[]>;
   /**
-   * Sends a signal to every process of the task. SIGTERM asks the container to end: from then on it lasts as long as any
-   * of its processes, and `destroy` is to follow when that takes too long. Otherwise the end of its first process ends
-   * it at once. Unknown containers are ignored. One without a process (`ContainerSpec.within`) stands for all that are in it.
-   * With Docker semantics, the stop signal replaces SIGTERM, and only a shell command's signals go to every process.
+   * Signals every process of the task. A container normally terminates with its first process. After SIGTERM it lasts
+   * until all processes exit, so the caller must `destroy` it after the grace period. Unknown containers are ignored. A
+   * task group container (`ContainerSpec.within`) stands for all its children. With Docker semantics, the stop signal
+   * replaces SIGTERM, and only a shell command's signals go to every process.
    */
   signal(containerId: string, signalNumber: number): Promise<void>;
   /**
-   * Kills everything in the container and cleans up; `onTerminated` follows, for one without a process once for each that is in it. Unknown
-   * containers are ignored.
+   * Kills the container and cleans up. `onTerminated` follows, for a task group once per child. Unknown containers are
+   * ignored.
    */
   destroy(containerId: string): Promise<void>;
   /**
-   * Lets a process of the agent's, which has started nothing yet, use what a container of that size may, and no more. undefined: there
-   * are no cgroups here, so containers have no limits either.
+   * Applies container limits to an agent subprocess that has not forked yet. Returns undefined if cgroups are
+   * unavailable.
    */
   confine(pid: number, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<Confinement | undefined>;
   /**
-   * Changes requests and limits of a running container, or of one without a process. One within another keeps what it was launched with.
-   * Unknown containers are ignored.
+   * Updates the requests and limits of a top-level or task group container. Nested and unknown containers are ignored.
    */
   update(containerId: string, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<void>;
   /**
@@ -284,25 +291,25 @@ export interface Containerizer {
    */
   updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures>;
   /**
-   * As `update`, of a program's container and by somebody's wish: memory is taken away as well, and one within another changes, too. Throws REFUSED,
-   * with the numbers, where more memory is in use than it would have, and NOT_FOUND; nothing has changed then.
+   * Resizes a container on explicit request. Unlike `update`, it also lowers memory and applies to nested containers.
+   * Throws REFUSED if usage exceeds the new memory limit, or NOT_FOUND, and then changes nothing.
    */
   resize(containerId: string, change: ContainerResize): Promise<void>;
   /**
-   * The streams of a container that was launched with `streams`, from its `starting` on. Whoever attaches later takes the place of who
-   * was there. Throws NOT_FOUND.
+   * Attaches to a container launched with `streams`, replacing any previous client. Available from `starting` on.
+   * Throws NOT_FOUND.
    */
   attach(containerId: string): Promise<ContainerStreams>;
   /**
-   * A connection on its way to a port of the container's own 127.0.0.1 or ::1, which is the agent's unless it has a network of its own. It ends with an
-   * error where nobody listens, or there is no such container; its caller sets a deadline.
+   * Connects to a loopback port in the container's network namespace. The stream fails if nothing listens or the
+   * container is unknown. The caller must set a deadline.
    */
   dial(containerId: string, address: Address): Duplex;
   /** Returns the scope of the users of programs that join this container. */
   userScopeOf(containerId: string): UserScope;
-  /** undefined: not running. */
+  /** Returns resource statistics, or undefined if the container is not running. */
   usage(containerId: string): Promise<mesos.ResourceStatistics | undefined>;
-  /** From `starting` on. */
+  /** Returns the container's status, which is available from the `starting` callback on. */
   status(containerId: string): Promise<mesos.ContainerStatus | undefined>;
   /** Returns what impairs a container that has not terminated, if anything is known to. */
   diagnose?(containerId: string): Promise<LabelledCause | undefined>;

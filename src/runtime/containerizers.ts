@@ -1,6 +1,6 @@
 /**
- * Several containerizers as one. What a container asks for says which one makes it; afterwards the one that has it is asked. Containers of the
- * checkpoint stay with the one that made them, whoever may make new ones now.
+ * The composing containerizer. It routes a launch by container type, and later calls to the owner. A recovered
+ * container keeps its containerizer even if that is now disabled.
  */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
@@ -28,14 +28,17 @@ import {
 import type { ContainerStreams } from './streams/container-streams.js';
 
 export interface OtherContainerizer extends Containerizer {
-  /** From `launch` or `recover` on, until `onTerminated` or a failed launch; also those that joined one of its own. */
+  /**
+   * Whether it owns the container, from `launch` or `recover` until `onTerminated` or a failed launch. Includes exec
+   * containers.
+   */
   has(containerId: string): boolean;
 }
 
 export interface ContainerizersOptions {
-  /** Who may make new containers (--containerizers). */
+  /** The containerizers that may launch new containers (--containerizers). */
   readonly enabled: readonly string[];
-  /** Has all that no other one has. */
+  /** The default, which handles every container that no other owns. */
   readonly mesos: Containerizer;
   readonly others: Readonly<Partial<Record<ContainerizerName, OtherContainerizer>>>;
 }
@@ -72,7 +75,7 @@ export class Containerizers implements Containerizer {
   ): Promise<readonly (RecoveredContainer & { readonly containerId: string })[]> {
     const nameOf = ({ containerizer = 'mesos' }: KnownContainer) => containerizer;
     const enabled = CONTAINERIZERS.filter((name) => this.#options.enabled.includes(name));
-    // Others are left in peace where nobody wants anything of them.
+    // Skip disabled containerizers that have no checkpointed containers.
     const names: readonly ContainerizerName[] = ['mesos', ...enabled, ...checkpoints.map(nameOf)];
     const asked = new Set(names.map((name) => this.#named(name)));
     const recovered = Array.from(asked, (one) =>

@@ -216,7 +216,7 @@ function whyLinuxFieldIsIgnored(
   return isolator === undefined || isolation.includes(isolator) ? undefined : lacks(isolator);
 }
 
-/** The same for a container that a client launches through the agent API. */
+/** Like `effectiveTask`, for a container launched through the agent API. */
 export function effectiveClientContainer(
   container: mesos.ContainerInfo,
   scope: Omit<FieldScope, 'ignore'>,

@@ -1,4 +1,4 @@
-/** Does things one after the other, in the order in which they were asked for; one that fails does not keep the next from it. */
+/** Runs async operations sequentially in FIFO order. A failure does not block later operations. */
 export class InTurn {
   #last: Promise<unknown> = Promise.resolve();
 

@@ -1,14 +1,14 @@
 /**
- * Says in which container the program at the other end of a connection runs. Programs that know nothing of credentials are known by it: the kernel
- * lists which socket has these two ends, /proc which process has that socket open, and a process cannot leave its cgroup and pid namespace.
+ * Identifies the container that a TCP connection comes from, to authenticate programs without credentials. The kernel's
+ * TCP table gives the socket, /proc gives the process that has it open, and a process cannot leave its cgroup and pid
+ * namespace.
  *
- * A container with a network of its own has tables of its own, so an address that somebody takes in that network helps nobody.
+ * Each network namespace has its own tables, so spoofing an address there gains nothing. If an open connection is
+ * handed to another container, the receiver can act as the sender: the kernel does not record which process opened it.
  *
- * Whoever takes an open connection over from a program of another container speaks for it: nothing tells who opened it.
- *
- * Invariants: an answer is about the connection that was asked for, never about a later one with the same ends (its server's socket is in the
- * table, and the caller asks only while it has not accepted another one); a program in a container within that one, or that joined it, counts for
- * neither.
+ * Invariants: a result never describes a later connection with the same endpoints (the server's socket is in the table,
+ * and the caller has not accepted a newer one). A process of a nested or joining container is attributed to neither
+ * container.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -22,10 +22,10 @@ export interface Connection {
   readonly client: Endpoint;
 }
 
-/** One whose programs may be asked for. */
+/** A container from which connections are expected. */
 export interface CallingContainer {
   readonly id: string;
-  /** Of its first process. */
+  /** Pid of the container's first process. */
   readonly pid: number;
 }
 
@@ -38,11 +38,11 @@ interface Question {
 
 export interface ContainerCallersOptions {
   running(): readonly CallingContainer[];
-  /** Whether a container is being made whose programs may be asked for: one may call before anybody hears that it runs. */
+  /** Whether such a container is launching. It may connect before it is reported as running. */
   mayBegin(): boolean;
 }
 
-/** Tables change while they are read, and what changes may be left out. */
+/** Lookups are retried because a TCP table can omit entries that change while it is read. */
 const USUAL_LOOKS = 2;
 const MAX_LOOKS = 40;
 const PAUSE_MS = 50;
@@ -59,7 +59,10 @@ export class ContainerCallers {
     this.#options = options;
   }
 
-  /** undefined: it comes from none of them. `isOpen`: whether the server has it still, and no newer one from the same end. */
+  /**
+   * Returns the id of the calling container, if any. `isOpen` reports whether the connection is still open and the
+   * newest from its client endpoint.
+   */
   find(connection: Connection, isOpen: () => boolean): Promise<string | undefined> {
     return new Promise((answer) => {
       this.#waiting.push({ connection, isOpen, answer, looks: 0 });
@@ -67,7 +70,7 @@ export class ContainerCallers {
     });
   }
 
-  /** One look serves all who wait. */
+  /** Resolves all pending lookups with one scan per attempt. */
   async #look(): Promise<void> {
     this.#isLooking = true;
     while (this.#waiting.length > 0) {
@@ -102,7 +105,7 @@ async function findCallers(
   const elsewhere: Connection[] = [];
   for (const connection of connections) {
     const { client, server } = connection;
-    // Without it the connection is over, and what has its ends is another one.
+    // Without the server's socket the connection is closed, so a match would be another connection.
     if (findSocket(own, { near: server, far: client }) === undefined) continue;
     const socket = findSocket(own, { near: client, far: server });
     if (socket === undefined) elsewhere.push(connection);
@@ -123,13 +126,13 @@ async function findCallers(
 async function readTables(pid: number | 'self'): Promise<TcpTables> {
   const [tcp, tcp6] = await Promise.all([
     readFile(`/proc/${pid}/net/tcp`),
-    // Kernels without IPv6 have none.
+    // The file is missing on kernels without IPv6.
     readFile(`/proc/${pid}/net/tcp6`).catch(() => Buffer.alloc(0)),
   ]);
   return { tcp, tcp6 };
 }
 
-/** A process in each network that is not ours. */
+/** Returns one pid for each network namespace other than the agent's. */
 function onePerNetwork(containers: readonly CallingContainer[]): Iterable<number> {
   const own = linkOf('self', 'ns/net');
   const networks = new Map<string, number>();
@@ -140,7 +143,10 @@ function onePerNetwork(containers: readonly CallingContainer[]): Iterable<number
   return networks.values();
 }
 
-/** Which container has each socket. `recent`: processes that called before, the last one at the end; most connections are of one of them. */
+/**
+ * Finds the container that owns each socket. `recent` lists previous callers, newest last; they are checked first
+ * because they open most connections.
+ */
 async function findHolders(
   sockets: ReadonlyMap<string, Connection>,
   containers: readonly CallingContainer[],
@@ -184,7 +190,7 @@ function remember(recent: Set<number>, pid: number): void {
   if (recent.size > MAX_RECENT && oldest !== undefined) recent.delete(oldest);
 }
 
-/** Of all in a container alike, and of nobody else: each has a cgroup or a pid namespace of its own. */
+/** Returns a key that only the processes of one container share: their pid namespace and cgroup. */
 function placeOf(pid: number | 'self'): string | undefined {
   const space = linkOf(pid, 'ns/pid');
   try {
@@ -204,7 +210,7 @@ function socketsOf(pid: number): readonly string[] {
   }
 }
 
-/** Also undefined for a process that has ended, or is another user's. */
+/** Reads a link in /proc/PID. Returns undefined if the process has exited or belongs to another user. */
 function linkOf(pid: number | 'self', name: string): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/${name}`);

@@ -5,13 +5,13 @@
 import { endianness } from 'node:os';
 import type { Endpoint } from '../../net/address.js';
 
-/** Of one network namespace. */
+/** The TCP tables of one network namespace. */
 export interface TcpTables {
   readonly tcp: Buffer;
   readonly tcp6: Buffer;
 }
 
-/** As one of its two programs sees it. */
+/** The local (`near`) and remote (`far`) endpoints of a socket. */
 export interface Ends {
   readonly near: Endpoint;
   readonly far: Endpoint;
@@ -39,13 +39,13 @@ function inodeOf(table: Buffer, ends: string): string | undefined {
   return inode === '0' ? undefined : inode;
 }
 
-/** `prefix`: before the bytes of an IPv4 address. */
+/** Formats an endpoint as in the TCP table. `prefix` is prepended to an IPv4 address. */
 function endOf({ ip, port }: Endpoint, prefix: readonly number[]): string {
   const bytes = ip.includes(':') ? bytesOfSix(ip) : [...prefix, ...ip.split('.').map(Number)];
   return `${inWords(bytes)}:${hex(port, 4)}`;
 }
 
-/** The kernel prints addresses as 32-bit numbers of the machine. */
+/** The kernel prints addresses as 32-bit words in host byte order. */
 function inWords(bytes: readonly number[]): string {
   const words: string[] = [];
   for (let at = 0; at < bytes.length; at += 4) {
@@ -55,7 +55,7 @@ function inWords(bytes: readonly number[]): string {
   return words.join('');
 }
 
-/** As Node writes them: hexadecimal groups, a zone perhaps. */
+/** Parses an IPv6 address in Node's format: hexadecimal groups and an optional zone. */
 function bytesOfSix(ip: string): readonly number[] {
   const [head = [], tail] = (ip.split('%')[0] ?? '').split('::').map(groupsOf);
   if (tail === undefined) return bytesOfGroups(head);

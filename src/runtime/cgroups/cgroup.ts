@@ -62,7 +62,7 @@ export class Cgroup {
     const own = this.find('cgroup.procs').then(
       (text) => parsePids(text ?? ''),
       (error) => {
-        // A threaded cgroup tells no processes; the one above it does.
+        // A threaded cgroup cannot list processes; its parent lists them.
         if (codeOf(error.cause) === 'ENOTSUP') return [];
         throw error;
       },
@@ -107,7 +107,7 @@ export class Cgroup {
     return true;
   }
 
-  /** At once: one call to the kernel costs less than a turn of the thread pool. */
+  /** Whether the cgroup exists. Synchronous, because one system call is cheaper than using the thread pool. */
   isThere(): boolean {
     return existsSync(this.path);
   }
@@ -128,7 +128,7 @@ export class Cgroup {
     }
   }
 
-  /** Removes it if it is empty and nothing is below it; whether it is gone. */
+  /** Removes the cgroup if it has no processes or children. Returns whether it is gone. */
   async removeIfEmpty(): Promise<boolean> {
     try {
       await rmdir(this.path);

@@ -7,7 +7,7 @@ import type { CgroupWrite } from './cgroup.js';
 import { parseFlatKeyed } from './flat-keyed.js';
 
 const WEIGHT_PER_CPU = 100;
-/** Of cores that others may need back. */
+/** Weight of one revocable CPU. */
 const WEIGHT_PER_LENT_CPU = 1;
 const MAX_WEIGHT = 10_000;
 const PERIOD_US = 100_000;
@@ -22,11 +22,11 @@ export function cpuWeight(cpus: number, isLent = false): number {
 
 export interface CpuBounds {
   readonly requestCpus: number;
-  /** Infinity: none; undefined: not given. */
+  /** CPU limit. Infinity means unlimited; undefined means not specified. */
   readonly limitCpus?: number | undefined;
   /** A request without a limit is a hard limit too. */
   readonly enableCfs: boolean;
-  /** Its cores count for next to nothing beside those of others. */
+  /** Whether the CPUs are revocable, and so get a minimal weight. */
   readonly isLent?: boolean | undefined;
 }
 
@@ -41,7 +41,7 @@ export function cpuWrites(bounds: CpuBounds): readonly CgroupWrite[] {
   return [cpuWeightWrite(bounds.requestCpus, bounds.isLent), { file: 'cpu.max', value: cpuMax(bounds) }];
 }
 
-/** Its part of the cores of a cgroup whose limit holds for it, too. */
+/** Sets only the CPU weight, for a container that shares its parent's limit. */
 export function cpuWeightWrite(cpus: number, isLent?: boolean): CgroupWrite {
   return { file: 'cpu.weight', value: String(cpuWeight(cpus, isLent)) };
 }

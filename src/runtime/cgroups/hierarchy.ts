@@ -7,7 +7,7 @@ import { dirname, join, relative } from 'node:path';
 
 /** The controllers that our isolators use. */
 export type Controller = 'cpu' | 'cpuset' | 'hugetlb' | 'io' | 'memory' | 'pids';
-/** Without a word from the operator. A cgroup that has them on holds no processes, so nothing keeps the others off. */
+/** The default controllers. A cgroup that enables them has no processes, so it can enable any other controller too. */
 const USUAL_CONTROLLERS: readonly Controller[] = ['cpu', 'memory', 'pids'];
 
 export interface CgroupHierarchy {
@@ -23,7 +23,7 @@ export interface CgroupMount {
   /** The cgroup that is seen at `path`, as /proc/self/cgroup would name it. */
   readonly root: string;
   readonly path: string;
-  /** Of the file system; for v1 the controllers are among them. */
+  /** Superblock options. For v1 they include the controllers. */
   readonly options: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export function parseCgroupMounts(mountinfo: string): readonly string[] {
     .map(({ path }) => path);
 }
 
-/** Where this process is below a mount. A cgroup that cannot be seen from there is taken for the outermost that can. */
+/** Returns this process's cgroup directory below a mount, or the mount point if the cgroup is not visible there. */
 export function ownDir({ options, path, root, version }: CgroupMount, ownCgroups: string): string {
   const lines = ownCgroups.split('\n').map((line) => /^\d+:([^:]*):(.*)$/.exec(line));
   const own = lines.find((match) => {
@@ -63,8 +63,8 @@ export function ownDir({ options, path, root, version }: CgroupMount, ownCgroups
 }
 
 /**
- * The mount points of v1 whose top is above the cgroup of this process. A cgroup namespace begins at that cgroup in every hierarchy, so from within
- * one they show a place that has no name there (`/..`).
+ * Returns the v1 mounts whose root is above this process's cgroup. A cgroup namespace is rooted at that cgroup, so
+ * inside one their root appears as `/..`.
  */
 export function v1MountsAboveOwn(mountinfo: string, ownCgroups: string): readonly string[] {
   return parseMountinfo(mountinfo)
@@ -82,7 +82,7 @@ export function parseControllers(text: string): readonly string[] {
   return text.split(/\s+/).filter((name) => name !== '');
 }
 
-/** `mountOverride` as in LinuxContainerizerOptions.cgroupMount. Of several mounts the newest that is not covered. */
+/** Finds the newest accessible cgroup v2 mount. For `mountOverride` see `LinuxContainerizerOptions.cgroupMount`. */
 export async function findCgroupHierarchy(mountOverride?: string | null): Promise<CgroupHierarchy | undefined> {
   if (mountOverride === null) return undefined;
   const mounts =

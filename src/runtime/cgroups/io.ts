@@ -1,8 +1,8 @@
-/** The io controller: what a cgroup reads and writes on disks, and the most that it may. Pure. Source: cgroup-v2.rst, "IO Interface Files". */
+/** The io controller: disk I/O statistics and limits. Pure. Source: cgroup-v2.rst, "IO Interface Files". */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { CgroupWrite } from './cgroup.js';
 
-/** Most of a second. */
+/** Maximum rates, per second. */
 export interface IoLimits {
   readonly readBytes?: number | undefined;
   readonly writeBytes?: number | undefined;
@@ -10,7 +10,7 @@ export interface IoLimits {
   readonly writeOperations?: number | undefined;
 }
 
-/** `disk`: its numbers, as 8:0. */
+/** Returns the write to io.max. `disk` is MAJOR:MINOR, such as `8:0`. */
 export function ioWrites(disk: string, limits: IoLimits): readonly CgroupWrite[] {
   const { readBytes, readOperations, writeBytes, writeOperations } = limits;
   const parts = Object.entries({ rbps: readBytes, wbps: writeBytes, riops: readOperations, wiops: writeOperations });
@@ -18,7 +18,7 @@ export function ioWrites(disk: string, limits: IoLimits): readonly CgroupWrite[]
   return given.length === 0 ? [] : [{ file: 'io.max', value: [disk, ...given].join(' ') }];
 }
 
-/** Reads io.stat. Where Mesos tells it: as of the throttling of cgroup v1. */
+/** Converts io.stat to the cgroup v1 throttling statistics that Mesos reports. */
 export function ioStatistics(text: string): Partial<mesos.ResourceStatistics> {
   const throttling = text.split('\n').flatMap((line): readonly mesos.CgroupInfo_Blkio_Throttling_Statistics[] => {
     const [, major, minor, rest] = /^(\d+):(\d+) (.+)$/.exec(line) ?? [];

@@ -1,16 +1,19 @@
 /**
- * Lowers the memory limit of a running container without a risk to it: at memory.max the kernel kills for what does not fit, at memory.high it takes
- * back what it can and slows who wants more. So that comes first, and the limit follows once everything is below it.
+ * Safely lowers the memory limit of a running container. Exceeding memory.max causes an OOM kill, whereas memory.high
+ * only reclaims and throttles. So memory.high is set first, and memory.max once usage fits.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Cgroup } from './cgroup.js';
 import { encodeMemoryBytes, memoryInUse, memoryRefusal, parseMemoryBytes } from './memory.js';
 
-/** What was written to files goes to the disk before its memory is free. */
+/** Reclaim is retried because dirty pages must be written back first. */
 const TRIES = 20;
 const PAUSE_MS = 100;
 
-/** The limit stays where it is lower. Throws REFUSED, with the numbers, where more than that is in use. `isTrial`: nothing else. */
+/**
+ * Lowers memory.max unless it is already lower. Throws REFUSED if more than `maxBytes` is in use. `isTrial` requests a
+ * dry run.
+ */
 export async function lowerMemory(cgroup: Cgroup, maxBytes: number, isTrial = false): Promise<void> {
   const limit = await cgroup.find('memory.max');
   if (limit === undefined) return;
@@ -22,7 +25,7 @@ export async function lowerMemory(cgroup: Cgroup, maxBytes: number, isTrial = fa
     await squeeze(cgroup, maxBytes);
     await cgroup.write({ file: 'memory.max', value: encodeMemoryBytes(maxBytes) });
   } finally {
-    // In any case: an agent may have died in the middle of this.
+    // Always reset memory.high: a previous agent may have crashed while it was set.
     await cgroup.write({ file: 'memory.high', value: 'max' });
   }
 }

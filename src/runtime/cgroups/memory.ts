@@ -1,7 +1,6 @@
 /**
- * The memory controller: what to write for a request and a limit, what its files say. Pure. An update only ever
- * raises the hard limit: lowering it under a running task would kill it for what it was once allowed. Who wants it lower: lower-memory.ts.
- * See docs/protocol.md#cgroup-limits.
+ * The memory controller: settings and statistics. Pure. An update only raises the hard limit, because lowering it could
+ * kill a running task; an explicit resize uses `lower-memory.ts`. See docs/protocol.md#cgroup-limits.
  */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -14,13 +13,13 @@ const OOM_GROUP: CgroupWrite = { file: 'memory.oom.group', value: '1' };
 
 export interface MemoryBounds {
   readonly requestMb: number;
-  /** Infinity: none; undefined: not given. */
+  /** Memory limit. Infinity means unlimited; undefined means not specified. */
   readonly limitMb?: number | undefined;
-  /** The kernel may take it first when memory is short. */
+  /** Whether the memory is revocable, so the kernel may reclaim it first. */
   readonly isLent?: boolean | undefined;
 }
 
-/** memory.low, bytes. Of what is only lent nothing is protected. */
+/** Returns memory.low in bytes. Revocable memory is not protected. */
 export function memoryLowBytes(requestMb: number, isLent = false): number {
   return isLent ? 0 : Math.max(MIN_MEM_BYTES, Math.floor(requestMb * BYTES_PER_MB));
 }
@@ -42,17 +41,17 @@ export function parseMemoryBytes(text: string): number {
   return text.trim() === 'max' ? Number.POSITIVE_INFINITY : Number(text);
 }
 
-/** For a new container. memory.oom.group: a container that runs out of memory dies as a whole, never half. */
+/** Settings for a new container. With memory.oom.group, an OOM kills all its processes. */
 export function memoryWrites(bounds: MemoryBounds): readonly CgroupWrite[] {
   return [...outerMemoryWrites(bounds), OOM_GROUP];
 }
 
-/** For a new one without a process: of the containers in it the kernel ends one, not all. */
+/** Settings for a task group's cgroup, where an OOM kills one container and not all. */
 export function outerMemoryWrites(bounds: MemoryBounds): readonly CgroupWrite[] {
   return [memoryLowWrite(bounds), { file: 'memory.max', value: encodeMemoryBytes(memoryMaxBytes(bounds)) }];
 }
 
-/** For a new container in such a one, whose limit holds for it. */
+/** Settings for a new container that shares its task group's limit. */
 export function sharedMemoryWrites(bounds: MemoryBounds): readonly CgroupWrite[] {
   return [memoryLowWrite(bounds), OOM_GROUP];
 }
@@ -96,30 +95,30 @@ export function memoryStatistics(files: MemoryFiles): Partial<mesos.ResourceStat
   };
 }
 
-/** What a container cannot do without: all that it uses but copies of files, which the kernel takes away when it has to. */
+/** Returns the usage without the page cache and slab that the kernel can reclaim. */
 export function memoryInUse(currentBytes: number, stat: string): number {
   const values = parseFlatKeyed(stat);
   const spare = ['inactive_file', 'active_file', 'slab_reclaimable'].map((name) => values.get(name) ?? 0);
   return Math.max(0, currentBytes - spare.reduce((sum, bytes) => sum + bytes, 0));
 }
 
-/** Why a container cannot have less memory. */
+/** Creates the error for a memory limit below the current usage. */
 export function memoryRefusal(usedBytes: number, maxBytes: number): MesoError {
   const megabytes = (bytes: number) => `${(bytes / BYTES_PER_MB).toFixed(1)} MB`;
   return new MesoError('REFUSED', `${megabytes(usedBytes)} of memory are in use, more than ${megabytes(maxBytes)}`);
 }
 
-/** What was counted over the life of a container. */
+/** OOM counters over a container's lifetime. */
 export interface MemoryEvents {
   /** The container's own limit was hit and nothing could be reclaimed. */
   readonly oom: number;
-  /** Processes that the kernel killed, for this limit or for want of memory above: of a parent or of the machine. */
+  /** Number of OOM-killed processes, whether this cgroup, a parent or the host ran out of memory. */
   readonly oomKill: number;
 }
 
 /**
- * `events` (memory.events) counts what happened in cgroups below as well, `localEvents` (memory.events.local, Linux 5.2)
- * does not. The same rule as in supervisor/cgroup.c: kills at a limit that the task itself has set below count for nothing.
+ * Parses OOM counters. `events` (memory.events) includes child cgroups; `localEvents` (memory.events.local, Linux 5.2)
+ * does not. Like supervisor/cgroup.c, it ignores kills at a limit that the task set in a child cgroup.
  */
 export function parseMemoryEvents(events: string, localEvents?: string): MemoryEvents {
   const values = parseFlatKeyed(events);

@@ -1,13 +1,13 @@
 /**
- * Containers of other agents in a directory of cgroups that several use, one after the other. An agent that is down still has its
- * tasks: whoever takes its place must not end them. A container is somebody's as long as a supervisor keeps it and its
- * sandbox is there; of a work directory that was deleted nobody comes back.
+ * Finds containers of other agents that used the same cgroup root. A stopped agent's tasks keep running and must not be
+ * killed. A container has an owner while its supervisor runs and its sandbox exists; an agent whose work directory was
+ * deleted never returns.
  */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { CgroupRoot } from './root.js';
 
-/** How supervisors call themselves (supervisor/title.c). */
+/** A supervisor's process title (supervisor/title.c). */
 const TITLE = /^mesoctl-supervisor ([0-9a-f-]{36})\0/i;
 
 /** Ids of the containers whose supervisors live in `root`, without those that are `known` to be ours. */
@@ -25,12 +25,12 @@ async function findKept(pid: number, known: ReadonlySet<string>): Promise<string
     if (containerId === undefined || known.has(containerId)) return undefined;
     return (await hasLostSandbox(pid, containerId)) ? undefined : containerId;
   } catch {
-    // It ended meanwhile.
+    // The process has exited.
     return undefined;
   }
 }
 
-/** It holds its sandbox open, which is called like the container. */
+/** Whether the sandbox was deleted. The supervisor holds it open, and its name is the container id. */
 async function hasLostSandbox(pid: number, containerId: string): Promise<boolean> {
   const open = `/proc/${pid}/fd`;
   const targets = await Promise.all(

@@ -1,4 +1,4 @@
-/** Which container a cgroup belongs to that the kernel names by its inode. */
+/** Maps cgroup inodes to containers. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -6,20 +6,20 @@ import type { RunningContainer } from '../isolators/isolator.js';
 
 type Owner = Pick<RunningContainer, 'containerId' | 'cgroup'>;
 
-/** About a millisecond of looking. */
+/** Cgroups to scan per event-loop tick, which takes about 1 ms. */
 const LOOK_AT_ONCE = 64;
-/** Of a directory without others in it. */
+/** Link count of a directory without subdirectories. */
 const LEAF_LINKS = 2n;
 
 export class CgroupOwners {
-  /** By container. */
+  /** Cgroup inodes by container id. */
   #inodes: ReadonlyMap<string, readonly string[]> = new Map();
-  /** Nobody's when they were asked for last. */
+  /** Inodes that matched no container in the last lookup. */
   #strange: ReadonlySet<string> = new Set();
-  /** The same twice: a container that was about to run is known by then. */
+  /** Inodes unmatched twice in a row. A launching container would be known by then. */
   #foreign: ReadonlySet<string> = new Set();
 
-  /** Container ids, by inode. Looks at a directory once, and again when there is an inode that could be a new one in it. */
+  /** Returns container ids by inode. Scans are cached, and repeated only for an inode that may be new. */
   async find(inodes: ReadonlySet<string>, owners: readonly Owner[]): Promise<ReadonlyMap<string, string>> {
     let found = await this.#look(owners, this.#inodes);
     if ([...inodes].some((inode) => !found.has(inode) && !this.#foreign.has(inode)))
@@ -45,7 +45,10 @@ export class CgroupOwners {
   }
 }
 
-/** Of the directory of a cgroup and those below. Synchronous, as the kernel has them in memory: the thread pool costs more. */
+/**
+ * Returns the inodes of a cgroup and its descendants. Synchronous, because cgroupfs is in memory and the thread pool
+ * costs more.
+ */
 function inodesOf(path: string): readonly string[] {
   try {
     const { ino, nlink } = statSync(path, { bigint: true });
@@ -53,7 +56,7 @@ function inodesOf(path: string): readonly string[] {
     const below = entries.filter((entry) => entry.isDirectory()).flatMap(({ name }) => inodesOf(join(path, name)));
     return [String(ino), ...below];
   } catch {
-    // It has ended.
+    // The cgroup was removed.
     return [];
   }
 }

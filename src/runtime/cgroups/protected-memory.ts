@@ -1,6 +1,6 @@
 /**
- * Makes memory.low of containers count. The kernel protects of a cgroup no more than its ancestors are protected
- * themselves (cgroup-v2.rst, memory.low), and theirs is 0 until somebody writes it: they carry the sum.
+ * Propagates the sum of the containers' memory.low to ancestor cgroups. The kernel protects a cgroup no more than its
+ * ancestors, whose default is 0 (cgroup-v2.rst, memory.low).
  */
 import { dirname } from 'node:path';
 import { Cgroup } from './cgroup.js';
@@ -29,7 +29,7 @@ export class ProtectedMemory {
     if (this.#bytesOf.delete(containerId)) this.#carry();
   }
 
-  /** No launch waits for it, and of several changes at once only the last is written. */
+  /** Schedules a background write. Concurrent changes are coalesced. */
   #carry(): void {
     this.#isWritten = false;
     if (!this.#writing) void this.#write();
@@ -41,14 +41,14 @@ export class ProtectedMemory {
       this.#isWritten = true;
       const own = [...this.#bytesOf.values()].reduce((total, bytes) => total + bytes, 0);
       const sum = own + (await sumOfChildren(this.root, (name) => !this.#bytesOf.has(name)).catch(() => 0));
-      // Protection is a wish: where it cannot be had (a subtree that was delegated to us), containers run without.
+      // Best effort: the write can fail in a delegated subtree, and containers then run unprotected.
       await this.root.write({ file: FILE, value: encodeMemoryBytes(sum) }).catch(() => undefined);
       await this.#raiseAncestors().catch(() => undefined);
     }
     this.#writing = false;
   }
 
-  /** Those above are not ours alone: they get what all their children ask for, and never less than they have. */
+  /** Raises each ancestor to the sum of its children. Ancestors are shared, so they are never lowered. */
   async #raiseAncestors(): Promise<void> {
     for (let path = dirname(this.root.path); path.length > this.mount.length; path = dirname(path)) {
       const ancestor = new Cgroup(path);

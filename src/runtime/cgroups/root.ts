@@ -62,7 +62,10 @@ export class CgroupRoot {
     return (await this.cgroup.children()).filter(isContainerId);
   }
 
-  /** Removes the directories once the last supervisor has left, or not: those of running containers stay in it. */
+  /**
+   * Removes the directories once the last supervisor exits. Gives up after `timeoutMs`, as containers may still be
+   * running.
+   */
   async removeWhenEmpty(clock: Clock, timeoutMs: number): Promise<void> {
     const deadlineMs = clock.now().monotonicMs + timeoutMs;
     while (!(await this.supervisors.removeIfEmpty())) {

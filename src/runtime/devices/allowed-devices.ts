@@ -6,12 +6,12 @@ import { numbersOf } from './device-number.js';
 import { type DeviceRule, MAY_ALL, MAY_MAKE, MAY_READ, MAY_WRITE } from './device-rules.js';
 
 export interface MachineDevice {
-  /** Absolute. */
+  /** Absolute path of the device node. */
   readonly path: string;
   readonly rule: DeviceRule;
 }
 
-/** Throws BAD_INPUT for what is no device here. */
+/** Resolves the allowed devices. Throws BAD_INPUT if a path is not a device. */
 export function findAllowedDevices(allowed: readonly mesos.DeviceAccess[]): readonly MachineDevice[] {
   return allowed.map(({ access: { mknod, read, write }, device: { path = '' } }) => {
     const access = (mknod === true ? MAY_MAKE : 0) | (read === true ? MAY_READ : 0) | (write === true ? MAY_WRITE : 0);

@@ -1,11 +1,11 @@
-/** The two numbers of a device. Pure. */
+/** Major and minor device numbers. Pure. */
 
 export interface DeviceNumber {
   readonly major: number;
   readonly minor: number;
 }
 
-/** `device`: st_dev or st_rdev, as Linux has them: 12 bits for one, 20 for the other (new_encode_dev). */
+/** Splits st_dev or st_rdev into a 12-bit major and a 20-bit minor (new_encode_dev). */
 export function numbersOf(device: number): DeviceNumber {
   return { major: (device >>> 8) & 0xfff, minor: (device & 0xff) | ((device >>> 12) & 0xfff00) };
 }

@@ -6,7 +6,7 @@ import { type DeviceRule, joinRules, MAY_ALL } from './device-rules.js';
 
 const TYPES = { block: 1, char: 2 } as const;
 
-/** Registers. The kernel gives `asked` in the first, and wants the answer in the one before. */
+/** eBPF registers. The kernel passes the request in r1 and expects the result in r0. */
 const ANSWER = 0;
 const ASKED = 1;
 const TYPE = 2;
@@ -28,12 +28,12 @@ interface Instruction {
   readonly code: number;
   readonly to?: number;
   readonly from?: number;
-  /** Of bytes for a load; for a jump, of instructions that are left out. */
+  /** Byte offset of a load, or the number of instructions that a jump skips. */
   readonly offset?: number;
   readonly value?: number;
 }
 
-/** Takes the question apart: the type of the device is in the lower half of a word, the access in the upper one. */
+/** Unpacks the request. The first word has the device type in its low half and the access in its high half. */
 const BEGIN: readonly Instruction[] = [
   { code: LOAD, to: TYPE, from: ASKED, offset: 0 },
   { code: AND, to: TYPE, value: 0xffff },
@@ -54,7 +54,7 @@ export function compileDeviceRules(rules: readonly DeviceRule[]): Buffer {
 function allow({ access, major, minor, type }: DeviceRule): readonly Instruction[] {
   const unless = (register: number, value: number | undefined): readonly Instruction[] =>
     value === undefined ? [] : [{ code: JUMP_UNLESS, to: register, value }];
-  // Nothing is asked for but what is allowed. The question has been taken apart, so its register is free.
+  // The requested access must be a subset of the allowed one. r1 is free after unpacking.
   const isWithin: readonly Instruction[] = [
     { code: COPY, to: ASKED, from: ACCESS },
     { code: AND, to: ASKED, value: access },

@@ -1,11 +1,11 @@
-/** Which devices a container may use, and the rules that all have. Pure. See docs/protocol.md#isolators. */
+/** Device access rules and their defaults. Pure. See docs/protocol.md#isolators. */
 /** Bits of `access`, as the kernel has them (BPF_DEVCG_ACC_*). */
 export const MAY_MAKE = 1;
 export const MAY_READ = 2;
 export const MAY_WRITE = 4;
 export const MAY_ALL = MAY_MAKE | MAY_READ | MAY_WRITE;
 
-/** A number that is undefined stands for all. */
+/** Allows access to devices. An undefined major or minor is a wildcard. */
 export interface DeviceRule {
   readonly type: 'block' | 'char';
   readonly major?: number | undefined;
@@ -15,7 +15,7 @@ export interface DeviceRule {
 
 const char = (major: number, minor?: number): DeviceRule => ({ type: 'char', major, minor, access: MAY_ALL });
 
-/** Those of Mesos. Whoever makes a node cannot use it by that. */
+/** The default whitelist of Mesos. Permission to create a node does not allow opening it. */
 export const USUAL_DEVICES: readonly DeviceRule[] = [
   char(1, 3), // null
   char(1, 5), // zero
@@ -33,7 +33,7 @@ export const USUAL_DEVICES: readonly DeviceRule[] = [
   { type: 'block', access: MAY_MAKE },
 ];
 
-/** One for each device: it may be opened for reading and writing at once where one rule allows this and another that. */
+/** Merges the rules for each device, so that separate read and write rules allow O_RDWR. */
 export function joinRules(rules: readonly DeviceRule[]): readonly DeviceRule[] {
   const joined = new Map<string, DeviceRule>();
   for (const rule of rules) {

@@ -1,6 +1,6 @@
 /**
- * Which container has which GPU. Invariants: one is never given to two; who has it is written down before it is used, and stays so over agents
- * and reboots until it is given back.
+ * Allocates GPUs to containers. Invariants: a GPU has at most one owner; an allocation is persisted before use and
+ * survives restarts and reboots until released.
  */
 import { MesoError } from '../../base/error.js';
 import type { MemoryPart } from '../container-memory.js';
@@ -9,11 +9,11 @@ import type { Gpu } from './nvidia.js';
 export class GpuShares {
   constructor(
     private readonly gpus: readonly Gpu[],
-    /** Their UUIDs. */
+    /** Persisted GPU UUIDs of each container. */
     private readonly memory: MemoryPart<readonly string[]>,
   ) {}
 
-  /** Throws LAUNCH_FAILED where fewer are free. */
+  /** Allocates `count` GPUs. Throws LAUNCH_FAILED if too few are free. */
   async take(containerId: string, count: number): Promise<readonly Gpu[]> {
     const others = [...this.memory.all()].filter(([owner]) => owner !== containerId);
     const taken = new Set(others.flatMap(([, uuids]) => uuids));

@@ -1,6 +1,6 @@
 /**
- * Files of NVIDIA's driver that programs with a GPU load, and that no image can bring: they have to fit the kernel's part. Containers with an image
- * see them where Mesos had them, and where images of NVIDIA look: below /usr/local/nvidia.
+ * The user-space files of the NVIDIA driver. They must match the kernel module, so images cannot include them. They are
+ * mounted below /usr/local/nvidia, as Mesos does and NVIDIA's images expect.
  */
 import { realpathSync } from 'node:fs';
 import { posix } from 'node:path';
@@ -20,19 +20,19 @@ const LIBRARY_DIRS = [
   '/usr/lib',
 ];
 const PROGRAM_DIRS = ['/usr/bin', '/usr/local/bin', '/usr/lib/nvidia/current'];
-/** To compute, to measure, and for video; those of displays are not among them. */
+/** Compute, monitoring and video libraries. Display libraries are excluded. */
 const LIBRARIES =
   /^lib(cuda|cudadebugger|nvcuvid|nvidia-(allocator|cfg|compiler|encode|fatbinaryloader|gpucomp|ml|nvvm\d*|opencl|opticalflow|pkcs11(-openssl3)?|ptxjitcompiler))\.so/;
 const PROGRAMS = /^nvidia-(cuda-mps-(control|server)|debugdump|smi)$/;
 
-/** `root`: as of `findNvidia`. None: the driver is not where distributions have it. */
+/** Returns the driver's mounts, or none if it is not in a standard location. For `root` see `findNvidia`. */
 export function driverMounts(root = '/'): readonly MountStep[] {
   const files = [
     ...filesIn(root, LIBRARY_DIRS, LIBRARIES, LIBRARY_PLACE),
     ...filesIn(root, PROGRAM_DIRS, PROGRAMS, PROGRAM_PLACE),
   ];
   if (files.length === 0) return [];
-  // Places for files are made here, and not in the image.
+  // A tmpfs holds the mount points, so the image is not modified.
   const place = {
     source: 'nvidia',
     target: PLACE,
@@ -43,7 +43,7 @@ export function driverMounts(root = '/'): readonly MountStep[] {
   return [place, ...files];
 }
 
-/** Where programs look for libraries and other programs, with those of the driver after what they have. */
+/** Appends the driver's directories to LD_LIBRARY_PATH and PATH. */
 export function driverVariables(environment: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const withPlace = (name: string, place: string) => {
     const places = environment[name]?.split(':').filter((one) => one !== '') ?? [];
@@ -55,7 +55,7 @@ export function driverVariables(environment: Readonly<Record<string, string>>): 
   };
 }
 
-/** Of several with one name the first. */
+/** Returns bind mounts for matching files. The first file of each name wins. */
 function filesIn(root: string, directories: readonly string[], names: RegExp, place: string): readonly MountStep[] {
   const found = new Map<string, MountStep>();
   for (const directory of directories.map((one) => posix.join(root, one)))
@@ -67,7 +67,7 @@ function filesIn(root: string, directories: readonly string[], names: RegExp, pl
   return [...found.values()];
 }
 
-/** undefined: a link that leads nowhere, left by another version. */
+/** Resolves a path. Returns undefined for a dangling link left by another driver version. */
 function findFile(path: string): string | undefined {
   try {
     return realpathSync(path);

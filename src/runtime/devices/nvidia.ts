@@ -1,6 +1,6 @@
 /**
- * NVIDIA's GPUs of this machine, as the driver and the kernel tell of them: no library of NVIDIA is asked. Sources: /proc/driver/nvidia (README of
- * the driver, "The /proc Interface"), sysfs-bus-pci.
+ * Discovers NVIDIA GPUs without NVIDIA's libraries. Sources: /proc/driver/nvidia (driver README, "The /proc
+ * Interface"), sysfs-bus-pci.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { MesoError } from '../../base/error.js';
 import { findDevice, type MachineDevice } from './allowed-devices.js';
 
 export interface Gpu {
-  /** The same after every start of the machine: GPU-... */
+  /** Has the form GPU-... and is stable across reboots. */
   readonly uuid: string;
   readonly device: MachineDevice;
 }
@@ -16,14 +16,14 @@ export interface Gpu {
 export interface NvidiaDriver {
   /** In the order of nvidia-smi. */
   readonly gpus: readonly Gpu[];
-  /** Who uses any GPU needs them as well. */
+  /** Control devices that every GPU user needs. */
   readonly control: readonly MachineDevice[];
 }
 
 export interface NvidiaLack {
   readonly missing: string;
   readonly remedy: string;
-  /** False: there is nothing to use, and so nothing to mend. */
+  /** False if the host has no GPUs, so there is nothing to fix. */
   readonly hasGpus: boolean;
 }
 
@@ -32,15 +32,15 @@ const PCI = 'sys/bus/pci/devices';
 const CONTROL = ['nvidiactl', 'nvidia-uvm'];
 const MORE_CONTROL = ['nvidia-uvm-tools'];
 const NODES_REMEDY = 'nvidia-modprobe -u -c 0, and nvidia-persistenced at each start of the machine';
-/** Until somebody uses a GPU, and where it is broken, its UUID is written as question marks, which all such have in common. */
+/** The driver prints question marks as the UUID of an uninitialized or broken GPU, so it is not unique. */
 const WAKE_REMEDY =
   'nvidia-smi wakes it, and nvidia-persistenced at each start of the machine; --nvidia-gpu-devices leaves out a broken one';
 const VENDOR = '0x10de';
 const DISPLAY_CLASS = /^0x03/;
 
 /**
- * `root`: what stands for / where the driver and its devices are looked for; tests have their own. `places`: those that tasks may use, in the list of
- * nvidia-smi; nothing is asked of the others, which may be broken.
+ * Finds the driver and GPUs below `root`, which tests override. `places` selects GPUs by nvidia-smi index; the others
+ * are not checked and may be broken.
  */
 export function findNvidia(root = '/', places?: readonly number[]): NvidiaDriver | NvidiaLack {
   const found = namesIn(join(root, GPUS)).flatMap((bus) => readGpu(join(root, GPUS, bus, 'information')));
@@ -67,7 +67,7 @@ function lackOf(missing: string, remedy: string): NvidiaLack {
   return { missing, remedy, hasGpus: true };
 }
 
-/** As above. Throws ISOLATION_MISSING. */
+/** Like `findNvidia`, but throws ISOLATION_MISSING on failure. */
 export function requireNvidia(places?: readonly number[], root?: string): NvidiaDriver {
   const driver = findNvidia(root, places);
   if ('missing' in driver)
@@ -75,7 +75,7 @@ export function requireNvidia(places?: readonly number[], root?: string): Nvidia
   return driver;
 }
 
-/** None of one that an operator has taken out of use. */
+/** Parses a GPU's information file. Returns nothing for an excluded GPU. */
 function readGpu(path: string): readonly { readonly name: string; readonly uuid: string }[] {
   const text = readOrEmpty(path);
   const fieldOf = (name: string) => new RegExp(`^${name}:\\s*(\\S+)`, 'm').exec(text)?.[1];
@@ -98,7 +98,7 @@ function lackWithoutDriver(root: string): NvidiaLack {
       };
 }
 
-/** In the order of the bus; none where there is no such directory. */
+/** Lists a directory sorted by name, which is bus order. Empty if it is missing. */
 export function namesIn(directory: string): readonly string[] {
   try {
     return readdirSync(directory).sort();

@@ -1,4 +1,4 @@
-/** What containers take of the disk: asks `mesoctl-supervisor --disk`, so a walk through many files keeps nobody waiting here. */
+/** Measures disk usage with `mesoctl-supervisor --disk`, so that large walks do not block the agent. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SystemHelper } from '../process/system-helper.js';
@@ -6,16 +6,16 @@ import { sandboxWithin } from '../sandbox/paths.js';
 import type { WatchedGroup } from '../watched-containers.js';
 
 export interface DiskMeter {
-  /** Bytes. Throws what the system says, with its code. */
+  /** Returns the usage in bytes. Throws system errors with their code. */
   measure(group: WatchedGroup): Promise<number>;
-  /** Who waits for an answer may get none. Resolves when nothing of it is left. */
+  /** Stops the meter and waits for its exit. Pending measurements may be abandoned. */
   close(): Promise<void>;
 }
 
 export class SandboxMeter implements DiskMeter {
   readonly #helper = new SystemHelper(['--disk']);
 
-  /** `rootsDir`: where containers with an image have what they change, in directories by their ids. */
+  /** `rootsDir` holds the writable layers, by container id. */
   constructor(private readonly rootsDir: string) {}
 
   async measure(group: WatchedGroup): Promise<number> {
@@ -26,7 +26,7 @@ export class SandboxMeter implements DiskMeter {
     return left.length === 0 ? all : Math.max(0, all - (await this.sizeOf(left)));
   }
 
-  /** All together; what is not there takes nothing. */
+  /** Returns the total size in bytes. Missing paths are ignored. */
   async sizeOf(paths: readonly string[]): Promise<number> {
     const request = Buffer.from([...paths, ''].map((path) => `${path}\0`).join(''));
     const [bytes] = await this.#helper.find(paths.join(', '), request);
@@ -38,7 +38,7 @@ export class SandboxMeter implements DiskMeter {
   }
 }
 
-/** Sandboxes of tasks of a group that have ended: what these asked for does not count any more, nor does what they wrote. */
+/** Returns the sandboxes of a group's terminated tasks, which are excluded from both its quota and its usage. */
 async function findLeft({ containerId, members, sandboxDir }: WatchedGroup): Promise<readonly string[]> {
   const running = new Set(members.map((member) => member.containerId));
   if (running.size === 0 || running.has(containerId)) return [];

@@ -1,4 +1,4 @@
-/** Measures what containers take of the disk, one after the other, and tells who has more than it asked for. */
+/** Measures the disk usage of containers sequentially and reports those over quota. */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerResources } from '../isolators/isolator.js';
@@ -9,15 +9,15 @@ import type { DiskMeter } from './disk-meter.js';
 const BYTES_PER_MB = 1024 * 1024;
 
 export interface DiskWatchSettings {
-  /** Between looks at what containers take. */
+  /** Interval between measurements. */
   readonly watchIntervalMs: number;
-  /** Who takes more than it asked for is told (--enforce-container-disk-quota). */
+  /** Whether to report containers over quota (--enforce-container-disk-quota). */
   readonly enforcesQuota: boolean;
 }
 
 export interface DiskExcess {
   readonly quotaBytes: number;
-  /** undefined: nobody can tell, as directories are nested too deep. */
+  /** Undefined if directories are nested too deeply to measure. */
   readonly usedBytes: number | undefined;
 }
 
@@ -39,7 +39,7 @@ export class DiskWatch {
     });
   }
 
-  /** undefined: not known yet. */
+  /** Returns the last measured usage, if there is one. */
   usedBytes(containerId: string): number | undefined {
     return this.#used.get(containerId);
   }
@@ -78,7 +78,7 @@ export class DiskWatch {
   }
 }
 
-/** Who asks for none has no limit, as in Mesos. */
+/** Returns the disk quota in bytes. A container that requests no disk has none, as in Mesos. */
 export function quotaOf(resources: ContainerResources | undefined): number | undefined {
   const diskMb = resources?.requests.diskMb ?? 0;
   return diskMb > 0 ? Math.floor(diskMb * BYTES_PER_MB) : undefined;

@@ -1,16 +1,16 @@
-/** Quotas of the kernel for directories of xfs and ext4: asks `mesoctl-supervisor --projects`. */
+/** Manages XFS and ext4 project quotas with `mesoctl-supervisor --projects`. */
 import { SystemHelper } from '../process/system-helper.js';
 
-/** All throw what the system says, with its code. */
+/** All methods throw system errors with their code. */
 export class ProjectQuotas {
   readonly #helper = new SystemHelper(['--projects']);
 
-  /** All that is in there, and will be, belongs to the project; 0: to none. */
+  /** Assigns existing and future files below `path` to the project. 0 clears the assignment. */
   async mark(project: number, path: string): Promise<void> {
     await this.#ask('mark', project, path);
   }
 
-  /** On the file system of `path`; 0: there is no limit. */
+  /** Sets the project's limit on the file system of `path`. 0 means unlimited. */
   async limit(project: number, path: string, limitBytes: number): Promise<void> {
     await this.#ask('limit', project, path, limitBytes);
   }

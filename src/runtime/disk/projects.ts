@@ -1,6 +1,6 @@
 /**
- * Which container has which project of the kernel's quotas. Those within another share that one's. Invariant: a project is written down before anything
- * is marked with it, and free again only when nothing is.
+ * Allocates quota project ids. Nested containers share their parent's. Invariant: an id is persisted before any file is
+ * marked with it, and freed only when no file is.
  */
 import { MesoError } from '../../base/error.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
@@ -14,16 +14,16 @@ interface KeptProject {
   readonly paths: readonly string[];
 }
 
-/** Of --xfs-project-range. */
+/** Number of project ids in --xfs-project-range. */
 export interface ProjectCounts {
   readonly total: number;
   readonly free: number;
 }
 
 export interface ProjectsOptions {
-  /** Numbers that nobody else uses on that disk. */
+  /** Project ids reserved for this agent. */
   readonly range: RangeList;
-  /** On the disk that has the quotas. */
+  /** A directory on the file system with the quotas. */
   readonly workDir: string;
   readonly memory: ContainerMemory;
   readonly quotas: ProjectQuotas;
@@ -40,14 +40,14 @@ export class Projects implements DiskMeter {
     return this.#kept.find(containerId) !== undefined;
   }
 
-  /** All in `paths` counts for the container, and for the one `around` it. Throws LAUNCH_FAILED. */
+  /** Charges `paths` to the container's project, shared with the parent `around`. Throws LAUNCH_FAILED. */
   async assign(containerId: string, paths: readonly string[], around?: string): Promise<void> {
     const project = (around === undefined ? undefined : this.#kept.find(around)?.project) ?? this.#findFree();
     await this.#kept.keep(containerId, { project, paths });
     for (const path of paths) await this.options.quotas.mark(project, path);
   }
 
-  /** undefined: no limit. */
+  /** Sets the container's quota. Undefined removes it. */
   async limit(containerId: string, bytes: number | undefined): Promise<void> {
     const kept = this.#kept.find(containerId);
     if (kept !== undefined) await this.options.quotas.limit(kept.project, this.options.workDir, bytes ?? 0);
@@ -97,7 +97,7 @@ function parseProject(kept: unknown): KeptProject | undefined {
   return typeof project === 'number' && Array.isArray(paths) ? { project, paths } : undefined;
 }
 
-/** Somebody has deleted it. */
+/** Ignores the error for a path that was already deleted. */
 function ignoreMissing(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
 }

@@ -1,4 +1,4 @@
-/** Everything that the doctor looks at, as data: the judgement needs no machine. */
+/** The doctor's input as plain data, so that it can be evaluated without the host. */
 
 import type { EngineFinding } from '../docker/engine-finding.js';
 import type { MachineCapacity } from '../fingerprint/capacity.js';
@@ -7,11 +7,11 @@ import type { MachineFacts as IsolationFacts } from '../isolators/requirements.j
 import type { BridgeFinding } from '../network/bridge/firewalls.js';
 import type { ConfigurationFault } from '../network/cni/read-configurations.js';
 
-/** Of containers. */
+/** The state of container networking. */
 export interface NetworkFacts {
-  /** What the network `bridge` lacks. */
+  /** Missing prerequisites of the `bridge` network. */
   readonly bridge: readonly BridgeFinding[];
-  /** Names of networks of plugins, in the usual place; undefined: it does not exist. */
+  /** Names of the CNI networks in the default directory. Undefined if that does not exist. */
   readonly ofPlugins?: readonly string[] | undefined;
   readonly faults: readonly ConfigurationFault[];
 }
@@ -24,10 +24,10 @@ export interface DoctorFacts {
   readonly kernelRelease: string;
   readonly nodeVersion: string;
   readonly isRoot: boolean;
-  /** Effective capabilities as bits; undefined where the kernel does not tell. */
+  /** Effective capability bits, if the kernel reports them. */
   readonly capabilities?: bigint | undefined;
   readonly supervisorFound: boolean;
-  /** Why not, where no compiler would help. */
+  /** Why the supervisor is unavailable, if compiling it would not help. */
   readonly supervisorTrouble?: { readonly found: string; readonly remedy: string } | undefined;
   /** Name of a C compiler on the PATH. */
   readonly compiler?: string | undefined;
@@ -39,13 +39,13 @@ export interface DoctorFacts {
   /** Hard limit; Infinity: none. */
   readonly openFilesLimit?: number | undefined;
   readonly hasPressure: boolean;
-  /** Layers of images can be mounted one over the other. */
+  /** Whether the kernel supports overlayfs. */
   readonly hasOverlay: boolean;
-  /** undefined: nobody asked for it. */
+  /** Result of the Docker Engine check, if requested. */
   readonly engine?: EngineFinding | undefined;
-  /** The program that containers of LXC lack; undefined: none. */
+  /** A program that LXC needs and that is not installed, if any. */
   readonly missingForLxc?: string | undefined;
-  /** undefined: only root can give containers networks. */
+  /** Undefined without root, which these networks require. */
   readonly networks?: NetworkFacts | undefined;
   readonly swapTotalKb?: number | undefined;
   /** Cpus and memory, and what tasks may use of them. */

@@ -4,7 +4,7 @@
 export type DoctorState = 'ok' | 'warning' | 'missing' | 'unknown';
 
 export interface DoctorRow {
-  /** machine: what an agent stands on. isolator: what --isolation may name, and tracking. */
+  /** `machine` for an agent's prerequisites; `isolator` for --isolation values and process tracking. */
   readonly group: 'machine' | 'isolator';
   readonly name: string;
   readonly state: DoctorState;

@@ -1,8 +1,8 @@
 /**
- * Turns facts about a machine into rows that say what works, what does not, and what to do. Pure.
+ * Evaluates host information into report rows. Pure.
  *
- * What the isolators need is judged where the agent judges it (isolators/requirements.ts): the doctor never says that
- * something works which the agent would refuse. A row that is not ok has a remedy, unless there is none.
+ * Isolators are evaluated by the agent's own code (`isolators/requirements.ts`), so the doctor never approves what the
+ * agent would reject. A row that is not ok has a remedy if one exists.
  */
 import { describeLimits } from '../fingerprint/capacity.js';
 import { type IsolatorFinding, judgeIsolators, strongestIsolation } from '../isolators/requirements.js';
@@ -84,7 +84,7 @@ function privilegesRow({ isRoot, capabilities }: DoctorFacts): MachineRow {
   return { name, state: 'ok', found: 'root' };
 }
 
-/** Where capabilities are not told, root is taken to have them. */
+/** If the capabilities are unknown, root is assumed to have all of them. */
 function hasCapability(capabilities: bigint | undefined, bit: bigint): boolean {
   return capabilities === undefined || ((capabilities >> bit) & 1n) === 1n;
 }
@@ -128,7 +128,7 @@ function delegationRow({ cgroups, isRoot, ownCgroupWritable }: DoctorFacts): Mac
   return { name, state: 'warning', found: `${own} may not be divided by this user`, remedy };
 }
 
-/** Only what is set against us is worth a row: whether they work is an isolator's row. */
+/** Reports only sysctls that block user namespaces. The isolator's row reports whether they work. */
 function userNamespaceRow({ userNamespaceSysctls, isRoot }: DoctorFacts): MachineRow | undefined {
   if (isRoot) return undefined;
   const wanted: Readonly<Record<string, (text: string) => boolean>> = {
@@ -167,7 +167,7 @@ function imagesRow({ hasOverlay }: DoctorFacts): MachineRow {
   return { name: 'images', state: 'warning', found: 'the kernel has no overlay', remedy };
 }
 
-/** Few want them: a machine without lacks nothing. */
+/** LXC is optional, so its absence is reported as ok. */
 function lxcRow({ isRoot, missingForLxc: missing, platform }: DoctorFacts): MachineRow | undefined {
   if (!isRoot || platform !== 'linux') return undefined;
   const found =
@@ -186,7 +186,7 @@ function bridgeRow({ networks }: DoctorFacts): MachineRow | undefined {
   return { name, state: 'warning', found: texts('found'), remedy: texts('remedy') };
 }
 
-/** A machine without plugins lacks nothing. */
+/** CNI plugins are optional, so their absence adds no row. */
 function pluginNetworkRows({ networks }: DoctorFacts): readonly MachineRow[] {
   const { faults = [], ofPlugins = [] } = networks ?? {};
   const name = 'networks of plugins';
@@ -205,7 +205,7 @@ function swapRow({ swapTotalKb }: DoctorFacts): MachineRow | undefined {
   return { name: 'swap', state: 'warning', found: `${Math.round(swapTotalKb / 1024)} MB`, remedy };
 }
 
-/** Less than the machine has is what somebody wanted: nothing to mend. */
+/** Limits below the host's capacity are deliberate, so this row is always ok. */
 function capacityRow({ capacity }: DoctorFacts): MachineRow {
   return { name: 'for tasks', state: 'ok', found: describeLimits(capacity) ?? 'all cpus and memory' };
 }
@@ -220,7 +220,7 @@ function isolatorRows(facts: DoctorFacts): readonly DoctorRow[] {
 
 function isolatorRow(finding: IsolatorFinding): DoctorRow {
   if (finding.ok) return { group: 'isolator', name: finding.isolator, state: 'ok', found: 'works' };
-  // A machine without lacks nothing.
+  // The host has nothing for this isolator to manage, which is not a problem.
   if (finding.isIdle === true)
     return { group: 'isolator', name: finding.isolator, state: 'ok', found: finding.missing ?? 'nothing to do' };
   return {

@@ -1,4 +1,4 @@
-/** Looks at the machine for the doctor. Changes nothing that stays; whatever cannot be read is left out. */
+/** Inspects the host for the doctor, without lasting changes. Unreadable values are omitted. */
 import { constants } from 'node:fs';
 import { access, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
@@ -18,12 +18,12 @@ import { parseOpenFilesLimit } from '../open-files.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import type { DoctorFacts, NetworkFacts } from './doctor-facts.js';
 
-/** Somebody sits and waits. */
+/** Short timeouts, because the command is interactive. */
 const ENGINE_PATIENCE = { answerMs: 5_000, pullMs: 5_000 };
 const COMPILERS = ['cc', 'gcc', 'clang'];
-/** Where agents keep their containers unless --cgroups-root says otherwise. */
+/** Default of --cgroups-root. */
 const CGROUPS_ROOT = 'mesos';
-/** And their files, unless --work-dir does. */
+/** Default of --work-dir. */
 const WORK_DIR = '/var/lib/mesoctl/agent';
 const SYSCTLS: Readonly<Record<string, string>> = {
   'user.max_user_namespaces': '/proc/sys/user/max_user_namespaces',
@@ -32,7 +32,7 @@ const SYSCTLS: Readonly<Record<string, string>> = {
 };
 
 export interface DoctorOptions {
-  /** Of a Docker engine to be asked, as --docker-socket has it; undefined: none is. */
+  /** The Docker Engine to check, in the format of --docker-socket. Undefined skips the check. */
   readonly dockerSocket?: string | undefined;
 }
 
@@ -89,7 +89,7 @@ async function readNetworkFacts(): Promise<NetworkFacts> {
   return { bridge, ofPlugins: await networks.names(), faults: await networks.faults() };
 }
 
-/** As a part of the kernel, or as a module that it loads when the first one is mounted. */
+/** Whether overlayfs is built in or available as a module. */
 async function hasOverlay(): Promise<boolean> {
   if (/\boverlay$/m.test(await readOrEmpty('/proc/filesystems'))) return true;
   return canAccess(`/lib/modules/${release()}/kernel/fs/overlayfs`, constants.R_OK);

@@ -1,9 +1,8 @@
 /**
- * What an agent offers of a machine that it was told nothing about: the rules of Mesos
- * (docs/protocol.md#detected-resources), as functions of measured figures. Pure.
+ * Computes an agent's default resources by the rules of Mesos (docs/protocol.md#detected-resources). Pure.
  *
- * Some of the memory and the disk stays with the machine itself. A figure that could not be measured is undefined and
- * gets a cautious default instead of stopping the agent.
+ * Some memory and disk is reserved for the host. A value that could not be measured gets a conservative default instead
+ * of stopping the agent.
  */
 
 import type { TaskLimits } from './task-limits.js';
@@ -21,19 +20,19 @@ export interface MachineCapacity {
   readonly memTotalBytes?: number | undefined;
   /** Size of the file system that holds the work directory. */
   readonly workDirDiskBytes?: number | undefined;
-  /** What tasks may use of it. */
+  /** Limits that the host imposes on all tasks. */
   readonly limits?: TaskLimits | undefined;
-  /** That tasks may use; undefined: none. */
+  /** Number of GPUs available to tasks, if any. */
   readonly gpus?: number | undefined;
 }
 
-/** What a cluster was told of cpus and memory (MB). */
+/** The CPUs and memory (MB) that the agent previously advertised. */
 export interface ToldValues {
   readonly cpus: number;
   readonly mem: number;
 }
 
-/** Fractions count: a task may ask for a tenth of a cpu. */
+/** Returns the CPUs available to tasks, which may be fractional. */
 export function usableCpus({ limits, onlineCpus }: MachineCapacity): number {
   return least(onlineCpus, limits?.cpus?.value) ?? DEFAULT_CPUS;
 }
@@ -43,8 +42,8 @@ export function usableMemBytes({ limits, memTotalBytes }: MachineCapacity): numb
 }
 
 /**
- * Names that detection knows, each with its value in the text form of --resources. What was `told` before stays as long as the
- * machine has it.
+ * Returns detected resources by name, in --resources syntax. Previously advertised values (`told`) are retained while
+ * the host can provide them.
  */
 export function detectedValues(capacity: MachineCapacity, told?: ToldValues): ReadonlyMap<string, string> {
   const { gpus = 0, memTotalBytes, onlineCpus = DEFAULT_CPUS } = capacity;

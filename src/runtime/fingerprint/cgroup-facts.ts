@@ -14,11 +14,11 @@ export interface CgroupFacts {
   readonly v2Controllers: readonly string[];
   /** Controllers that a v1 hierarchy holds. */
   readonly v1Controllers: readonly string[];
-  /** Of this process, below the v2 mount. */
+  /** This process's cgroup, relative to the v2 mount. */
   readonly ownV2Path?: string | undefined;
 }
 
-/** What the facts are made of; a file that is missing is the empty text. */
+/** Inputs of `describeCgroups`. A missing file is an empty string. */
 export interface CgroupSources {
   /** The v2 tree, if there is one. */
   readonly hierarchy?: CgroupHierarchy | undefined;

@@ -3,7 +3,7 @@
 /** First and last, both included. */
 export type CpuRange = readonly [number, number];
 
-/** undefined when it is no list. */
+/** Returns undefined if the text is not a valid CPU list. */
 export function parseCpuList(text: string): readonly CpuRange[] | undefined {
   const ranges: CpuRange[] = [];
   for (const part of text.trim().split(',')) {

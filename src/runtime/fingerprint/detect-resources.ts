@@ -16,7 +16,7 @@ export interface DetectResourcesOptions {
   /** Role of what is detected, and of what is listed without a role. */
   readonly defaultRole: string;
   readonly capacity: MachineCapacity;
-  /** What this agent's cluster was told; undefined: nothing, or it is to be told anew. */
+  /** Previously advertised values to retain. Undefined detects them again. */
   readonly told?: ToldValues | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads the machine: figures for the resources of an agent, and facts that people want to see. Never fails because one
- * source is missing; what could not be read is undefined.
+ * Reads the host's capacity and descriptive information. A value that cannot be read is undefined and causes no
+ * failure.
  */
 import { readFileSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
@@ -24,7 +24,7 @@ export interface MachineFacts {
   readonly memTotalBytes?: number | undefined;
 }
 
-/** systeminformation asks programs; one that hangs must not block `mesoctl doctor`. */
+/** systeminformation runs programs, and a hung one must not block `mesoctl doctor`. */
 const PROBE_DEADLINE_MS = 10_000;
 
 /** `cgroupsRoot`, `cpusetCpus`: as in LinuxContainerizerOptions. */
@@ -73,7 +73,7 @@ export async function readMachineFacts(): Promise<MachineFacts> {
   };
 }
 
-/** Differs after every boot. Throws MesoError INTERNAL where the kernel tells none: recovery cannot work then. */
+/** Returns the kernel's boot id. Throws INTERNAL if it is unavailable, because recovery depends on it. */
 export async function readBootId(procDir = '/proc'): Promise<string> {
   const path = `${procDir}/sys/kernel/random/boot_id`;
   try {
@@ -95,7 +95,7 @@ function readMemTotalBytes(): number | undefined {
   return Number.isFinite(total) && total > 0 ? total : undefined;
 }
 
-/** Of the nearest directory that exists: the work directory may still have to be made. */
+/** Returns the file system size at the nearest existing ancestor, as the work directory may not exist yet. */
 async function readDiskBytes(path: string): Promise<number | undefined> {
   try {
     const { blocks, bsize } = await statfs(path);

@@ -1,2 +1,2 @@
-/** Loaded only where a machine is looked at. */
+/** A separate module, so that systeminformation is loaded lazily. */
 export { cpu, osInfo } from 'systeminformation';

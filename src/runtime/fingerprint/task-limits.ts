@@ -1,7 +1,7 @@
 /**
- * What keeps the tasks of an agent from using the whole machine: the cpus that the agent may run on, which they inherit, and
- * the limits of the cgroups they live in. Those are not the agent's own where containers get cgroups elsewhere in the v2 tree.
- * A function of file contents; what is missing or makes no sense limits nothing. Sources: cgroup-v2.rst, cgroups(7), cpuset(7).
+ * Computes the host's limits on all tasks: the inherited CPU affinity and the limits of their cgroups, which may differ
+ * from the agent's. Depends only on file contents; missing or invalid files impose no limit. Sources: cgroup-v2.rst,
+ * cgroups(7), cpuset(7).
  */
 import { join } from 'node:path';
 import { ancestors, type CgroupMount, ownDir, parseMountinfo } from '../cgroups/hierarchy.js';
@@ -9,11 +9,11 @@ import { type CpuRange, commonCpus, countCpus, formatCpuList, parseCpuList } fro
 
 export interface Limit {
   readonly value: number;
-  /** The file or the mask that says so, for people. */
+  /** The file or affinity mask that sets the limit, for display. */
   readonly source: string;
 }
 
-/** The lowest ones, whether the machine has as much or not; undefined: there is none. */
+/** The lowest limits found, which may exceed the host's capacity. Undefined means unlimited. */
 export interface TaskLimits {
   readonly cpus?: Limit | undefined;
   readonly memBytes?: Limit | undefined;
@@ -24,7 +24,7 @@ export interface LimitSources {
   readText(path: string): string | undefined;
   /** Directory in the v2 tree below which containers get cgroups; undefined: they stay in the agent's. */
   readonly containersDir?: string | undefined;
-  /** The list of cpus that an operator leaves to them; undefined: all. */
+  /** Value of --cpuset-cpus. Undefined means all CPUs. */
   readonly cpusetCpus?: string | undefined;
 }
 
@@ -86,8 +86,8 @@ class LimitReader {
   }
 
   /**
-   * The cpus that the agent may run on, which tasks inherit. Those that only its cpuset gives it are left behind with that: tasks
-   * in another cgroup have what theirs gives.
+   * Returns the CPU affinity that tasks inherit. A restriction that comes only from the agent's cpuset does not apply
+   * to tasks in another cgroup.
    */
   affinity(own: readonly Chain[], elsewhere: Chain | undefined): readonly Limit[] {
     const text = /^Cpus_allowed_list:\s*(.*)$/m.exec(this.sources.readText('/proc/self/status') ?? '')?.[1];
@@ -101,7 +101,7 @@ class LimitReader {
     return ownCpuset !== undefined && this.#cpuset(ownCpuset)?.list === list ? [cpuset] : [limit, cpuset];
   }
 
-  /** The innermost one that says which cpus its processes get. */
+  /** Returns the innermost effective cpuset of the chain. */
   #cpuset({ dirs }: Chain): (Limit & { readonly list: string }) | undefined {
     const file = 'cpuset.cpus.effective';
     for (const dir of dirs.toReversed()) {
@@ -123,7 +123,7 @@ class LimitReader {
   }
 }
 
-/** A quota of processor time in each period, in microseconds. Thousandths of a cpu are the finest that is offered. */
+/** Converts a CFS quota and period, in microseconds, to CPUs with a resolution of 0.001. */
 function cpuLimit(quotaText: string | undefined, periodText: string | undefined, source: string): readonly Limit[] {
   const quota = parseCount(quotaText);
   const period = parseCount(periodText);

@@ -1,11 +1,14 @@
-/** cgroups/cpu: a share of the cores by request, next to none of lent ones, a ceiling by limit. See docs/protocol.md#cgroup-limits. */
+/**
+ * cgroups/cpu: sets the CPU weight from the request (minimal if revocable) and the quota from the limit. See
+ * docs/protocol.md#cgroup-limits.
+ */
 import { cpuStatistics, cpuWeightWrite, cpuWrites, parseCpuLimit } from '../cgroups/cpu.js';
 import { hasOwnLimits } from '../support.js';
 import { type ContainerResources, type Isolator, isolator } from './isolator.js';
 
 export interface CpuSettings {
   readonly enableCfs: boolean;
-  /** Whether lent cores are worth less than others; undefined: they are. */
+  /** Whether revocable CPUs get a lower weight. Defaults to true. */
   readonly revocableCpuLowPriority?: boolean | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** cgroups/cpuset: which cpus containers run on, where an operator keeps some for others (--cpuset-cpus). */
+/** cgroups/cpuset: restricts containers to --cpuset-cpus. */
 import { type FixedLimits, limitsWithAll } from './fixed-limits.js';
 import { type Isolator, isolator } from './isolator.js';
 

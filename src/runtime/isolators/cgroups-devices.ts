@@ -1,4 +1,4 @@
-/** cgroups/devices: which devices of the machine a container can use, also if it is root: the usual ones and those of --allowed-devices. */
+/** cgroups/devices: restricts containers, even as root, to the default devices and --allowed-devices. */
 import type { MachineDevice } from '../devices/allowed-devices.js';
 import { USUAL_DEVICES } from '../devices/device-rules.js';
 import { type Isolator, isolator } from './isolator.js';

@@ -1,4 +1,4 @@
-/** cgroups/io: what a container reads and writes on disks is counted, and limited where an operator wants it (--io-limits). */
+/** cgroups/io: reports disk I/O and applies --io-limits. */
 import { ioStatistics } from '../cgroups/io.js';
 import { type FixedLimits, limitsWithAll } from './fixed-limits.js';
 import { type Isolator, isolator } from './isolator.js';

@@ -1,7 +1,7 @@
 /**
- * cgroups/mem: memory by request and limit, and the end of a container that ran out of it. memory.oom.group makes the
- * kernel kill the container as a whole, and the supervisor keeps the counters with the exit status, so the verdict
- * survives the agent. See docs/protocol.md#cgroup-limits.
+ * cgroups/mem: applies memory requests and limits and reports OOM kills. memory.oom.group makes the kernel kill the
+ * whole container. The supervisor stores the counters with the exit status, so they survive an agent restart. See
+ * docs/protocol.md#cgroup-limits.
  */
 
 import { lowerMemory } from '../cgroups/lower-memory.js';
@@ -34,7 +34,7 @@ export function cgroupsMem(protectedMemory: ProtectedMemory | undefined): Isolat
     },
     prepare(spec: ContainerSpec) {
       const size = spec.within?.size;
-      // What is in another counts with that one.
+      // A nested container is covered by its parent's protection.
       if (spec.within === undefined) protect(spec.containerId, spec);
       else if (size !== undefined) protect(spec.within.containerId, size);
       return Promise.resolve({
@@ -81,7 +81,7 @@ function megabytes(bytes: number): string {
   return `${(bytes / BYTES_PER_MB).toFixed(1)} MB`;
 }
 
-/** What the memory was used for; nothing when the look came after the kernel had freed it. */
+/** Returns the usage breakdown, or nothing if it was sampled after the kernel freed the memory. */
 function sizesOf({ anonBytes, fileBytes, kernelBytes, peakBytes }: MemoryRecord): readonly string[] {
   if (2 * (anonBytes + fileBytes + kernelBytes) < (peakBytes ?? 0)) return [];
   return [`anon ${megabytes(anonBytes)}`, `file ${megabytes(fileBytes)}`, `kernel ${megabytes(kernelBytes)}`];

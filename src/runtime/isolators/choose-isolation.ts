@@ -1,6 +1,6 @@
 /**
- * `--isolation auto`: the strongest isolation that the machine offers, but never less than the agent's tasks had before. Whoever
- * relies on limits must not lose them by an upgrade, a new kernel or a changed boot line. Pure.
+ * `--isolation auto`: selects the strongest available isolation, but never less than before, so that an upgrade or
+ * kernel change cannot silently remove limits. Pure.
  */
 import { MesoError } from '../../base/error.js';
 import { describeLosses } from './losses.js';
@@ -10,7 +10,7 @@ import { type MachineFacts, requireIsolation, type StrongestIsolation, strongest
 /** `before`: what the agent ran with last; empty for a new one. Throws ISOLATION_MISSING. */
 export function chooseIsolation(facts: MachineFacts, before: readonly string[]): StrongestIsolation {
   const strongest = strongestIsolation(facts);
-  // Says what is missing for any isolation at all.
+  // Throws an error that lists the missing prerequisites.
   if (strongest.isolation.length === 0) requireIsolation(DEFAULT_ISOLATION, facts);
   const lost = strongest.reduced.filter(({ isolator }) => before.includes(isolator));
   if (lost.length === 0) return strongest;

@@ -41,11 +41,11 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
   readonly enableCfs: boolean;
   readonly revocableCpuLowPriority?: boolean | undefined;
   readonly pidsLimit: number;
-  /** undefined: none. */
+  /** Operator-defined limits for every container, if any. */
   readonly fixedLimits?: FixedLimits | undefined;
-  /** Beside the usual ones. */
+  /** Devices allowed in addition to the defaults. */
   readonly machineDevices?: readonly MachineDevice[] | undefined;
-  /** undefined: gpu/nvidia is not asked for. */
+  /** Undefined unless gpu/nvidia is enabled. */
   readonly gpus?: GpuSettings | undefined;
   readonly maskedDirs: readonly string[];
   readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
@@ -55,11 +55,11 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
   readonly protectedMemory?: ProtectedMemory | undefined;
   /** Where cgroup v2 is mounted; undefined: containers have no cgroup. */
   readonly cgroupMount?: string | undefined;
-  /** Of a hybrid machine: see cgroups/hierarchy.ts. */
+  /** Cgroup v1 mounts to hide on a hybrid host. See `cgroups/hierarchy.ts`. */
   readonly v1MountsAboveOwn?: readonly string[] | undefined;
   readonly secretFiles: SecretFiles;
   readonly watches?: Watches | undefined;
-  /** undefined: linux/seccomp is not asked for. */
+  /** Undefined unless linux/seccomp is enabled. */
   readonly seccompProfiles?: SeccompProfiles | undefined;
   /** undefined: all containers use the host's network. */
   readonly ownNetworks?: NetworkSettings | RootlessNetworkSettings | undefined;
@@ -67,12 +67,12 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
 
 export function createIsolators(names: readonly IsolatorName[], settings: IsolatorSettings): readonly Isolator[] {
   return [
-    // What namespaces/mnt hides they mount files from.
+    // These come first because they mount files from directories that namespaces/mnt hides.
     filesystemLinux({ ...settings, hasIpc: names.includes('namespaces/ipc') }),
     networkCni(settings.ownNetworks, names.includes('namespaces/mnt')),
     volumeSecret(settings.secretFiles),
     ...names.map((name) => createIsolator(name, settings)),
-    // It can take minutes: what another one refuses is refused before.
+    // This comes last because it can take minutes, and other isolators should reject a launch first.
     dockerVolume(settings.volumeDrivers),
   ];
 }

@@ -1,6 +1,6 @@
 /**
- * disk/du: measures what containers take of the disk, in their sandboxes and in what they change of their images, and ends those that take more than
- * they asked for (--enforce-container-disk-quota). Volumes do not count. See docs/protocol.md#isolators.
+ * disk/du: measures sandboxes and writable layers, but not volumes, and kills containers over quota with
+ * --enforce-container-disk-quota. See docs/protocol.md#isolators.
  */
 import { type DiskExcess, type DiskWatch, quotaOf } from '../disk/disk-watch.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';

@@ -1,6 +1,6 @@
 /**
- * disk/xfs: the kernel refuses what a container writes beyond the disk that it asked for, by project quotas of xfs or ext4. Who gets past them, or is to
- * be ended in place of being refused (--xfs-kill-containers), is found by looking. See docs/protocol.md#isolators.
+ * disk/xfs: enforces disk requests with XFS or ext4 project quotas. Polling finds containers that bypass the quota or
+ * are to be killed for exceeding it (--xfs-kill-containers). See docs/protocol.md#isolators.
  */
 import type { ContainerSpec } from '../containerizer.js';
 import { type DiskWatch, quotaOf } from '../disk/disk-watch.js';
@@ -10,13 +10,13 @@ import { diskLimitation, diskStatistics } from './disk-du.js';
 import { type ContainerResources, type Isolator, isolator } from './isolator.js';
 import { watching } from './watching.js';
 
-/** What a container can write until it is ended for it. */
+/** Space allowed above the quota, so that the excess is detected and the container killed. */
 const HEADROOM_BYTES = 10 * 1024 * 1024;
 
 export interface ProjectWatch {
   readonly watch: DiskWatch;
   readonly projects: Projects;
-  /** undefined: nobody is held to anything. */
+  /** Whether exceeding the quota fails the write or kills the container. Undefined disables enforcement. */
   readonly onExcess: 'refuse' | 'kill' | undefined;
 }
 
@@ -39,7 +39,7 @@ export function diskXfs(settings: ProjectWatch | undefined): Isolator {
       await projects.assign(within.containerId, [sandboxAround(sandboxDir)]);
       await limit(within.containerId, within.size);
     }
-    // What a task of a group leaves does not count for the others.
+    // Track a group task's sandbox separately, so that it is not charged to the group after the task exits.
     const own = within.size === undefined ? changes : [sandboxDir, ...changes];
     await projects.assign(containerId, own, within.containerId);
   };

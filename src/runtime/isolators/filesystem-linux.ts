@@ -1,6 +1,6 @@
 /**
- * filesystem/linux: what a container with a root file system of its own finds in it beside its image: the kernel's file systems, devices, its
- * sandbox. Nothing there leads to the machine's files. Others see the machine's file system as it is.
+ * filesystem/linux: mounts kernel file systems, devices and the sandbox into a container's root file system, without
+ * exposing host files. Containers without an image are unaffected.
  */
 import { existsSync } from 'node:fs';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
@@ -19,14 +19,14 @@ const LINKS: RootPlan['links'] = [
   ['/dev/stdout', '/proc/self/fd/1'],
   ['/dev/stderr', '/proc/self/fd/2'],
 ];
-/** They tell of the machine, or change it: as in Mesos. */
+/** Paths that expose or modify the host, protected as in Mesos. */
 const READ_ONLY = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 const HIDDEN_DIRS = ['/proc/acpi', '/proc/asound', '/proc/scsi', '/sys/firmware'];
 const HIDDEN_FILES = ['kcore', 'keys', 'key-users', 'latency_stats', 'sched_debug', 'timer_list', 'timer_stats'];
 
 interface Surroundings {
   readonly isAgentRoot: boolean;
-  /** Another isolator sees to /dev/shm. */
+  /** Whether namespaces/ipc is enabled and mounts /dev/shm. */
   readonly hasIpc: boolean;
 }
 
@@ -46,7 +46,7 @@ function surroundingsOf(spec: ContainerSpec, { hasIpc, isAgentRoot }: Surroundin
     ],
     devices: DEVICES,
     root: { links: LINKS, protections: protections() },
-    // Programs of root could change the machine there.
+    // Root could modify the host through a writable /sys.
     hiding: [bind('/sys', '/sys', MS_REC | MS_RDONLY | LOCKED), ...hiddenBelow('/sys')],
   };
 }
@@ -59,7 +59,7 @@ function hide(target: string): MountStep {
   return { source: 'hidden', target, type: 'tmpfs', flags: MS_RDONLY | LOCKED, data: 'size=4k,mode=755' };
 }
 
-/** The supervisor of an agent that is root brings a new /sys. Nobody else may: there it is the machine's, without the cgroups. */
+/** Only root can mount a new sysfs, so a rootless agent binds the host's /sys and hides its cgroups. */
 const FOREIGN_SYS: readonly MountStep[] = [bind('/sys', '/sys', MS_REC | MS_RDONLY | LOCKED), hide('/sys/fs/cgroup')];
 
 function kernelMounts(isAgentRoot: boolean): readonly MountStep[] {
@@ -70,12 +70,12 @@ function kernelMounts(isAgentRoot: boolean): readonly MountStep[] {
   ];
 }
 
-/** The source is what lies there in the root. */
+/** Returns the read-only and masking mounts. An empty source binds the target onto itself. */
 function protections(): readonly MountStep[] {
   return [...READ_ONLY.filter(existsSync).map((path) => bind('', path, MS_RDONLY | LOCKED)), ...hiddenBelow('/')];
 }
 
-/** What tells too much of the machine. */
+/** Returns mounts that mask sensitive host information below `directory`. */
 export function hiddenBelow(directory: string): readonly MountStep[] {
   const isHidden = (path: string) => isBelow(path, directory) && existsSync(path);
   const files = HIDDEN_FILES.map((name) => `/proc/${name}`).filter(isHidden);

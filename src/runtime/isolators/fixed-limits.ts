@@ -1,6 +1,6 @@
 /**
- * What an operator sets for every container alike, as writes to its cgroup. Worked out at the start of the agent: a machine that cannot do it is
- * found out there, and launches look nothing up.
+ * Operator-defined limits for every container, as cgroup writes. They are computed at agent startup, so unsupported
+ * settings fail early and launches need no lookups.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { MesoError } from '../../base/error.js';
@@ -14,9 +14,9 @@ import type { LaunchContribution } from './isolator.js';
 import type { IsolatorName } from './names.js';
 
 export interface FixedLimitSettings {
-  /** A list as of the kernel; undefined: all. With cgroups/cpuset only. */
+  /** CPU list in kernel syntax; undefined means all. Requires cgroups/cpuset. */
   readonly cpusetCpus?: string | undefined;
-  /** Of the disk that holds `limitedDir`. With cgroups/io only. */
+  /** Limits for the disk that holds `limitedDir`. Requires cgroups/io. */
   readonly ioLimits?: IoLimits | undefined;
   readonly limitedDir?: string | undefined;
   /** With cgroups/hugetlb only. */
@@ -44,7 +44,7 @@ export function readFixedLimits(isolation: readonly IsolatorName[], settings: Fi
   };
 }
 
-/** They hold for a container with all that is in it: whoever lives in one without a process has them from that. */
+/** Applies the writes to the task group's cgroup if there is one, otherwise to the container's. */
 export function limitsWithAll({ within }: ContainerSpec, writes: readonly CgroupWrite[] = []): LaunchContribution {
   return within?.size === undefined ? { cgroupWrites: writes } : { outerCgroupWrites: writes };
 }
@@ -56,11 +56,11 @@ function requireCpus(text: string): string {
   throw new MesoError('BAD_INPUT', `--cpuset-cpus=${text}: this machine has the cpus ${online}`);
 }
 
-/** The kernel limits whole disks, not their parts. */
+/** Returns MAJOR:MINOR of the whole disk, because the kernel cannot limit partitions. */
 function findDisk(directory: string): string {
   const { major, minor } = numbersOf(statSync(directory).dev);
   const device = `/sys/dev/block/${major}:${minor}`;
-  // Not by `join`: what is above is so only behind the link.
+  // `join` would collapse `..` before the symbolic link is resolved.
   if (existsSync(`${device}/partition`)) return readFileSync(`${device}/../dev`, 'utf8').trim();
   if (existsSync(device)) return `${major}:${minor}`;
   throw new MesoError('BAD_INPUT', `--io-limits: ${directory} is on no disk of its own that the kernel could limit`, {

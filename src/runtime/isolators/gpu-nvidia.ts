@@ -1,6 +1,6 @@
 /**
- * gpu/nvidia: a container has the GPUs that its task asks for, and reaches no other. What lives in a container that runs has those of that one. As in
- * Mesos, but that every image gets the files of the driver, whatever its labels say.
+ * gpu/nvidia: gives a container access to only its allocated GPUs. A container nested in a running one shares the
+ * parent's. Unlike in Mesos, every image gets the driver files regardless of its labels.
  */
 import { basename } from 'node:path';
 import type { ContainerSpec } from '../containerizer.js';

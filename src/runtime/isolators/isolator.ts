@@ -1,8 +1,7 @@
 /**
- * The life of a container as one isolator sees it. Verbs are called in the order of the interface; `cleanup` in reverse
- * order of the isolators, and it tolerates containers it never saw. An isolator decides nothing about others. What it prepares outside of the
- * container, and the kernel does not undo, it writes down first (container-memory.ts): `cleanup` may come from the next agent.
- * See docs/protocol.md#isolators.
+ * The isolator interface. Hooks are called in declaration order. `cleanup` runs in reverse isolator order and must
+ * tolerate unknown containers. Isolators are independent. Each must persist external resources before acquiring them
+ * (`container-memory.ts`), because `cleanup` may run after a restart. See docs/protocol.md#isolators.
  */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -18,25 +17,28 @@ import type { BuiltInIsolator, IsolatorName } from './names.js';
 export interface LaunchContribution {
   /** CLONE_NEW* bits. */
   readonly cloneFlags?: number | undefined;
-  /** Mounts of the machine that it is not to keep in use: as a namespace of its own begins with a copy of all. */
+  /** Host mounts to drop from the new mount namespace, which would otherwise keep them busy. */
   readonly unmounts?: readonly string[] | undefined;
-  /** As the container sees them, whatever its root file system is. */
+  /** Mounts whose targets are paths inside the container. */
   readonly mounts?: readonly MountStep[] | undefined;
-  /** In its sandbox, where that lies on the machine; before all others. */
+  /** Mounts at the sandbox's host path, made before all others. */
   readonly sandboxMounts?: readonly MountStep[] | undefined;
   /**
-   * Over files of the machine that it must not see, for a container with a root file system of its own: some volumes show parts of the machine.
-   * Of others `mounts` says it.
+   * Mounts that mask host files, so that host volumes of a container with an image cannot expose them. Other containers
+   * use `mounts`.
    */
   readonly hiding?: readonly MountStep[] | undefined;
-  /** Paths of the machine that volumes of `ContainerSpec.containerInfo` show, by those very objects: as if the task had named them. */
+  /**
+   * Resolved host paths, keyed by the volume objects of `ContainerSpec.containerInfo`. Treated as if the task had named
+   * them.
+   */
   readonly volumeSources?: ReadonlyMap<mesos.Volume, string> | undefined;
-  /** The same of files that hold a secret, which only the agent can reach. */
+  /** Like `volumeSources`, for secret files that only the agent can access. */
   readonly secretFiles?: ReadonlyMap<mesos.Volume, string> | undefined;
   readonly cgroupWrites?: readonly CgroupWrite[] | undefined;
-  /** For the container without a process around this one (`ContainerSpec.within`). */
+  /** Writes to the enclosing task group's cgroup (`ContainerSpec.within`). */
   readonly outerCgroupWrites?: readonly CgroupWrite[] | undefined;
-  /** Of devices that it can use; together with those of others. No isolator has any: all. */
+  /** Allowed devices, merged across isolators. Without any rules, all devices are allowed. */
   readonly deviceRules?: readonly DeviceRule[] | undefined;
   readonly rlimits?: readonly Rlimit[] | undefined;
   readonly privileges?: PrivilegeContribution | undefined;
@@ -44,28 +46,28 @@ export interface LaunchContribution {
   readonly hostname?: string | undefined;
   /** A file that stands for the network namespace it is in (network/namespaces.ts); undefined: the agent's. */
   readonly network?: string | undefined;
-  /** Of every program in the container, in place of what the task says of the same names. */
+  /** Environment variables for all processes. They override the task's. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
-  /** Text files of a root file system of its own; of several at one path the last one counts. */
+  /** Text files to create in the container's root file system. The last entry for a path wins. */
   readonly files?: RootPlan['files'] | undefined;
-  /** Device nodes of the machine that a root file system of its own has, at the same paths. */
+  /** Host device nodes to mount at the same paths in the container's root file system. */
   readonly devices?: readonly string[] | undefined;
-  /** What only makes sense in a root file system of its own. */
+  /** Settings that apply only to a container with its own root file system. */
   readonly root?: RootContribution | undefined;
 }
 
 export interface PrivilegeContribution extends Pick<Privileges, 'capabilities' | 'noNewPrivileges'> {
-  /** The filter of system calls of a container whose programs can have these capabilities at most. Throws LAUNCH_FAILED. */
+  /** Returns the seccomp filter for a capability bounding set. Throws LAUNCH_FAILED. */
   readonly filterFor?: ((bounding: bigint) => Buffer) | undefined;
 }
 
 export interface RootContribution {
   readonly links: RootPlan['links'];
-  /** After all other mounts: they hide what those brought, or take away the right to write there. */
+  /** Masking and read-only mounts, made after all others. */
   readonly protections: readonly MountStep[];
 }
 
-/** What is known once nothing of a container lives any more. */
+/** Information available after a container has terminated. */
 export interface ContainerEnd {
   readonly memory?: MemoryRecord | undefined;
 }
@@ -73,15 +75,15 @@ export interface ContainerEnd {
 /** Directories of cgroups, absolute. */
 export interface CgroupPlace {
   readonly own: string;
-  /** Of the container around it. */
+  /** The parent container's cgroup. */
   readonly outer?: string | undefined;
 }
 
-/** Of a launch that is being prepared. */
+/** Context of a launch in preparation. */
 export interface LaunchSurroundings {
   /** The task's user. */
   readonly owner: Owner;
-  /** Aborted when the container is destroyed meanwhile: nobody waits for programs of others then. */
+  /** Aborted if the container is destroyed, to cancel waits for external programs. */
   readonly signal: AbortSignal;
 }
 
@@ -91,17 +93,17 @@ export interface IsolatedContainer {
   readonly initPids: readonly number[];
   /** undefined: tracked by its pid namespace only. */
   readonly cgroup?: Cgroup | undefined;
-  /** The one that it lives in. */
+  /** The parent container, if any. */
   readonly within?: ContainerSpec['within'];
-  /** Only the limits of that one hold for it. */
+  /** Whether only the parent's limits apply. */
   readonly sharesLimits?: boolean | undefined;
   readonly sandboxDir?: string | undefined;
-  /** undefined: nobody knows what it asked for. */
+  /** Requests and limits, if known. */
   readonly resources?: ContainerResources | undefined;
 }
 
 export interface RunningContainer extends IsolatedContainer {
-  /** Settles when nothing of the container lives any more. */
+  /** Resolves when all processes of the container have exited. */
   readonly ended: Promise<ContainerEnd>;
 }
 
@@ -110,22 +112,22 @@ export type ContainerResources = Pick<ContainerSpec, 'requests' | 'limits'>;
 
 export interface Isolator {
   readonly name: IsolatorName | BuiltInIsolator;
-  /** A container of an earlier agent process that still runs; of those in one without a process only that one. */
+  /** Called for each running container after an agent restart. For a task group, called only for the parent. */
   recover(container: IsolatedContainer): Promise<void>;
   /**
-   * Before anything is made. Throws LAUNCH_FAILED to refuse. `cgroups` undefined: it will have none. `surroundings` undefined: there is no launch,
-   * only its limits are wanted.
+   * Called before the container is created. Throws LAUNCH_FAILED to reject it. `cgroups` is undefined without cgroups.
+   * `surroundings` is undefined if only the limits are needed, without a launch.
    */
   prepare(spec: ContainerSpec, cgroups?: CgroupPlace, surroundings?: LaunchSurroundings): Promise<LaunchContribution>;
-  /** The first process exists and waits. */
+  /** Called when the first process exists and is waiting to exec. */
   isolate(container: IsolatedContainer): Promise<void>;
   /** Settles with a limitation when the container hit one, with undefined once it ended without. Never rejects. */
   watch(container: RunningContainer): Promise<Limitation | undefined>;
-  /** Takes back no memory: what a container once had it may use. */
+  /** Applies new resources, but never lowers the memory limit. */
   update(container: IsolatedContainer, resources: ContainerResources): Promise<void>;
   /**
-   * Somebody wants it to have no more than that; `update` follows. Takes back what `update` does not. Throws REFUSED, with the numbers, where that
-   * is in use. `isTrial`: only whether it could be.
+   * Lowers the limits that `update` does not, before the `update` of an explicit resize. Throws REFUSED if usage is too
+   * high. `isTrial` requests a dry run.
    */
   shrink(container: IsolatedContainer, resources: ContainerResources, isTrial?: boolean): Promise<void>;
   usage(container: IsolatedContainer): Promise<Partial<mesos.ResourceStatistics>>;
@@ -133,7 +135,7 @@ export interface Isolator {
   cleanup(containerId: string): Promise<void>;
 }
 
-/** An isolator that does nothing in the verbs not given. */
+/** Creates an isolator whose omitted hooks do nothing. */
 export function isolator(name: Isolator['name'], verbs: Partial<Omit<Isolator, 'name'>>): Isolator {
   return {
     name,
@@ -150,7 +152,7 @@ export function isolator(name: Isolator['name'], verbs: Partial<Omit<Isolator, '
   };
 }
 
-/** Why a container cannot be as its task asks for it. */
+/** Creates the LAUNCH_FAILED error with which an isolator rejects a container. */
 export function refusal(why: string): MesoError {
   return new MesoError('LAUNCH_FAILED', why);
 }

@@ -1,6 +1,6 @@
 /**
- * linux/capabilities: what programs of a container can do beyond their user's rights, and what they do from the start. Without a word from task or
- * operator nothing changes. As in Mesos, but for containers with an image: those never have more than they ask for or have anyway.
+ * linux/capabilities: sets the bounding and effective capabilities if the task or operator specifies any. Unlike in
+ * Mesos, a container with an image never gets more than it requests or has by default.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import {
@@ -15,11 +15,11 @@ import type { Privileges } from '../launcher/launch-plan.js';
 import { type Isolator, isolator, refusal } from './isolator.js';
 
 export interface CapabilitySettings {
-  /** Of tasks that ask for none (--effective-capabilities). */
+  /** Default for tasks that request none (--effective-capabilities). */
   readonly effectiveCapabilities?: readonly CapabilityName[] | undefined;
   /** All that any task can have (--bounding-capabilities). */
   readonly boundingCapabilities?: readonly CapabilityName[] | undefined;
-  /** Those that the agent can give. */
+  /** The agent's own capabilities, which limit what it can grant. */
   readonly ownCapabilities: bigint;
 }
 
@@ -49,7 +49,7 @@ function choose(asked: mesos.LinuxInfo, hasImage: boolean, { most, own, usual }:
   const bound = bounding ?? usualBound(effective ?? usual, most, hasImage);
   if (bound === undefined) return undefined;
   if (effective !== undefined) checkWithin(effective, bound);
-  // A task that lets go of some does not ask for the others.
+  // A narrower bounding set trims the default effective set and requests nothing more.
   const chosen = effective ?? (usual && usual & bound);
   if (chosen !== undefined && !isWithin(chosen, own))
     throw refusal(`the agent itself lacks these capabilities: ${describeCapabilities(chosen & ~own)}`);

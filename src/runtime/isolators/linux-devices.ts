@@ -1,6 +1,6 @@
 /**
- * linux/devices: containers with an image find the devices of --allowed-devices at the same paths. They are the machine's own: who may open them is
- * what it says there.
+ * linux/devices: mounts --allowed-devices at the same paths in containers with an image. The host's file permissions
+ * apply.
  */
 import type { MachineDevice } from '../devices/allowed-devices.js';
 import { type Isolator, isolator } from './isolator.js';

@@ -1,4 +1,4 @@
-/** linux/nnp: no program of a container gives its user more than whoever starts it has: neither `sudo` nor any other of that kind works. */
+/** linux/nnp: sets no_new_privs, which disables setuid programs such as `sudo`. */
 import { type Isolator, isolator } from './isolator.js';
 
 export function linuxNnp(): Isolator {

@@ -1,4 +1,4 @@
-/** What tasks do without where an isolator is missing, in words for whoever starts the agent. */
+/** Operator-facing descriptions of the effect of each missing isolator. */
 import type { IsolatorName } from './names.js';
 
 const LOSS_OF: Readonly<Partial<Record<IsolatorName, string>>> = {
